@@ -10,7 +10,7 @@ step exceeded a bound. If a bound was reached, the checker tries an argument wit
 mostly from the last SCCs. It over-approximates each process: a number beyond the bounds can have any value, and any
 message that could ever be sent can arrive at any time. If the goal is false in all combinations, the state is a dead
 end; otherwise the result is unknown. Symmetry reduction is sound here because a goal cannot name a process. If the
-property holds on a lossy monotonic network, a second search from empty message sets tells if it needs old messages.
+property holds, further searches without inputs and old messages tell which of them it needs (see `needs`).
 
 `leads_to` is fair cycle detection by strongly connected components (SCCs), after Lichtenstein and Pnueli (1985) and
 Emerson and Lei (1987). One thread builds the complete graph, and enabledness is read from its labelled steps.

@@ -24,7 +24,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness import reference_bounded_response as reference
 from oneleader.modelcheck.liveness.bounded_response_model import (
     BOUND_INCREMENTS,
@@ -32,10 +32,13 @@ from oneleader.modelcheck.liveness.bounded_response_model import (
     build_display_model,
 )
 from oneleader.modelcheck.liveness.dead_ends import TraceBuilder
+from oneleader.modelcheck.liveness.fair_actions import list_promised_inputs, withdraw_promises
 from oneleader.modelcheck.liveness.model_preparation import get_initial_state
+from oneleader.modelcheck.liveness.needs import Aids, Attempt, find_needs
 from oneleader.modelcheck.liveness.packed_graph import (
     CompiledModel,
     Graph,
+    SearchStoppedError,
     open_graph,
 )
 from oneleader.modelcheck.liveness.phases import Phase
@@ -83,12 +86,33 @@ def check_bounded_response(
         model, BoundedResponseResult(claim, max_down=count_max_down(model, claim)), limits, reductions, native
     )
 
-    def search(raised_by: int) -> BoundedResponseResult:
-        prepared = build_bounded_response_model(model, claim, raised_by)
-        return task.search(prepared, _check_natively, _check_with_reference, raised_by=raised_by)
+    written = model.protocol.written or model.protocol
 
-    increments = BOUND_INCREMENTS if model.caps.declared else (0,)
-    result = search_with_rising_bounds(increments, search, lambda last: last.holds is None and last.blocked_states > 0)
+    def measure(assumed: Model) -> BoundedResponseResult:
+        def search(raised_by: int) -> BoundedResponseResult:
+            prepared = build_bounded_response_model(assumed, claim, raised_by)
+            return replace(task, model=assumed).search(
+                prepared, _check_natively, _check_with_reference, raised_by=raised_by
+            )
+
+        increments = BOUND_INCREMENTS if model.caps.declared else (0,)
+        return search_with_rising_bounds(
+            increments, search, lambda last: last.holds is None and last.blocked_states > 0
+        )
+
+    def try_without(inputs: Aids) -> Attempt:
+        attempt = measure(replace(model, protocol=replace(model.protocol, written=withdraw_promises(written, inputs))))
+        if attempt.stopped is Status.CANCELLED:
+            raise SearchStoppedError(Status.CANCELLED)
+        return Attempt(attempt.holds)
+
+    result = measure(model)
+    if result.holds:
+        # Every run must meet the deadline, so only an input that a fairness assumption forces can help.
+        try:
+            result = replace(result, needs=find_needs(list_promised_inputs(written), try_without))
+        except SearchStoppedError as stop:
+            result = replace(task.blank, stopped=stop.status)
     if model.protocol.timing is not None and model.protocol.timing.delay is None:
         advice = "      (the spec sets no `delay`, so add your message latency to this time)"
         result = replace(result, timing=(*result.timing, advice))

@@ -14,6 +14,7 @@ from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.liveness.checkpoint import checkpoint_graphs
 from oneleader.modelcheck.liveness.early_proofs import try_proofs, try_proofs_in_background
 from oneleader.modelcheck.liveness.model_preparation import select_leads_to_reductions
+from oneleader.modelcheck.liveness.needs import summarize_certainty
 from oneleader.modelcheck.liveness.recovers import RecoveryProver, check_recovers, try_proof
 from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
@@ -139,7 +140,7 @@ def can_use_second_process(limits: Limits) -> bool:
 
 
 def _has_open_question(result: RecoversResult) -> bool:
-    return result.reason is Reason.NO_PATH_WITHIN_BOUNDS or result.needs_old_messages is None
+    return result.reason is Reason.NO_PATH_WITHIN_BOUNDS or summarize_certainty(result.needs) is None
 
 
 def _is_plain_recovers(claim: Property) -> bool:

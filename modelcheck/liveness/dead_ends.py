@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import TypeVar
@@ -17,7 +17,9 @@ from oneleader.modelcheck.liveness.blocked_run import (
     find_runaway,
     find_sufficient_bounds,
 )
+from oneleader.modelcheck.liveness.crashed_counters import find_always_down
 from oneleader.modelcheck.liveness.model_preparation import get_initial_state
+from oneleader.modelcheck.liveness.needs import NO_AIDS, OLD_MESSAGES, Aids
 from oneleader.modelcheck.liveness.packed_graph import (
     CompiledModel,
     Graph,
@@ -53,18 +55,23 @@ class TraceBuilder:
     stable: Graph
     phase: Phase
     groups: Sequence[tuple[Name, ...]]
-    loses_messages: bool = False
+    withheld: Aids = NO_AIDS
+    has_runs: bool = True
+    """Whether `reached` has a path to each of its states. Without paths, only `find_proved_dead_end` works."""
 
     def explain_bound(self, number: int, bounds: Sequence[str]) -> BlockedRun:
         """Return a run through a seed from which the goal was not found."""
         return explain_blocked_run(self.compiled.model, *self.follow_to_seed(number), self.phase, bounds)
 
-    def describe_loss(self, number: int) -> tuple[str, ...]:
-        """Return the steps to a seed whose messages are lost."""
+    def describe_run(self, number: int) -> tuple[str, ...]:
+        """Return the steps to a seed, followed by the aids that are withheld from then on."""
         taken, _, gone = self.follow_to_seed(number)
         start = get_initial_state(self.compiled.model)
-        crashes = (f"{name} crashes permanently" for name in gone)
-        return (*describe_steps(self.compiled.model, start, taken), *crashes, "every message sent so far is lost")
+        steps = [*describe_steps(self.compiled.model, start, taken), *(f"{name} crashes permanently" for name in gone)]
+        if OLD_MESSAGES in self.withheld:
+            steps.append("every message sent so far is lost")
+        steps += [f"from now on, nobody calls `{name}`" for name in sorted(self.withheld - {OLD_MESSAGES})]
+        return tuple(steps)
 
     def find_proved_dead_end(self, asked: int, limits: Limits) -> int | None:
         """Return a seed from which the goal is provably unreachable beyond the bounds too, or None if none is found."""
@@ -75,7 +82,7 @@ class TraceBuilder:
 
         until = time.monotonic() + limits.seconds
         (claim,) = self.compiled.model.protocol.properties
-        goal = UnreachabilityAnalysis(self.compiled.model, claim)
+        goal = UnreachabilityAnalysis(self.compiled.model, claim, self.withheld)
         sample = sample_evenly(
             [i for i, flags in enumerate(read_recovery_flags(self.stable)[:asked].tolist()) if not flags & 1]
         )
@@ -84,10 +91,16 @@ class TraceBuilder:
         for number in sorted({*sample, *likely}):  # shorter counterexamples first
             if limits.seconds and time.monotonic() > until:
                 return None
-            _, seed, gone = self.follow_to_seed(number)
-            if goal.is_unreachable(seed, gone):
+            if goal.is_unreachable(*self._read_seed(number)):
                 return number
         return None
+
+    def _read_seed(self, number: int) -> tuple[State, Collection[Name]]:
+        """Return a seed and the processes that are permanently down in it."""
+        if self.has_runs:
+            return self.follow_to_seed(number)[1:]
+        seed = self.compiled.explorer.decode(self.stable.words(number))
+        return seed, () if self.phase is Phase.CALM else find_always_down(self.compiled.model, [seed])
 
     def trace(self, number: int, *, is_dead_end: bool, bounds: Sequence[str]) -> Trace:
         """Return a trace to a state from which the goal is unreachable, or was not reached within the bounds."""
@@ -104,7 +117,7 @@ class TraceBuilder:
         origin = self.stable.parent(number)
         assert origin is not None
         taken, last = self.reached.reconstruct_run(origin)
-        if self.loses_messages:
+        if OLD_MESSAGES in self.withheld:
             last = last._replace(packets=frozenset())
         is_seed = self.stable.matcher(self.stable.words(number))
         prepared = self.compiled.model

@@ -13,6 +13,7 @@ from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.arrays import evaluate_goal, map_seeds, read_recovery_flags
 from oneleader.modelcheck.liveness.model_preparation import prepare_election_model
+from oneleader.modelcheck.liveness.needs import NO_AIDS, Aids
 from oneleader.modelcheck.liveness.packed_graph import (
     CompiledModel,
     Graph,
@@ -39,14 +40,14 @@ class Elections:
 
     States are reduced by symmetry, so each represents all its permutations. To ask about a group of processes, call
     `compute_flags` for every group that it can be permuted to. `explored_states` counts the states explored by all
-    queries so far.
+    queries so far that withhold no input.
     """
 
     compiled: CompiledModel
     reached: Graph
     limits: Limits
     explored_states: int = 0
-    _flags_by_down: dict[tuple[Name, ...], NDArray[np.uint8]] = field(default_factory=dict)
+    _flags_by_down: dict[tuple[tuple[Name, ...], Aids], NDArray[np.uint8]] = field(default_factory=dict)
 
     @property
     def model(self) -> Model:
@@ -57,20 +58,21 @@ class Elections:
         """The number of reachable states, up to symmetry."""
         return len(self.reached)
 
-    def compute_flags(self, side: frozenset[Name]) -> NDArray[np.uint8]:
+    def compute_flags(self, side: frozenset[Name], withheld: Aids = NO_AIDS) -> NDArray[np.uint8]:
         """Return the bits for each state, with all other processes down and their messages lost.
 
-        This can raise `SearchStoppedError` or `MemoryError`."""
+        The `withheld` inputs are not called. This can raise `SearchStoppedError` or `MemoryError`."""
         down = tuple(name for names in self.model.names for name in names if name not in side)
-        if down not in self._flags_by_down:
-            self._flags_by_down[down] = self._compute_flags(down, Phase.CUT_OFF)
-        return self._flags_by_down[down]
+        if (down, withheld) not in self._flags_by_down:
+            self._flags_by_down[down, withheld] = self._compute_flags(down, Phase.CUT_OFF, withheld)
+        return self._flags_by_down[down, withheld]
 
-    def _compute_flags(self, gone: tuple[Name, ...], phase: Phase) -> NDArray[np.uint8]:
+    def _compute_flags(self, gone: tuple[Name, ...], phase: Phase, withheld: Aids) -> NDArray[np.uint8]:
         with open_graph(self.compiled, self.limits) as after:
+            after.withhold(withheld)
             after.seed(self.reached, (gone,), phase)
             after.recover(phase)
-            self.explored_states += len(after)
+            self.explored_states += 0 if withheld else len(after)
             bits = read_recovery_flags(after)
             flags = np.zeros(len(bits), np.uint8)
             flags[(bits & 1) > 0] |= ELECTS

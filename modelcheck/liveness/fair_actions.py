@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import assert_never
 
 from oneleader.spec import protocol as ir
-from oneleader.spec.fairness import ActionClass
+from oneleader.spec.fairness import ActionClass, FairnessAssumption, Strength
 from oneleader.spec.protocol import Protocol
 
 TIMER_MILLISECONDS = 1
@@ -31,6 +31,21 @@ def is_promised(protocol: Protocol, event: ir.Event) -> bool:
             assert_never(event)
     promises = protocol.fairness.promises if protocol.fairness is not None else ()
     return any(item.what is what and item.name in ("", name) for item in promises)
+
+
+def list_promised_inputs(protocol: Protocol) -> frozenset[str]:
+    """Return the names of the inputs that become timers."""
+    events = (handler.event for handler in protocol.handlers)
+    return frozenset(event.name for event in events if isinstance(event, ir.OnInput) and is_promised(protocol, event))
+
+
+def withdraw_promises(protocol: Protocol, inputs: frozenset[str]) -> Protocol:
+    """Return the protocol without the assumption that these inputs are called."""
+    assert protocol.fairness is not None
+    others = (item for item in protocol.fairness.promises if item.what is not ActionClass.INPUT)
+    kept = sorted(list_promised_inputs(protocol) - inputs)
+    promises = (*others, *(FairnessAssumption(Strength.WEAK, ActionClass.INPUT, name) for name in kept))
+    return replace(protocol, fairness=replace(protocol.fairness, promises=promises))
 
 
 def replace_fair_actions_with_timers(protocol: Protocol) -> Protocol:

@@ -8,7 +8,7 @@ about what the remaining processes can do.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
@@ -16,7 +16,7 @@ from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.instance import Caps
-from oneleader.spec.protocol import Bound, Fault, FaultKind, LeaderQuantification, Property, Protocol
+from oneleader.spec.protocol import Bound, Fault, FaultKind, LeaderQuantification, OnInput, Property, Protocol
 from oneleader.spec.traversal import walk_with_callees
 
 EXTRA_LINK_CAPACITY = 1
@@ -69,6 +69,16 @@ def prepare_election_model(model: Model, raised_by: int) -> Model:
         channel=model.channel + raised_by,
         lower_channel=model.channel,
     )
+
+
+def remove_inputs(model: Model, names: Collection[str]) -> Model:
+    """Return the model without the handlers of these inputs. Its states have the same form."""
+    handlers = tuple(
+        handler
+        for handler in model.protocol.handlers
+        if not (isinstance(handler.event, OnInput) and handler.event.name in names)
+    )
+    return replace(model, protocol=replace(model.protocol, handlers=handlers)) if names else model
 
 
 def reads_leader_history(protocol: Protocol, claim: Property) -> bool:

@@ -21,20 +21,21 @@ from oneleader.modelcheck.liveness.model_preparation import (
     prepare_model,
     select_leads_to_reductions,
 )
+from oneleader.modelcheck.liveness.needs import OLD_MESSAGES, Aids
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.reference_recovers import with_faulty_phase_bounds
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED
 from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.emit_context import Goals, goals_of
 from oneleader.modelcheck.native.engine import Explorer, NumberOverflowError, SearchOptions, Words, run_cancellable
-from oneleader.modelcheck.native.labels import Action, list_actions
+from oneleader.modelcheck.native.labels import Action, ActionKind, list_actions
 from oneleader.modelcheck.native.precompile import find_reductions
 from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.native.tiers import load_tiered, precompile_specialized
 from oneleader.modelcheck.native.trace_reconstruction import follow_path
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Property, Protocol
+from oneleader.spec.protocol import OnInput, Property, Protocol
 
 NO_STATE = 2**32 - 1
 APART, PROMPT = 1, 2
@@ -223,13 +224,14 @@ class Graph:
         count = len(states) // self.compiled.explorer.emitted.layout.words
         self.run(lambda: self.compiled.core.graph_add(self.handle, states.buffer_info()[0], count))
 
-    def recover(self, phase: Phase) -> Recovery:
+    def recover(self, phase: Phase, *, one_is_enough: bool = False) -> Recovery:
         """Determine from which of the current states a goal is reachable.
 
+        With `one_is_enough`, the search may stop at a dead end and count no other state.
         This can raise `SearchStoppedError` or `NumberOverflowError`.
         """
         out = _Recovery()
-        self.run(lambda: self.compiled.core.graph_recover(self.handle, int(phase), byref(out)))
+        self.run(lambda: self.compiled.core.graph_recover(self.handle, int(phase), int(one_is_enough), byref(out)))
         first = [None if number == NO_STATE else int(number) for number in (out.first_lost, out.first_cut)]
         return Recovery(out.good, out.lost, out.cut, *first)
 
@@ -276,9 +278,24 @@ class Graph:
             pause *= 4
         yield len(self)
 
-    def lose_messages(self) -> None:
-        """Make later calls of `seed` empty the monotonic message set of each state."""
-        self.compiled.core.graph_lose_messages(self.handle)
+    def withhold(self, aids: Aids) -> None:
+        """Leave out the steps of the inputs among `aids`. This can raise `MemoryError`.
+
+        If old messages are among them, later calls of `seed` empty the monotonic message set of each state.
+        """
+        core = self.compiled.core
+        if OLD_MESSAGES in aids:
+            core.graph_lose_messages(self.handle)
+        inputs = {
+            (handler.kind, handler.event.name)
+            for handler in self.compiled.model.protocol.handlers
+            if isinstance(handler.event, OnInput) and handler.event.name in aids
+        }
+        for number, action in enumerate(self.compiled.actions if inputs else ()):
+            kind = "" if action.process is None else action.process.kind
+            is_withheld = action.sort is ActionKind.REQUEST and (kind, action.name) in inputs
+            if is_withheld and not core.graph_withhold(self.handle, number):
+                raise MemoryError
 
     def ignore_links(self) -> None:
         """Treat link bounds as irrelevant when they block a step."""

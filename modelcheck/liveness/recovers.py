@@ -10,6 +10,8 @@ block steps, the goal is reported as unreachable only if that can be shown regar
 
 A message in a monotonic set disables no step. If the goal can be reached from every reachable combination of local
 states without any message, it can therefore be reached from every state. A large model tries that first.
+
+If the property holds, further searches withhold inputs and old messages. See `modelcheck.liveness.needs`.
 """
 
 from __future__ import annotations
@@ -36,6 +38,7 @@ from oneleader.modelcheck.liveness.dead_ends import (
     sample_evenly,
 )
 from oneleader.modelcheck.liveness.model_preparation import is_channel_bound, prepare_model
+from oneleader.modelcheck.liveness.needs import NO_AIDS, OLD_MESSAGES, Aids, Attempt, Need, find_needs, list_inputs
 from oneleader.modelcheck.liveness.packed_graph import (
     CompiledModel,
     Graph,
@@ -51,7 +54,7 @@ from oneleader.modelcheck.liveness.violations import describe_dead_end
 from oneleader.modelcheck.native.build import CompilationError
 from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
 from oneleader.modelcheck.native.trace_reconstruction import follow_path
-from oneleader.modelcheck.semantics.model import Model, State, Successor
+from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
 from oneleader.spec.environment import LOSSES
 from oneleader.spec.protocol import MessageQuantification, Property
 from oneleader.spec.traversal import walk_with_callees
@@ -118,10 +121,20 @@ def check_recovers(
     def is_inconclusive(result: RecoversResult) -> bool:
         return result.reason is Reason.NO_PATH_WITHIN_BOUNDS
 
+    def has_uncertain_need(result: RecoversResult) -> bool:
+        return not all(need.is_certain for need in result.needs)
+
+    def search_local_states(raised_by: int) -> RecoversResult:
+        prepared = build_recovers_model(model, claim, raised_by)
+        return task.search(prepared, _check_local_states, lambda task, *_: task.blank, raised_by=raised_by)
+
     if may_reduce and steps_commute(model) and not _reads_messages(model, claim):
-        for raised_by in list_bound_increments(model):
-            prepared = build_recovers_model(model, claim, raised_by)
-            outcome = task.search(prepared, _check_local_states, lambda task, *_: task.blank, raised_by=raised_by)
+        increments = list_bound_increments(model)
+        for raised_by in increments:
+            outcome = search_local_states(raised_by)
+            if has_uncertain_need(outcome) and raised_by < increments[-1]:
+                retry = search_local_states(increments[-1])
+                outcome = retry if retry.holds or retry.stopped is Status.CANCELLED else outcome
             if outcome.holds or outcome.stopped in (Status.CANCELLED, Status.TIME):
                 return task.finish(outcome)
             if not is_inconclusive(outcome):
@@ -133,16 +146,12 @@ def check_recovers(
             outcome.engine == "native" and _is_last_search(model, outcome.raised_by, outcome.bounds)
         ):
             outcome = search(more)
-        elif outcome.holds and outcome.needs_old_messages is None:
+        elif has_uncertain_need(outcome):
             retry = search(more)
             if retry.stopped is Status.CANCELLED:
                 outcome = retry
             elif retry.holds:
-                outcome = replace(
-                    outcome,
-                    needs_old_messages=retry.needs_old_messages,
-                    run_without_old_messages=retry.run_without_old_messages,
-                )
+                outcome = replace(outcome, needs=retry.needs)
     while is_inconclusive(outcome) and (extra := _find_needed_capacity(model, outcome)):
         retry = search(list_bound_increments(model)[-1], extra)
         if retry.stopped not in (None, Status.CANCELLED):
@@ -182,6 +191,10 @@ def may_lose_old_messages(model: Model) -> bool:
     return model.network.is_growing_set and is_lossy
 
 
+def _list_aids(model: Model) -> Aids:
+    return list_inputs(model.protocol) | ({OLD_MESSAGES} if may_lose_old_messages(model) else NO_AIDS)
+
+
 def _is_last_search(model: Model, raised_by: int, bounds: Sequence[str]) -> bool:
     """Return whether the bounds on numbers are final. Higher bounds on numbers are futile if only
     channel capacities blocked steps."""
@@ -208,19 +221,25 @@ def _check_local_states(task: LivenessTask[RecoversResult], compiled: CompiledMo
     if words is None:
         return task.blank
     groups, phase = list_crash_groups(task.model, task.claim)
-    with open_graph(compiled, limits) as reached, open_graph(compiled, limits) as stable:
+    with open_graph(compiled, limits) as reached:
         reached.add(words)
-        stable.seed(reached, groups, phase)
-        start_states = len(stable)
-        recovery = stable.recover(phase)
-        return replace(
-            task.blank,
-            reason=_classify(recovery.dead_ends, recovery.blocked),
-            start_states=start_states,
-            states=len(stable),
-            symmetric=reductions.symmetry,
-            ignores_messages=True,
-        )
+        with open_graph(compiled, limits) as stable:
+            stable.seed(reached, groups, phase)
+            start_states = len(stable)
+            recovery = stable.recover(phase)
+            result = replace(
+                task.blank,
+                reason=_classify(recovery.dead_ends, recovery.blocked),
+                start_states=start_states,
+                states=len(stable),
+                symmetric=reductions.symmetry,
+                ignores_messages=True,
+            )
+        if not result.holds:
+            return result
+        needs = _find_needs_natively(task, reached, list_inputs(task.model.protocol), has_runs=False)
+    # Unless the network can lose them, the messages that were left out might replace an input.
+    return task.blank if needs and not may_lose_old_messages(task.model) else replace(result, needs=needs)
 
 
 def _check_natively(task: LivenessTask[RecoversResult], compiled: CompiledModel, limits: Limits) -> RecoversResult:
@@ -278,35 +297,48 @@ def _check_reached(
             blocked_run=blocked_run,
             is_partial=is_partial,
         )
-        if result.holds and may_lose_old_messages(task.model):
-            needs, run = _needs_old_messages(builder, limits)
-            return replace(result, needs_old_messages=needs, run_without_old_messages=run)
+    if not result.holds:
         return result
+    return replace(result, needs=_find_needs_natively(task, reached, _list_aids(task.model), has_runs=True))
 
 
-def _needs_old_messages(builder: TraceBuilder, limits: Limits) -> tuple[bool | None, tuple[str, ...]]:
-    """Repeat a successful search with every message lost at stabilization. Return whether that leaves a dead end, and
-    if so, the steps that lead to it.
+def _find_needs_natively(
+    task: LivenessTask[RecoversResult], reached: Graph, aids: Aids, *, has_runs: bool
+) -> tuple[Need, ...]:
+    """Repeat a successful search without some of the aids. `has_runs` says whether `reached` has paths to its states.
 
-    Losing all is the worst case, since a message in a monotonic set disables no step. The seeds now differ only in the
-    states of the processes, so there are far fewer of them."""
-    try:
-        with open_graph(builder.compiled, limits) as stable:
-            stable.lose_messages()
-            stable.seed(builder.reached, builder.groups, builder.phase)
+    Losing all old messages is the worst case, since a message in a monotonic set disables no step. The seeds then
+    differ only in the states of the processes, so there are far fewer of them."""
+    groups, phase = list_crash_groups(task.model, task.claim)
+    is_out_of_time = False
+
+    def search(withheld: Aids, limits: Limits) -> Attempt:
+        with open_graph(reached.compiled, limits) as stable:
+            stable.withhold(withheld)
+            stable.seed(reached, groups, phase)
             seeds = len(stable)
-            result = stable.recover(builder.phase)
-            if not result.dead_ends and not result.blocked:
-                return False, ()
-            emptied = replace(builder, stable=stable, loses_messages=True)
-            dead_end = result.first_dead_end if result.dead_ends else emptied.find_proved_dead_end(seeds, limits)
-            return (None, ()) if dead_end is None else (True, emptied.describe_loss(dead_end))
-    except SearchStoppedError as stop:
-        if stop.status is Status.CANCELLED:
-            raise
-        return None, ()
-    except MemoryError:
-        return None, ()
+            recovery = stable.recover(phase, one_is_enough=True)
+            if not recovery.dead_ends and not recovery.blocked:
+                return Attempt(True)
+            builder = TraceBuilder(task.model, reached.compiled, reached, stable, phase, groups, withheld, has_runs)
+            dead_end = recovery.first_dead_end if recovery.dead_ends else builder.find_proved_dead_end(seeds, limits)
+            if dead_end is None:
+                return Attempt(None)
+            return Attempt(False, builder.describe_run(dead_end) if has_runs else ())
+
+    def try_without(withheld: Aids) -> Attempt:
+        nonlocal is_out_of_time
+        try:
+            return Attempt(None) if is_out_of_time else search(withheld, task.remaining_limits())
+        except SearchStoppedError as stop:
+            if stop.status is Status.CANCELLED:
+                raise
+            is_out_of_time = stop.status is Status.TIME
+            return Attempt(None)
+        except MemoryError:
+            return Attempt(None)
+
+    return find_needs(aids, try_without)
 
 
 def _check_with_reference(
@@ -318,10 +350,8 @@ def _check_with_reference(
     count = len(recoverable) + len(failing) + len(blocked)
     result = replace(task.blank, start_states=count, states=count)
     if not failing and not blocked:
-        needs = may_lose_old_messages(prepared) and _needs_old_messages_by_reference(
-            prepared, recoverable, phase, on_visit
-        )
-        return replace(result, reason=Reason.RECOVERABLE, needs_old_messages=needs)
+        needs = find_needs(_list_aids(prepared), partial(_try_with_reference, prepared, recoverable, phase, on_visit))
+        return replace(result, reason=Reason.RECOVERABLE, needs=needs)
     parents = reference.find_reachable_states(prepared)
     seeds = [
         (origin, gone, seed)
@@ -363,28 +393,31 @@ def _check_with_reference(
     )
 
 
-def _needs_old_messages_by_reference(
-    prepared: Model, seeds: set[State], phase: Phase, on_visit: reference.VisitCallback
-) -> bool | None:
-    """Answer as `_needs_old_messages` does, with the reference semantics."""
+def _try_with_reference(
+    prepared: Model, seeds: set[State], phase: Phase, on_visit: reference.VisitCallback, withheld: Aids
+) -> Attempt:
+    """Repeat a successful search of the reference semantics without some aids."""
     (claim,) = prepared.protocol.properties
-    emptied = {seed._replace(packets=frozenset()) for seed in seeds}
+    if OLD_MESSAGES in withheld:
+        seeds = {seed._replace(packets=frozenset()) for seed in seeds}
 
     def successors_before_goal(state: State) -> Iterator[Successor]:
-        is_goal = reference.holds(prepared, claim, claim.expression, state)
-        return iter(()) if is_goal else reference.iter_stable_steps(prepared, state, phase)
+        if not reference.holds(prepared, claim, claim.expression, state):
+            for successor in reference.iter_stable_steps(prepared, state, phase):
+                if not (successor.step.kind is StepKind.INPUT and successor.step.name in withheld):
+                    yield successor
 
     try:
-        successors, cut = reference.explore_from(list(emptied), successors_before_goal, on_visit)
+        successors, cut = reference.explore_from(list(seeds), successors_before_goal, on_visit)
     except SearchStoppedError:
-        return None
+        return Attempt(None)
     goals = {state for state in successors if reference.holds(prepared, claim, claim.expression, state)}
-    stuck = emptied - reference.find_ancestors(successors, goals)
+    stuck = seeds - reference.find_ancestors(successors, goals)
     if not stuck or stuck - reference.find_ancestors(successors, cut):
-        return bool(stuck)
-    goal = UnreachabilityAnalysis(prepared, claim)
+        return Attempt(not stuck)
+    goal = UnreachabilityAnalysis(prepared, claim, withheld)
     for state in sample_evenly(sorted(stuck, key=repr)):
         gone = () if phase is Phase.CALM else tuple(find_always_down(prepared, [state]))
         if goal.is_unreachable(state, gone):
-            return True
-    return None
+            return Attempt(False)
+    return Attempt(None)

@@ -7,6 +7,7 @@ from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.liveness.blocked_run import BlockedRun
+from oneleader.modelcheck.liveness.needs import Need, summarize_certainty
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.fairness import Fairness
@@ -109,6 +110,7 @@ class GoalResult(BaseResult):
         blocked_states: The number of other start states for which one of `bounds` leaves the answer open.
         max_down: The largest number of permanently down processes.
         symmetric: Whether symmetry reduction was used.
+        needs: The inputs and old messages on which the property relies, if it holds.
     """
 
     start_states: int = 0
@@ -116,6 +118,17 @@ class GoalResult(BaseResult):
     blocked_states: int = 0
     max_down: int = 0
     symmetric: bool = False
+    needs: tuple[Need, ...] = ()
+
+    @property
+    def needs_old_messages(self) -> bool | None:
+        """Whether the property needs old messages even if inputs are called, or None if that is unknown."""
+        return summarize_certainty(need for need in self.needs if not need.inputs)
+
+    @property
+    def needs_inputs(self) -> bool | None:
+        """Whether the property can fail if no input is called, or None if that is unknown."""
+        return summarize_certainty(need for need in self.needs if need.inputs)
 
 
 @immutable
@@ -124,17 +137,12 @@ class RecoversResult(GoalResult):
 
     Attributes:
         is_proved: Whether a recovery proof replaced the search. No states were counted in that case.
-        needs_old_messages: Whether the property holds only because messages sent before stabilization can still
-            arrive, although the network may lose them. None if a bound or a limit left this question open.
-        run_without_old_messages: The steps after which losing them leaves a dead end. The Python engine provides none.
         extra_capacity: How many more messages a channel can hold after stabilization.
         is_partial: Whether the search stopped at a dead end before it had found all start states.
         ignores_messages: Whether the start states were only the combinations of local states.
     """
 
     is_proved: bool = False
-    needs_old_messages: bool | None = False
-    run_without_old_messages: tuple[str, ...] = ()
     extra_capacity: int = 0
     is_partial: bool = False
     ignores_messages: bool = False

@@ -20,6 +20,7 @@ from oneleader.modelcheck.analysis.local_reachability import AbstractState, may_
 from oneleader.modelcheck.analysis.partial_eval import UNKNOWN
 from oneleader.modelcheck.analysis.possible_effects import AnalysisLimitError
 from oneleader.modelcheck.liveness.live_messages import LiveMessages
+from oneleader.modelcheck.liveness.model_preparation import remove_inputs
 from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import process_state
@@ -32,12 +33,15 @@ MAX_COMBINATIONS = 4_000
 
 
 class UnreachabilityAnalysis:
-    """Tries to show that a goal is unreachable after faults stop, in a model that is prepared for the property."""
+    """Tries to show that a goal is unreachable after faults stop, in a model that is prepared for the property.
 
-    def __init__(self, model: Model, claim: ir.Property) -> None:
-        self.model = model
+    The inputs in `withheld` are not called after faults stop.
+    """
+
+    def __init__(self, model: Model, claim: ir.Property, withheld: Collection[str] = ()) -> None:
+        self.model = remove_inputs(model, withheld)
         self.claim = claim
-        self.live = LiveMessages(model)
+        self.live = LiveMessages(model)  # The withheld inputs may have been called earlier.
         parts = list(walk_with_callees(model.protocol, claim))
         self.read = frozenset(part.variable for part in parts if isinstance(part, ir.Read))
         self.reads_timers = any(isinstance(part, ir.IsArmed) for part in parts)

@@ -33,6 +33,7 @@ struct graph {
     struct options options;
     int symmetric, rebasing, leaving, levelling;
     int loses_messages; /* whether seeds start with an empty message set */
+    uint8_t *is_withheld; /* by action: whether its steps are left out; may be null */
     struct search *lister; /* expands one state at a time */
     _Atomic int cancel;
     double started;
@@ -327,6 +328,28 @@ static void successors_prefetch(struct graph *g)
     }
 }
 
+/* Remove the listed steps of withheld actions, including those that exceed a bound. The tape keeps all steps. */
+static void steps_withhold(struct graph *g)
+{
+    struct search *s = g->lister;
+    uint64_t count = 0;
+    for (uint64_t i = 0; i < s->listed_count; i++) {
+        if (g->is_withheld[ACTION(s->listed_steps[i])])
+            continue;
+        if (count < i)
+            copy_state(s->listed + count * MODEL_WORDS, s->listed + i * MODEL_WORDS);
+        s->listed_steps[count++] = s->listed_steps[i];
+    }
+    s->listed_count = count;
+    uint32_t cut_count = 0;
+    for (uint32_t i = 0; i < g->cut_count; i++)
+        if (g->is_withheld[ACTION(g->cuts[i])])
+            g->is_cut[ACTION(g->cuts[i])] = 0;
+        else
+            g->cuts[cut_count++] = g->cuts[i];
+    g->cut_count = cut_count;
+}
+
 /* List the steps of a state in `lister`, or the initial states if `state` is null. */
 static int expand_state(struct graph *g, const uint64_t *state, int phase)
 {
@@ -344,6 +367,8 @@ static int expand_state(struct graph *g, const uint64_t *state, int phase)
         if (t && t->file)
             steps_written(g, state);
     }
+    if (g->is_withheld)
+        steps_withhold(g);
     successors_prefetch(g);
     g->bounds |= g->lister->workers[0]->bounds;
     g->steps += g->lister->listed_count;
@@ -398,6 +423,7 @@ API void graph_free(struct graph *g)
     free(g->hashes);
     free(g->cuts);
     free(g->is_cut);
+    free(g->is_withheld);
     free(g->states);
     free(g->flags);
     free(g->parents);
@@ -448,6 +474,15 @@ API void graph_canonical(const struct graph *g, const uint64_t *in, uint64_t *ou
 {
     modes_of(g);
     model_canonical(in, out);
+}
+
+/* Leave out the steps of an action from now on. Returns 0 if memory runs out. */
+API int graph_withhold(struct graph *g, uint32_t action)
+{
+    if (!g->is_withheld && !(g->is_withheld = calloc(MODEL_ACTIONS, sizeof *g->is_withheld)))
+        return 0;
+    g->is_withheld[action] = 1;
+    return 1;
 }
 
 /* Add the states that are reachable with faults enabled, from the initial state if the graph is empty. The function
@@ -546,6 +581,7 @@ struct dive {
     uint64_t mark_room;
     uint32_t turn;
     uint64_t visited;
+    int is_cut; /* whether a bound has blocked a step of this dive */
 };
 
 static int dive_mark(struct graph *g, struct dive *d, uint32_t number)
@@ -573,6 +609,7 @@ static int dive_enter(struct graph *g, struct dive *d, uint32_t number, int phas
         return 0;
     d->frames[d->depth++] = (struct frame){number, d->arena_count};
     d->visited++;
+    d->is_cut |= g->cut_count != 0;
     for (int sort = SORT_FAULT; sort >= 0; sort--)
         for (uint64_t i = count; i-- > 0;) {
             if (SORT(g->lister->listed_steps[i]) != (uint32_t)sort)
@@ -593,6 +630,7 @@ static int dive_from(struct graph *g, struct dive *d, uint32_t root, int phase)
 {
     d->turn++;
     d->depth = d->arena_count = d->visited = 0;
+    d->is_cut = 0;
     dive_mark(g, d, root);
     int found = dive_enter(g, d, root, phase);
     while (!found && d->depth && !g->status && d->visited < DIVE) {
@@ -712,8 +750,10 @@ struct recovery {
     uint32_t first_lost, first_cut; /* the first seed of each class, or NOBODY */
 };
 
-/* Determine which of the graph's current states can reach a goal. Returns a status. */
-API int graph_recover(struct graph *g, int phase, struct recovery *out)
+/* Determine which of the graph's current states can reach a goal. Returns a status.
+ *
+ * With `one_is_enough`, stop if a dive exhausts the future of a seed, and report only that dead end. */
+API int graph_recover(struct graph *g, int phase, int one_is_enough, struct recovery *out)
 {
     const uint64_t seeds = g->count;
     struct dive d = {0};
@@ -721,10 +761,18 @@ API int graph_recover(struct graph *g, int phase, struct recovery *out)
     for (uint64_t i = 0; i < seeds; i++)
         if (holds(state_at(g, i), 0))
             g->flags[i] |= GOOD;
-    for (uint64_t i = 0; i < seeds && !g->status && vain < DIVES; i++)
-        if (!(g->flags[i] & GOOD) && !dive_from(g, &d, (uint32_t)i, phase))
+    uint32_t dead_end = NOBODY;
+    for (uint64_t i = 0; i < seeds && !g->status && vain < DIVES && dead_end == NOBODY; i++)
+        if (!(g->flags[i] & GOOD) && !dive_from(g, &d, (uint32_t)i, phase)) {
             vain += d.visited;
+            if (one_is_enough && !g->status && !d.depth && !d.is_cut)
+                dead_end = (uint32_t)i;
+        }
     free(d.frames), free(d.arena), free(d.marks);
+    if (dead_end != NOBODY) {
+        *out = (struct recovery){0, 1, 0, dead_end, NOBODY};
+        return EXHAUSTED;
+    }
     g->bounds = 0; /* bounds that the dives hit do not affect the result */
     int left = 0;
     for (uint64_t i = 0; i < seeds; i++)

@@ -6,10 +6,12 @@ the output exactly. A field is described by its annotation, and a struct by its 
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Annotated, Any, Literal
 
 import msgspec
 
+from oneleader.modelcheck.liveness.needs import OLD_MESSAGES, Need
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 
@@ -92,3 +94,21 @@ GivenPart = Annotated[
     dict[str, dict[str, bool | int | str]],
     with_description("The value that each `given` constant had for each process; empty if the spec has no constants."),
 ]
+
+
+class NeedPart(Part):
+    """A condition of a recovery. It is met if any of `inputs` is called or, with `old_messages`, if those arrive."""
+
+    inputs: Annotated[list[str], with_description("Inputs that the application can call after faults stop.")]
+    old_messages: Annotated[bool, with_description("Whether messages sent before faults stop can help instead.")]
+    certain: Annotated[
+        bool, with_description("False if a bound or a limit left open whether the condition is necessary.")
+    ]
+
+
+def convert_needs(needs: Iterable[Need]) -> list[NeedPart]:
+    return [NeedPart(need.inputs, need.has_old_messages, need.is_certain) for need in needs]
+
+
+def read_need(part: NeedPart) -> Need:
+    return Need(frozenset((*part.inputs, *[OLD_MESSAGES] * part.old_messages)), part.certain)

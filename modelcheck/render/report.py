@@ -15,6 +15,7 @@ from oneleader.modelcheck.liveness.results import (
     StaysResult,
 )
 from oneleader.modelcheck.liveness.violations import describe_network_assumption
+from oneleader.modelcheck.render.conditions import describe_conditions, describe_risk, qualify
 from oneleader.modelcheck.render.labels import quote_description
 from oneleader.modelcheck.render.layout import count
 from oneleader.modelcheck.search.models import describe_sizes
@@ -34,7 +35,8 @@ def report(verdict: Verdict) -> str:
 
 def _format_verdict(verdict: Verdict) -> Iterator[str]:
     protocol = verdict.protocol
-    yield f"{protocol.name}: {verdict.answer.value} (check {verdict.check}; spec {protocol.source.sha256[:12]})"
+    answer = qualify(verdict.answer.value, verdict)
+    yield f"{protocol.name}: {answer} (check {verdict.check}; spec {protocol.source.sha256[:12]})"
     outcomes = (search.outcome for search in verdict.explorations if search.outcome is not None)
     if verdict.answer is not Answer.HOLDS or bound_omission_probability(outcomes) is not None:
         yield f"  {verdict.reason}"
@@ -57,7 +59,7 @@ def _differ_only_in_given(first: Exploration, second: Exploration) -> bool:
 
     def comparison_key(search: Exploration) -> tuple[object, ...]:
         reached = search.outcome.reached if search.outcome is not None else None
-        caveats = [result.needs_old_messages for result in search.liveness if isinstance(result, RecoversResult)]
+        caveats = describe_conditions([search])
         return (
             replace(search.model, given=()),
             search.engine,
@@ -158,6 +160,7 @@ def _format_liveness(result: LivenessResult, measured: bool) -> Iterator[str]:
                 yield from _format_leads_to(result, duration)
             case BoundedResponseResult():
                 yield from _format_bounded_response(result, duration)
+                yield from _format_needs(result)
             case StaysResult():
                 yield from _format_stays(result, duration)
             case _:
@@ -174,11 +177,7 @@ def _format_recovers(result: RecoversResult, duration: str) -> Iterator[str]:
     states += " without older messages" * result.ignores_messages + " up to symmetry" * result.symmetric
     if result.holds:
         yield f"      the goal is reachable from all {states}"
-    if result.needs_old_messages:
-        yield "      but only if old messages can still arrive: losing them can leave a dead end"
-        yield from (f"        {number}. {step}" for number, step in enumerate(result.run_without_old_messages, 1))
-    elif result.needs_old_messages is None:
-        yield "      assuming that old messages can still arrive; whether it needs them is unknown"
+    yield from _format_needs(result)
     if result.failing_states:
         yield f"      the goal is unreachable from {result.failing_states:,} of {states}"
     if result.blocked_states:
@@ -188,6 +187,15 @@ def _format_recovers(result: RecoversResult, duration: str) -> Iterator[str]:
     raised = _format_raised_bounds(result.raised_by)
     capacity = f", channel capacity raised by {result.extra_capacity}" if result.extra_capacity else ""
     yield f"      after faults stop, {raised}{capacity}; engine: {result.engine}{duration}"
+
+
+def _format_needs(result: RecoversResult | BoundedResponseResult) -> Iterator[str]:
+    for need in result.needs:
+        if need.is_certain:
+            yield f"      but {need.describe()}: {describe_risk(need, has_deadline=result.claim.within is not None)}"
+            yield from (f"        {number}. {step}" for number, step in enumerate(need.run, 1))
+        else:
+            yield f"      {need.describe()}; whether it needs {'that' if need.inputs else 'them'} is unknown"
 
 
 def _format_down_processes(result: RecoversResult | BoundedResponseResult) -> Iterator[str]:

@@ -14,11 +14,11 @@ from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
     LeadsToResult,
     LivenessResult,
-    RecoversResult,
     StaysResult,
 )
 from oneleader.modelcheck.liveness.violations import describe_network_assumption
 from oneleader.modelcheck.render.blocked_run import format_blocked_run, suggest_for_bound
+from oneleader.modelcheck.render.conditions import describe_conditions, describe_risk
 from oneleader.modelcheck.render.labels import (
     describe_timers,
     format_property_list,
@@ -37,7 +37,15 @@ from oneleader.modelcheck.render.report import (
 )
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, PropertyResult, Result, Verdict
+from oneleader.modelcheck.search.verdict import (
+    STANDARD,
+    Answer,
+    Exploration,
+    PropertyResult,
+    Result,
+    Verdict,
+    collect_needs,
+)
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.immutable import immutable
@@ -89,7 +97,7 @@ def summarize(
     explorations = [exploration for verdict in verdicts for exploration in verdict.explorations]
     decisive = next(verdict for verdict in verdicts if verdict.answer is answer)
     blocked = _select_blocked_results(explorations)
-    caveat = _describe_old_message_caveat(explorations)
+    caveat = describe_conditions(explorations)
     reason = caveat if answer is Answer.HOLDS else decisive.reason
     if answer is Answer.VIOLATED:
         reason = format_violation(reason)
@@ -238,30 +246,6 @@ def _list_measurements(columns: dict[Column, list[Exploration]]) -> Iterator[str
                 yield f"{name}, {column.sizes}: {max(results, key=lambda result: result.latest or 0).describe()}"
 
 
-def _find_old_message_users(explorations: Sequence[Exploration]) -> dict[str, bool]:
-    """Return each `recovers` that holds and may need old messages, and whether it certainly does."""
-    users: dict[str, bool] = {}
-    violated = _find_properties(explorations, Result.VIOLATED)
-    for result in (result for exploration in explorations for result in exploration.liveness):
-        if (
-            isinstance(result, RecoversResult)
-            and result.needs_old_messages is not False
-            and result.claim.name not in violated
-        ):
-            users[result.claim.name] = users.get(result.claim.name, False) or bool(result.needs_old_messages)
-    return users
-
-
-def _describe_old_message_caveat(explorations: Sequence[Exploration]) -> str:
-    """Return the qualification of the verdict line, or an empty string if it needs none."""
-    users = _find_old_message_users(explorations)
-    clauses = []
-    for is_certain, condition in ((True, "only if"), (False, "assuming that")):
-        if names := [name for name, needs in users.items() if needs is is_certain]:
-            clauses.append(f"{join_words(names)}: {condition} old messages can still arrive")
-    return "; ".join(clauses)
-
-
 def _list_notes(columns: dict[Column, list[Exploration]], answer: Answer) -> Iterator[str]:
     explorations = [exploration for searches in columns.values() for exploration in searches]
     yield from (remark for exploration in explorations for remark in exploration.remarks)
@@ -272,16 +256,22 @@ def _list_notes(columns: dict[Column, list[Exploration]], answer: Answer) -> Ite
 
 
 def _list_caveats(explorations: Sequence[Exploration]) -> Iterator[str]:
-    users = _find_old_message_users(explorations)
-    for name, is_certain in users.items():
-        if is_certain:
-            yield f"{name} holds only if old messages can still arrive. Losing them can leave a dead end."
-        else:
-            yield f"{name} holds if old messages can still arrive. Whether it holds without them is unknown."
-    results = (result for exploration in explorations for result in exploration.liveness if result.claim.name in users)
-    if any(isinstance(result, RecoversResult) and result.run_without_old_messages for result in results):
+    needs_by_name = collect_needs(explorations)
+    deadlines = {
+        result.claim.name for search in explorations for result in search.liveness if result.claim.within is not None
+    }
+    for name, needs in needs_by_name.items():
+        for need in needs:
+            if need.is_certain:
+                risk = describe_risk(need, has_deadline=name in deadlines)
+                yield f"{name} holds {need.describe()}. {risk.capitalize()}."
+            else:
+                without = "such a call" if need.inputs and not need.has_old_messages else "them"
+                yield f"{name} holds if {need.describe_aids()}. Whether it holds without {without} is unknown."
+    all_needs = [need for needs in needs_by_name.values() for need in needs]
+    if any(need.run for need in all_needs):
         yield "To see a run to such a dead end, pass --verbose."
-    elif users:
+    elif any(not need.inputs for need in all_needs):
         yield "To look for such a dead end, pass --network 'loss, reordering', under which a lost message is gone."
 
 

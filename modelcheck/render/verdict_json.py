@@ -15,6 +15,7 @@ from oneleader.modelcheck.liveness.results import (
     StaysResult,
 )
 from oneleader.modelcheck.render.json_parts import (
+    convert_needs,
     network_part,
     sizes_of,
     spec_part,
@@ -46,6 +47,7 @@ from oneleader.modelcheck.search.verdict import (
     Exploration,
     PropertyResult,
     Verdict,
+    collect_needs,
 )
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.environment import step_of
@@ -77,6 +79,7 @@ def verdict_to_json(verdict: Verdict, beyond: DeepeningResult | None = None) -> 
                 stopped_by=[StoppedBy(what, bound) for (what, _), bound in coverage.stopped_by],
                 not_yet=[NeverTaken(label, line) for label, line in coverage.not_yet] or UNSET,
             ),
+            needs={name: convert_needs(needs) for name, needs in collect_needs(verdict.explorations).items()} or UNSET,
             beyond=UNSET if beyond is None else _convert_beyond(beyond),
         )
     )
@@ -170,6 +173,8 @@ def _convert_liveness(result: LivenessResult) -> Recovers | LeadsTo | Stays:
         common |= {"within_ms": result.limit, "latest_ms": latest, "times": list(result.timing)}
     elif result.holds:
         common["needs_old_messages"] = result.needs_old_messages
+    if result.holds:
+        common |= {"needs_inputs": result.needs_inputs, "needs": convert_needs(result.needs)}
     return Recovers(
         **common,
         raised_by=result.raised_by,

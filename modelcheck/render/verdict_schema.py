@@ -11,6 +11,7 @@ from oneleader.modelcheck.analysis.reductions import ALL, PARTIAL_ORDER, SYMMETR
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.render.json_parts import (
     Count,
+    NeedPart,
     NetworkPart,
     NotDecided,
     Part,
@@ -73,6 +74,17 @@ class Recovers(Part, kw_only=True):
             "Whether the property holds only if messages sent before faults stop can still arrive, although the "
             "network may lose them; null if that is unknown. Present if a `recovers` without `within` holds."
         ),
+    ] = UNSET
+    needs_inputs: Annotated[
+        bool | UnsetType | None,
+        with_description(
+            "Whether the property can fail if the application calls no input after faults stop; null if that is "
+            "unknown. Present if the property holds."
+        ),
+    ] = UNSET
+    needs: Annotated[
+        list[NeedPart] | UnsetType,
+        with_description("The conditions on which the property relies, all together. Present if it holds."),
     ] = UNSET
     gone: Annotated[
         Count,
@@ -342,6 +354,12 @@ class VerdictFile(Part):
     ]
     not_decided: NotDecided
     coverage: CoveragePart
+    needs: Annotated[
+        dict[str, list[NeedPart]] | UnsetType,
+        with_description(
+            "The conditions on which each `recovers` property relies in any model. Present only if there are any."
+        ),
+    ] = UNSET
     beyond: Annotated[
         BeyondPart | UnsetType,
         with_description("Present only on the last check, if `--for` was passed and all checks hold."),

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from enum import Enum, auto
 from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Outcome, Status
-from oneleader.modelcheck.liveness.results import LivenessResult
+from oneleader.modelcheck.liveness.needs import Need, merge_needs
+from oneleader.modelcheck.liveness.results import GoalResult, LivenessResult
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.traces.trace import Trace
@@ -101,6 +103,17 @@ class Exploration:
             *(result.stopped for result in self.liveness),
         ]
         return Status.CANCELLED in statuses
+
+
+def collect_needs(explorations: Sequence[Exploration]) -> dict[str, tuple[Need, ...]]:
+    """Return what each `recovers` needs in any of the models, unless it needs nothing or a model violates it."""
+    results = [result for exploration in explorations for result in exploration.liveness]
+    violated = {result.claim.name for result in results if result.is_violated}
+    needs: dict[str, tuple[Need, ...]] = {}
+    for result in results:
+        if isinstance(result, GoalResult) and result.needs and result.claim.name not in violated:
+            needs[result.claim.name] = merge_needs((*needs.get(result.claim.name, ()), *result.needs))
+    return needs
 
 
 @immutable

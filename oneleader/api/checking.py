@@ -16,6 +16,7 @@ from oneleader.api.errors import InputError, make_run, public, require_positive
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.liveness.needs import describe_needs
 from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.summary import summarize
@@ -25,7 +26,7 @@ from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
 from oneleader.modelcheck.search.no_compiler import count_python_states
 from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Verdict
+from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Verdict, collect_needs
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, property_names
 from oneleader.spec.diagnostics import suggest_name
 from oneleader.spec.immutable import immutable
@@ -67,6 +68,12 @@ class CheckResult(Result):
     def reason(self) -> str:
         """One sentence that explains the answer."""
         return next(verdict.reason for verdict in self.verdicts if verdict.answer is self._worst)
+
+    @property
+    def conditions(self) -> dict[str, str]:
+        """The `recovers` properties that rely on inputs or old messages, each with its condition in words."""
+        needs = collect_needs([exploration for verdict in self.verdicts for exploration in verdict.explorations])
+        return {name: describe_needs(own) for name, own in needs.items()}
 
     @property
     def not_decided(self) -> list[str]:

@@ -13,6 +13,7 @@ from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED
+from oneleader.modelcheck.render.conditions import qualify
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.render.state_graph import TooManyStatesError
 from oneleader.modelcheck.search.checks import Options
@@ -124,7 +125,9 @@ def check_setup(chosen: Setup, notify: ProgressCallback) -> SearchResult:
         notify("the safety properties hold; checking liveness")
         verdict = _check(chosen.protocol, chosen.check, options, ignore)
     trace = _first_trace(verdict)
-    headline = verdict.reason if trace is None or trace.violation is None else trace.violation.property
+    headline = (
+        qualify(verdict.reason, verdict) if trace is None or trace.violation is None else trace.violation.property
+    )
     return SearchResult(
         answer=verdict.answer.value,
         headline=headline,

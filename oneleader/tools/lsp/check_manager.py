@@ -16,6 +16,7 @@ from pygls.uris import to_fs_path
 
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.render import summarize_diagnostics
+from oneleader.tools.lsp.check_results import describe_answer
 from oneleader.tools.lsp.diagnostics import collect_diagnostics
 from oneleader.tools.lsp.lenses import explain_missing_check
 from oneleader.tools.lsp.responses import Document
@@ -103,7 +104,7 @@ class Checks:
             result = await self._workbench.check(document.reading.source.text, file, name, progress.report)
             self._results[key] = result
             verdict = result.verdict
-            message = f"{verdict.protocol}, check {name}: {verdict.answer.value}. {verdict.reason}"
+            message = f"{verdict.protocol}, check {name}: {describe_answer(verdict)}. {verdict.reason}"
             self._show_message(
                 message, types.MessageType.Info if verdict.answer is Answer.HOLDS else types.MessageType.Warning
             )

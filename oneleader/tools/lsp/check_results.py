@@ -6,6 +6,8 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from oneleader.modelcheck.liveness.needs import describe_needs
+from oneleader.modelcheck.render.json_parts import read_need
 from oneleader.modelcheck.render.verdict_schema import ExplorationPart, VerdictFile
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUORUM, QUORUMS_INTERSECT
@@ -36,6 +38,14 @@ def extract_findings(verdict: VerdictFile, reading: Analysis) -> tuple[Finding, 
         check = _locate_declaration(SymbolKind.CHECK, verdict.check, reading) or _locate_line(1, reading)
         return (Finding(check, verdict.reason),)
     return tuple(dict.fromkeys(results))
+
+
+def describe_answer(verdict: VerdictFile) -> str:
+    """Return the answer, with the conditions under which it holds."""
+    if verdict.answer is not Answer.HOLDS or not verdict.needs:
+        return verdict.answer.value
+    conditions = (f"{name}: {describe_needs(map(read_need, parts))}" for name, parts in verdict.needs.items())
+    return f"{verdict.answer.value} ({'; '.join(conditions)})"
 
 
 def _list_violations(part: ExplorationPart, reading: Analysis) -> Iterator[Finding]:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Span
 from oneleader.spec.types import NatType, find_numeric_type
+from oneleader.tools.lsp.check_results import describe_answer
 from oneleader.tools.lsp.document import Analysis
 from oneleader.tools.lsp.subprocesses import CheckOutput
 from oneleader.tools.lsp.symbols import SymbolKind
@@ -35,7 +36,7 @@ def iter_lenses(reading: Analysis, running: Collection[str], checked: Mapping[st
         known = result is not None and result.text == reading.source.text
         yield Lens(name.span, f"check {name}" + (" again" if known else ""), CHECK, name.text)
         if result is not None and known:
-            answer = result.verdict.answer.value
+            answer = describe_answer(result.verdict)
             shown = result.verdict.answer is Answer.VIOLATED and result.trace is not None
             title = f"{answer}: open the counterexample" if shown else answer
             yield Lens(name.span, title, EXPLORE if shown else CHECK, name.text)

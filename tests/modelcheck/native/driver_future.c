@@ -6,7 +6,7 @@ static void recover(const struct options *options, const struct graph *reached, 
 {
     struct graph *g = graph_new(options, 1, 1);
     struct recovery found;
-    if (graph_seed(g, reached, &gone, 1, phase) || graph_recover(g, phase, &found)) {
+    if (graph_seed(g, reached, &gone, 1, phase) || graph_recover(g, phase, 0, &found)) {
         graph_free(g); /* running out of memory is a valid outcome */
         return;
     }

@@ -1,0 +1,123 @@
+"""Find the help from outside the protocol that a recovery needs.
+
+A search for a goal may take steps that nothing forces a real cluster to take. These *aids* are each input, which the
+application need never call, and the delivery of old messages, which the network may have lost. A *need* is a minimal
+set of aids whose joint absence leaves a dead end, so a recovery needs at least one aid of each such set.
+
+An aid only adds steps, so withholding more aids never helps. The needs are therefore the prime clauses of a monotone
+function, which "dualize and advance" enumerates (Gunopulos and others, "Discovering all most specific sentences", ACM
+TODS 28(2), 2003). If no aid is needed, that takes one search.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+from functools import cache
+from typing import NamedTuple
+
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import OnInput, Protocol
+
+Aids = frozenset[str]
+"""Names of inputs, and possibly `OLD_MESSAGES`."""
+NO_AIDS: Aids = frozenset()
+OLD_MESSAGES = "old messages"
+"""The aid that messages sent before stabilization can still arrive. No input can have this name."""
+
+
+@immutable
+class Need:
+    """A set of aids of which a recovery needs at least one.
+
+    Attributes:
+        is_certain: Whether the goal is known to be missed without them. Otherwise a bound or a limit left that open.
+        run: The steps that lead to a dead end without them, if the engine provides any.
+    """
+
+    aids: Aids
+    is_certain: bool = True
+    run: tuple[str, ...] = ()
+
+    @property
+    def inputs(self) -> list[str]:
+        return sorted(self.aids - {OLD_MESSAGES})
+
+    @property
+    def has_old_messages(self) -> bool:
+        return OLD_MESSAGES in self.aids
+
+    def describe(self) -> str:
+        """Return the condition as a clause, such as "only if old messages can still arrive"."""
+        return f"{'only if' if self.is_certain else 'assuming that'} {self.describe_aids()}"
+
+    def describe_aids(self) -> str:
+        options = ["old messages can still arrive"] if self.has_old_messages else []
+        if self.inputs:
+            options.append(f"the application calls the input {' or '.join(f'`{name}`' for name in self.inputs)}")
+        return " or ".join(options)
+
+
+class Attempt(NamedTuple):
+    """Whether the goal is reached without some aids, or None if that is unknown, and a run that misses it."""
+
+    holds: bool | None
+    run: tuple[str, ...] = ()
+
+
+def list_inputs(protocol: Protocol) -> Aids:
+    """Return the names of the inputs of all process types."""
+    return frozenset(handler.event.name for handler in protocol.handlers if isinstance(handler.event, OnInput))
+
+
+def find_needs(aids: Aids, try_without: Callable[[Aids], Attempt]) -> tuple[Need, ...]:
+    """Return the needs of a goal that is reached with all `aids`. `try_without` searches without some of them.
+
+    A search has confirmed every way of meeting all the returned needs, even if some attempts were inconclusive.
+    """
+    attempt = cache(try_without)
+    dispensable = [NO_AIDS]
+
+    def can_withhold(withheld: Aids) -> bool:
+        if any(withheld <= known for known in dispensable):
+            return True
+        if attempt(withheld).holds:
+            dispensable.append(withheld)
+        return withheld in dispensable
+
+    needs = []
+    candidates = [NO_AIDS]  # The minimal sets of aids that meet all the needs so far.
+    while (granted := next((some for some in candidates if not can_withhold(aids - some)), None)) is not None:
+        withheld = aids - granted
+        for aid in sorted(withheld):
+            if not can_withhold(withheld - {aid}):
+                withheld -= {aid}
+        needs.append(Need(withheld, attempt(withheld).holds is False, attempt(withheld).run))
+        extended = {some if some & withheld else some | {aid} for some in candidates for aid in withheld}
+        candidates = sorted((some for some in extended if not any(other < some for other in extended)), key=sorted)
+    return merge_needs(needs)
+
+
+def merge_needs(needs: Iterable[Need]) -> tuple[Need, ...]:
+    """Return the needs that no other one implies, starting with those that are certain."""
+    kept: list[Need] = []
+    for need in sorted(needs, key=lambda need: (not need.is_certain, len(need.aids), need.inputs, not need.run)):
+        if not any(other.aids <= need.aids for other in kept):
+            kept.append(need)
+    return tuple(kept)
+
+
+def rename_inputs(needs: Iterable[Need], names: Mapping[str, str]) -> tuple[Need, ...]:
+    """Return the needs with other names for some inputs."""
+    return merge_needs(replace(need, aids=frozenset(names.get(aid, aid) for aid in need.aids)) for need in needs)
+
+
+def describe_needs(needs: Iterable[Need]) -> str:
+    """Return the conditions as one phrase, which is empty if there are none."""
+    return ", and ".join(need.describe() for need in needs)
+
+
+def summarize_certainty(needs: Iterable[Need]) -> bool | None:
+    """Return whether any of the needs is real, or None if that is unknown."""
+    certainties = {need.is_certain for need in needs}
+    return None if certainties == {False} else bool(certainties)

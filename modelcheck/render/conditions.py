@@ -1,0 +1,30 @@
+"""State the conditions under which a positive verdict holds. See `modelcheck.liveness.needs`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from oneleader.modelcheck.liveness.needs import Need, describe_needs
+from oneleader.modelcheck.render.layout import join_words
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict, collect_needs
+
+
+def describe_conditions(explorations: Sequence[Exploration]) -> str:
+    """Return the conditions under which the `recovers` properties hold, or an empty string if there are none."""
+    names_by_condition: dict[str, list[str]] = {}
+    for name, needs in collect_needs(explorations).items():
+        names_by_condition.setdefault(describe_needs(needs), []).append(name)
+    return "; ".join(f"{join_words(names)}: {condition}" for condition, names in names_by_condition.items())
+
+
+def qualify(text: str, verdict: Verdict) -> str:
+    """Append the conditions of a positive verdict to a text that states it."""
+    conditions = describe_conditions(verdict.explorations) if verdict.answer is Answer.HOLDS else ""
+    return f"{text} ({conditions})" if conditions else text
+
+
+def describe_risk(need: Need, *, has_deadline: bool) -> str:
+    """Say what can happen if a certain need is not met."""
+    if not need.inputs:
+        return "losing them can leave a dead end"
+    return f"otherwise a run can {'miss the deadline' if has_deadline else 'reach a dead end'}"
