@@ -5,9 +5,11 @@ from __future__ import annotations
 from typing import Annotated, Any, Literal
 
 from oneleader.modelcheck.render.json_parts import (
+    NeedPart,
     NotDecided,
     Part,
     SpecPart,
+    convert_needs,
     one_of,
     spec_part,
     to_builtins,
@@ -22,6 +24,7 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import SpecChange, find_missing_confirmation
 
 VerdictFile = Annotated[dict[str, Any], with_schema("verdict.schema.json")]
+Needs = Annotated[list[NeedPart], with_description("The conditions on which the election of a leader relies.")]
 
 
 class CarriedPart(Part):
@@ -48,6 +51,7 @@ class ClusterPart(Part):
     violated: Annotated[str, with_description("The violated property; otherwise empty.")]
     spec: Annotated[str, with_description("The combined spec of the mixed cluster.")]
     verdict: VerdictFile
+    needs: Needs
 
 
 class ProofPart(Part):
@@ -85,6 +89,7 @@ class UpgradeFile(Part):
     ]
     proof: Annotated[ProofPart | None, with_description("null unless `--prove` was passed.")]
     not_decided: NotDecided
+    needs: Needs
 
 
 def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
@@ -109,6 +114,7 @@ def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
             stopped=stopped,
             proof=None if upgrade.proof is None else _convert_proof(upgrade.proof),
             not_decided=upgrade.not_decided,
+            needs=convert_needs(upgrade.needs),
         )
     )
 
@@ -132,4 +138,5 @@ def _convert_scenario(scenario: ScenarioResult) -> ClusterPart:
         get_violated_property(scenario),
         scenario.mixed.protocol.source.text,
         verdict_to_json(scenario.verdict),
+        convert_needs(scenario.needs),
     )

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import assert_never
 
+from oneleader.modelcheck.liveness.needs import Need, describe_needs
 from oneleader.modelcheck.render.labels import label_property
 from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.search.verdict import Answer, collect_needs
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD
@@ -38,7 +39,7 @@ def _summarize_unchecked(upgrade: Upgrade) -> str:
 
 def _describe_rollout(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
     failing = upgrade.violated_scenario
-    yield f"{old} -> {new}: {format_answer(upgrade, old, new)}"
+    yield f"{old} -> {new}: {format_answer(upgrade, old, new)}{format_condition(upgrade.needs)}"
     if failing is not None:
         yield from (f"  {line}" for line in _describe_violation(upgrade, failing, old, new))
     if (upgrade.old.name, identity(upgrade.old)) == (upgrade.new.name, identity(upgrade.new)):
@@ -71,7 +72,7 @@ def _describe_full_restart(upgrade: Upgrade, old: str, new: str) -> Iterator[str
         Answer.VIOLATED: "unsafe, even with a full-cluster restart",
         Answer.UNKNOWN: "unknown",
     }
-    yield f"{old} -> {new}: {answers[upgrade.answer]}"
+    yield f"{old} -> {new}: {answers[upgrade.answer]}{format_condition(upgrade.needs)}"
     succession, model = upgrade.rolling.mixed.succession, upgrade.rolling.decisive.model
     yield from (f"  {line}" for line in _describe_restart_result(upgrade.rolling, old, new))
     if get_violated_property(upgrade.rolling) not in ("", SOMEBODY_CAN_LEAD) and (
@@ -81,6 +82,11 @@ def _describe_full_restart(upgrade: Upgrade, old: str, new: str) -> Iterator[str
     yield f"  {_describe_durable_state(succession)}"
     yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
     yield from (f"  {line}" for line in _describe_scenario("full-cluster restart", upgrade.rolling))
+
+
+def format_condition(needs: Sequence[Need]) -> str:
+    """Return the text to append to a positive answer, which is empty if an election needs nothing."""
+    return f" (a leader can be elected {describe_needs(needs)})" if needs else ""
 
 
 def format_answer(upgrade: Upgrade, old: str, new: str) -> str:
@@ -136,7 +142,7 @@ def _suggest_begin(name: str) -> str:
 def _describe_restart_result(stopped: ScenarioResult, old: str, new: str) -> Iterator[str]:
     match stopped.answer:
         case Answer.HOLDS:
-            yield "a full-cluster restart is safe and preserves the order of tokens:"
+            yield f"a full-cluster restart is safe and preserves the order of tokens{format_condition(stopped.needs)}:"
             yield (
                 f"  1. run `oneleader generate {new} --upgrades {old}` (or `bundle`), and install the result on "
                 "all hosts"
@@ -193,7 +199,8 @@ def _describe_compatibility(succession: SpecChange, old: str, new: str) -> Itera
 
 def _describe_scenario(label: str, result: ScenarioResult) -> Iterator[str]:
     for search in result.verdict.explorations:
-        yield f"{label}: {search.answer.value}"
+        condition = format_condition(result.needs) if collect_needs([search]) else ""
+        yield f"{label}: {search.answer.value}{condition}"
         yield f"  {describe_sizes(search.model)}, {describe_bounds(search.model)}: {search.reason}"
         if search.outcome is not None:
             orbits = " up to symmetry" if search.symmetric else ""

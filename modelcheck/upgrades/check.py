@@ -6,12 +6,13 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import REBASED
+from oneleader.modelcheck.liveness.needs import Need, merge_needs, rename_inputs
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict, collect_needs
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, World, build_mixed_cluster
+from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, MixedCluster, World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.immutable import immutable
@@ -39,6 +40,12 @@ class ScenarioResult:
     @property
     def trace(self) -> Trace | None:
         return self.decisive.trace
+
+    @property
+    def needs(self) -> tuple[Need, ...]:
+        """What the election of a leader relies on, with the names that the two specs give their inputs."""
+        needs = collect_needs(self.verdict.explorations).get(SOMEBODY_CAN_LEAD, ())
+        return rename_inputs(needs, {merged: own for own, merged in self.mixed.renaming.requests.items()})
 
 
 @immutable
@@ -84,6 +91,11 @@ class Upgrade:
     def scenarios(self) -> tuple[ScenarioResult, ...]:
         """The results that determine the overall answer."""
         return tuple(result for result in (self.rolling, self.back, self.freely) if result is not None)
+
+    @property
+    def needs(self) -> tuple[Need, ...]:
+        """What the election of a leader relies on in any of the `scenarios`."""
+        return merge_needs(need for result in self.scenarios for need in result.needs)
 
     @property
     def violated_scenario(self) -> ScenarioResult | None:

@@ -15,9 +15,10 @@ from oneleader.codegen.python.package import Follows
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.liveness.needs import describe_needs
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.modelcheck.upgrades.check import Upgrade, check_upgrade
+from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import World
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -69,8 +70,10 @@ def _require_safe_upgrade(
         print("oneleader: nothing was written: the upgrade check was interrupted", file=sys.stderr)
         raise Exit(EXIT_STATUS[result.answer])
     if result.rolling.answer is Answer.HOLDS and not result.is_restart_only:
+        _warn_of_needs(result.rolling)
         return VerifiedUpgrade((succession, True), result.answer is Answer.HOLDS)
     if stopped is not None and stopped.answer is Answer.HOLDS:
+        _warn_of_needs(stopped)
         return VerifiedUpgrade((succession, False), False)
     unknown = f"is not known to be safe ({result.rolling.decisive.reason})"
     outcome = "can elect two leaders, or none" if result.answer is Answer.VIOLATED else unknown
@@ -81,6 +84,12 @@ def _require_safe_upgrade(
         file=sys.stderr,
     )
     raise Exit(EXIT_STATUS[result.answer])
+
+
+def _warn_of_needs(scenario: ScenarioResult) -> None:
+    if scenario.needs:
+        condition = describe_needs(scenario.needs)
+        print(f"oneleader: warning: in this upgrade, a leader can be elected {condition}", file=sys.stderr)
 
 
 def _check_upgrade(old: Protocol, new: Protocol, world: World, options: Options) -> Upgrade:
