@@ -10,6 +10,7 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import combinations, product
 from typing import NamedTuple
 
@@ -18,8 +19,9 @@ from numpy.typing import NDArray
 
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
-from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult
+from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, check_with_needs
 from oneleader.modelcheck.liveness.elections import CUT, ELECTS, IN_OFFICE, Elections, explore_elections
+from oneleader.modelcheck.liveness.needs import NO_AIDS, Aids
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.engine import NumberOverflowError
@@ -69,9 +71,9 @@ class NativeEngine:
     plain: ReferenceEngine = field(init=False)
     _stack: ExitStack = field(default_factory=ExitStack)
     _known: dict[tuple[int, ...], Elections | None] = field(default_factory=dict)
-    _stopped: dict[tuple[int, ...], Status | None] = field(default_factory=dict)
+    _stopped: dict[tuple[tuple[int, ...], bool], Status | None] = field(default_factory=dict)
     _spent: dict[tuple[int, ...], float] = field(default_factory=dict)
-    _sides: dict[tuple[tuple[int, ...], Side], Bits] = field(default_factory=dict)
+    _sides: dict[tuple[tuple[int, ...], Side, Aids], Bits] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self.plain = ReferenceEngine(
@@ -86,29 +88,36 @@ class NativeEngine:
 
     def __call__(self, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
         """Check one scenario; see `modelcheck.fault_tolerance.scenarios.Survives`."""
-        began = time.monotonic()
         crashes = any(fault.kind is FaultKind.CRASH for fault in protocol.faults)
         if crashes or protocol.leader is None or not scenario.sides:
             return self.plain(protocol, sizes, scenario)
-        if self.plain.never_elects(sizes, scenario):
-            return self.plain(protocol, sizes, scenario)
+        return check_with_needs(protocol, partial(self._check, sizes, scenario))
+
+    def _check(self, sizes: tuple[int, ...], scenario: Scenario, withheld: Aids) -> ScenarioResult:
+        began = time.monotonic()
+        if self.plain.never_elects(sizes, scenario, withheld):
+            return self.plain.check(sizes, scenario, withheld)
         result: _ScenarioResult | None = None
         states = 0
-        if sizes not in self._stopped:
+        # A search without inputs that reaches a limit must not cost the other scenarios their answers.
+        key = sizes, bool(withheld)
+        if key not in self._stopped:
             try:
                 space = self._explore(sizes)
                 if space is None:
-                    return self.plain(protocol, sizes, scenario)
-                result = self._check_scenario(space, sizes, scenario)
+                    return self.plain.check(sizes, scenario, withheld)
+                result = self._check_scenario(space, sizes, scenario, withheld)
                 states = space.states
             except SearchStoppedError as stop:
-                self._stopped[sizes] = stop.status
+                self._stopped[key] = stop.status
             except StateLimitError:
-                self._stopped[sizes] = None
-        answer, winners, reason = result or (Answer.UNKNOWN, (), self._describe_stop(self._stopped[sizes]))
+                self._stopped[key] = None
+        if self._stopped.get(key) is Status.CANCELLED:
+            self._stopped[sizes, False] = Status.CANCELLED
+        answer, winners, reason = result or (Answer.UNKNOWN, (), self._describe_stop(self._stopped[key]))
         elapsed = time.monotonic() - began
         self._spent[sizes] = self._spent.get(sizes, 0.0) + elapsed
-        is_interrupted = self._stopped.get(sizes) is Status.CANCELLED
+        is_interrupted = self._stopped.get(key) is Status.CANCELLED
         return ScenarioResult(scenario, answer, winners, states, elapsed, reason, is_interrupted=is_interrupted)
 
     def _describe_stop(self, status: Status | None) -> str:
@@ -139,32 +148,36 @@ class NativeEngine:
                 raise SearchStoppedError(Status.MEMORY) from None
         return self._known[sizes]
 
-    def _compute_side_flags(self, space: Elections, sizes: tuple[int, ...], side: Side) -> Bits:
+    def _compute_side_flags(self, space: Elections, sizes: tuple[int, ...], side: Side, withheld: Aids) -> Bits:
         """Return the ELECTS, IN_OFFICE and CUT flags of a side for each state.
 
         Raises SearchStoppedError or StateLimitError.
         """
-        key = sizes, side
+        if withheld and not ((flags := self._compute_side_flags(space, sizes, side, NO_AIDS)) & ELECTS).any():
+            return flags  # This side never elects, even with inputs.
+        key = sizes, side, withheld
         if key not in self._sides:
             spent = self._spent.get(sizes, 0.0)
             if self.seconds and spent > self.seconds:
                 raise SearchStoppedError(Status.TIME)
-            if self.states and space.explored_states > self.states:
+            if self.states and not withheld and space.explored_states > self.states:
                 raise StateLimitError
             space.limits = replace(space.limits, seconds=self.seconds - spent if self.seconds else 0.0)
             try:
-                self._sides[key] = space.compute_flags(side)
+                self._sides[key] = space.compute_flags(side, withheld)
             except MemoryError:
                 raise SearchStoppedError(Status.MEMORY) from None
         return self._sides[key]
 
-    def _check_scenario(self, space: Elections, sizes: tuple[int, ...], scenario: Scenario) -> _ScenarioResult:
+    def _check_scenario(
+        self, space: Elections, sizes: tuple[int, ...], scenario: Scenario, withheld: Aids
+    ) -> _ScenarioResult:
         """Return the answer, the winning sides and the reason. Raises SearchStoppedError or StateLimitError."""
         winning = set(range(len(scenario.sides)))
         states = space.states
         kept_at, stuck_at = np.zeros(states, np.bool_), np.zeros(states, np.bool_)
         for sides in permute_sides(space.model.protocol, space.model.names, scenario.sides):
-            bits = [self._compute_side_flags(space, sizes, side) for side in sides]
+            bits = [self._compute_side_flags(space, sizes, side, withheld) for side in sides]
             electing = [(flags & ELECTS) > 0 for flags in bits]
             # A current leader counts only on a side that can elect from the initial state, which is state 0.
             office = [((flags & IN_OFFICE) > 0) & bool(flags[0] & ELECTS) for flags in bits]

@@ -12,12 +12,21 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import Enum
+from functools import partial
 from typing import NamedTuple
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.fault_tolerance.isolation import never_elects
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
-from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, describe_group
+from oneleader.modelcheck.fault_tolerance.scenarios import (
+    Answer,
+    Scenario,
+    ScenarioResult,
+    check_with_needs,
+    describe_group,
+)
+from oneleader.modelcheck.liveness.model_preparation import remove_inputs
+from oneleader.modelcheck.liveness.needs import NO_AIDS, Aids
 from oneleader.modelcheck.semantics.explore import list_valid_targets, pause_garbage_collector
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, State, Step, StepKind
@@ -82,21 +91,26 @@ class ReferenceEngine:
     _models: dict[tuple[int, ...], Model] = field(default_factory=dict)
     _reachable: dict[tuple[int, ...], list[State]] = field(default_factory=dict)
     _spent: dict[tuple[int, ...], float] = field(default_factory=dict)
-    _looked_at: Counter[tuple[int, ...]] = field(default_factory=Counter)
-    _never_electing: dict[tuple[tuple[int, ...], str], bool] = field(default_factory=dict)
+    _looked_at: Counter[tuple[tuple[int, ...], bool]] = field(default_factory=Counter)
+    _never_electing: dict[tuple[tuple[int, ...], str, Aids], bool] = field(default_factory=dict)
 
     def __call__(self, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
         """Check one scenario; see `modelcheck.fault_tolerance.scenarios.Survives`."""
         assert protocol is self.protocol
+        return check_with_needs(protocol, partial(self.check, sizes, scenario))
+
+    def check(self, sizes: tuple[int, ...], scenario: Scenario, withheld: Aids) -> ScenarioResult:
+        """Check one scenario without some inputs. Searches that withhold any have their own budget of steps."""
         began = self.clock()
+        budget = sizes, bool(withheld)
         deadline = began + self.seconds - self._spent.get(sizes, 0.0) if self.seconds else math.inf
 
         def expired() -> bool:
-            self._looked_at[sizes] += 1
-            return self.clock() > deadline or self._is_over_step_limit(sizes)
+            self._looked_at[budget] += 1
+            return self.clock() > deadline or self._is_over_step_limit(budget)
 
         try:
-            result = self._check_scenario(sizes, scenario, expired)
+            result = self._check_scenario(sizes, scenario, expired, withheld)
         except BudgetExceededError:
             step_limit_reason = f"the limit of {self.most:,} steps was reached"
             result = _ScenarioResult(
@@ -104,7 +118,7 @@ class ReferenceEngine:
                 (),
                 0,
                 step_limit_reason
-                if self._is_over_step_limit(sizes)
+                if self._is_over_step_limit(budget)
                 else f"the time limit of {self.seconds:g} s was reached",
             )
         elapsed = self.clock() - began
@@ -119,7 +133,7 @@ class ReferenceEngine:
         return self._models[sizes]
 
     def _check_scenario(
-        self, sizes: tuple[int, ...], scenario: Scenario, expired: Callable[[], bool]
+        self, sizes: tuple[int, ...], scenario: Scenario, expired: Callable[[], bool], withheld: Aids
     ) -> _ScenarioResult:
         """Return the answer, the winning sides, the number of states examined and the reason.
 
@@ -131,9 +145,9 @@ class ReferenceEngine:
             return _ScenarioResult(Answer.DOES_NOT, (), 0, "the spec has no `leader` declaration")
         if start is None:
             return _ScenarioResult(Answer.UNKNOWN, (), 0, "initialization fails")
-        searches = [ElectionSearch(self._further(sizes), side, expired) for side in scenario.sides]
+        searches = [ElectionSearch(self._further(sizes), side, expired, withheld) for side in scenario.sides]
         initial_views = [impose_scenario(model, start, search.side) for search in searches]
-        if self.never_elects(sizes, scenario):
+        if self.never_elects(sizes, scenario, withheld):
             return _ScenarioResult(
                 Answer.DOES_NOT, (), 0, "no leader can be elected from the initial state, regardless of the bounds"
             )
@@ -172,25 +186,25 @@ class ReferenceEngine:
             return _ScenarioResult(Answer.KEEPS, winners, len(states), reason)
         return _ScenarioResult(Answer.SURVIVES, winners, len(states), f"a leader can be elected from each {of_all}")
 
-    def _is_over_step_limit(self, sizes: tuple[int, ...]) -> bool:
-        return 0 < self.most < self._looked_at[sizes]
+    def _is_over_step_limit(self, budget: tuple[tuple[int, ...], bool]) -> bool:
+        return 0 < self.most < self._looked_at[budget]
 
-    def never_elects(self, sizes: tuple[int, ...], scenario: Scenario) -> bool:
+    def never_elects(self, sizes: tuple[int, ...], scenario: Scenario, withheld: Aids = NO_AIDS) -> bool:
         """Return True if no side can ever elect from the initial state, regardless of bounds, or False if unproved."""
         model = self.build_model(sizes)
         start = take_initial_step(model).state
         if start is None:
             return True
         sides = [(side, impose_scenario(model, start, side)) for side in scenario.sides]
-        return all(self._never_elects_cached(model, side, first) for side, first in sides)
+        return all(self._never_elects_cached(model, side, first, withheld) for side, first in sides)
 
-    def _never_elects_cached(self, model: Model, side: frozenset[Name], first: RestrictedState) -> bool:
+    def _never_elects_cached(self, model: Model, side: frozenset[Name], first: RestrictedState, withheld: Aids) -> bool:
         """Call `never_elects` on the initial state. It is slow for large clusters, so symmetric sides share a
         result.
         """
-        key = (model.sizes, describe_group(self.protocol, side))
+        key = (model.sizes, describe_group(self.protocol, side), withheld)
         if key not in self._never_electing:
-            self._never_electing[key] = never_elects(model, side, first.state)
+            self._never_electing[key] = never_elects(remove_inputs(model, withheld), side, first.state)
         return self._never_electing[key]
 
     def _explore(self, model: Model, expired: Callable[[], bool]) -> list[State]:
@@ -267,10 +281,13 @@ class BudgetExceededError(Exception):
 class ElectionSearch:
     """A search for elections on one side of a scenario, with results memoized across start states."""
 
-    def __init__(self, model: Model, side: frozenset[Name], expired: Callable[[], bool] = lambda: False) -> None:
+    def __init__(
+        self, model: Model, side: frozenset[Name], expired: Callable[[], bool] = lambda: False, withheld: Aids = NO_AIDS
+    ) -> None:
         self.model = model
         self.side = side
         self.expired = expired
+        self.withheld = withheld
         self._known: dict[RestrictedState, ElectionOutcome] = {}
 
     def find_election(self, start: RestrictedState) -> ElectionOutcome:
@@ -329,8 +346,9 @@ class ElectionSearch:
             yield ElectionOutcome.YES if token is not None and token > before.floor else after
 
     def _is_allowed(self, step: Step) -> bool:
-        """Return whether a step is a non-fault step of a process on this side."""
-        return step.kind in GOING_ON and step.process in self.side
+        """Return whether a step is a non-fault step of a process on this side, other than a withheld input."""
+        is_withheld = step.kind is StepKind.INPUT and step.name in self.withheld
+        return step.kind in GOING_ON and step.process in self.side and not is_withheld
 
     def _restrict(self, state: State, floor: int) -> RestrictedState:
         """Drop the messages addressed outside the side, and the leadership history, which `floor` summarizes."""

@@ -30,6 +30,8 @@ a reachable state with the scenario imposed, from which it can elect with a stil
 therefore cannot step into a dead end, and a single election that relies on a crashed process's in-flight vote is not
 enough.
 
+Nothing forces the application to call an input, so a positive answer names the inputs that it needs.
+
 Surviving does not imply that an election *will* happen, or how soon: messages and timeouts can be scheduled
 adversarially forever (Fischer, Lynch and Paterson, "Impossibility of distributed consensus with one faulty process",
 Journal of the ACM 32(2), 1985). Election time is measured, not proved.
@@ -38,9 +40,11 @@ Journal of the ACM 32(2), 1985). Election time is measured, not proved.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from enum import Enum
 from itertools import product
 
+from oneleader.modelcheck.liveness.needs import NO_AIDS, Aids, Attempt, Need, find_needs, list_inputs
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import ProcessKind, Protocol
@@ -92,6 +96,34 @@ class ScenarioResult:
     """Whether a positive answer holds with no bound on terms."""
     is_interrupted: bool = False
     """Whether the answer is unknown because of Ctrl-C."""
+    needs: tuple[Need, ...] = ()
+    """The inputs on which a positive answer relies."""
+
+
+SURVIVED = (Answer.SURVIVES, Answer.KEEPS)
+
+
+def check_with_needs(protocol: Protocol, check: Callable[[Aids], ScenarioResult]) -> ScenarioResult:
+    """Check a scenario, and find the inputs that a positive answer needs. `check` withholds the given inputs."""
+    result = check(NO_AIDS)
+    inputs = list_inputs(protocol)
+    if result.answer not in SURVIVED or not inputs:
+        return result
+    retries: dict[Aids, ScenarioResult] = {}
+
+    def try_without(withheld: Aids) -> Attempt:
+        if any(retry.is_interrupted for retry in retries.values()):
+            return Attempt(None)
+        answer = retries.setdefault(withheld, check(withheld)).answer
+        return Attempt(None if answer is Answer.UNKNOWN else answer in SURVIVED)
+
+    needs = find_needs(inputs, try_without)
+    if interrupted := [retry for retry in retries.values() if retry.is_interrupted]:
+        return interrupted[0]
+    # If only a further input can replace a leader, the cluster merely keeps that leader.
+    weakest = next((retry for retry in retries.values() if retry.answer is Answer.KEEPS), result)
+    seconds = result.seconds + sum(retry.seconds for retry in retries.values())
+    return replace(result, answer=weakest.answer, reason=weakest.reason, seconds=seconds, needs=needs)
 
 
 Survives = Callable[[Protocol, tuple[int, ...], Scenario], ScenarioResult]

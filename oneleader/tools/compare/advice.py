@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from oneleader.modelcheck.liveness.needs import describe_needs, merge_needs
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.tools.compare.number_format import format_availability, format_count, format_size
 from oneleader.tools.compare.result import PROVED, Comparison, SizeResult
@@ -22,8 +23,16 @@ def recommend(comparison: Comparison) -> str:
     if any(size.explored.answer is Answer.VIOLATED or size.tolerance.split_brain for size in sizes):
         return ""
     if len(comparison.placements) > 1:
-        return _recommend_placement(comparison)
-    return _recommend_size(comparison) if len(sizes) > 1 else ""
+        advice = _recommend_placement(comparison)
+    else:
+        advice = _recommend_size(comparison) if len(sizes) > 1 else ""
+    condition = describe_condition(comparison)
+    return f"{advice} A leader can be elected {condition}." if advice and condition else advice
+
+
+def describe_condition(comparison: Comparison) -> str:
+    """Return the condition on which the fault tolerance of any size relies, or an empty string."""
+    return describe_needs(merge_needs(need for size in comparison.of_sizes for need in size.tolerance.needs))
 
 
 def _recommend_size(comparison: Comparison) -> str:

@@ -6,6 +6,7 @@ import csv
 import io
 import math
 
+from oneleader.modelcheck.liveness.needs import describe_needs
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.number_format import partition
 from oneleader.tools.compare.result import Comparison, SizeResult
@@ -53,6 +54,7 @@ def _build_row(protocol: Protocol, result: SizeResult) -> dict[str, Cell]:
         "states": result.explored.states,
         "check": result.explored.answer.value,
         "proof": result.proof.status,
+        "tolerance_condition": describe_needs(tolerance.needs),
     }
 
 

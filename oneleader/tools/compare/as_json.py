@@ -11,11 +11,13 @@ from oneleader.modelcheck.render.json_parts import (
     Count,
     GivenPart,
     Hash,
+    NeedPart,
     Part,
     Positive,
     Seconds,
     Share,
     Sizes,
+    convert_needs,
     one_of,
     to_builtins,
     with_description,
@@ -76,6 +78,7 @@ class ScenarioPart(Part):
     seconds: Seconds
     reason: Annotated[str, with_description("How the answer was obtained, or why it is unknown.")]
     proved: Annotated[bool, with_description("Whether the scenario is proved to be tolerated, with no bound on terms.")]
+    needs: Annotated[list[NeedPart], with_description("The conditions on which a positive answer relies.")]
 
 
 Largest = Annotated[
@@ -175,6 +178,9 @@ class CheckPart(Part):
     ]
     engine: str
     seconds: Seconds
+    needs: Annotated[
+        dict[str, list[NeedPart]], with_description("The conditions on which each `recovers` property relies.")
+    ]
 
 
 class ProofPart(Part):
@@ -342,6 +348,7 @@ def _convert_size(result: SizeResult) -> SizePart:
             symmetry=explored.symmetry,
             engine=explored.engine,
             seconds=round(explored.seconds, 3),
+            needs={name: convert_needs(needs) for name, needs in explored.needs.items()},
         ),
         proof=ProofPart(proof.status, proof.reason or None, proof.solver or None),
     )
@@ -370,6 +377,7 @@ def _convert_scenario(result: ScenarioResult) -> ScenarioPart:
         seconds=round(result.seconds, 3),
         reason=result.reason,
         proved=result.is_proved,
+        needs=convert_needs(result.needs),
     )
 
 

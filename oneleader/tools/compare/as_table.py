@@ -10,6 +10,7 @@ from rich.console import Group, RenderableType
 from rich.table import Table
 from rich.text import Text
 
+from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.immutable import immutable
@@ -25,7 +26,6 @@ from oneleader.tools.compare.number_format import (
     partition,
 )
 from oneleader.tools.compare.result import Comparison, SizeResult
-from oneleader.tools.compare.tolerance import SURVIVED
 from oneleader.tools.compare.trials import Elections, IdleStatistics
 from oneleader.tools.compare.write_latency import Writes
 from oneleader.tools.tune.estimates import Estimate

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import field, replace
 
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.liveness.needs import Need
 from oneleader.modelcheck.native.build import UNOPTIMISED, CompilerNotFoundError
 from oneleader.modelcheck.native.precompile import can_start_build
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.lookahead import precompile_size
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.search.verdict import Answer, collect_needs
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
@@ -27,7 +29,7 @@ class CheckSummary:
     """The result of model checking one size.
 
     `states` counts the explored states, after the symmetry reduction that `symmetry` describes. `is_whole` is true if
-    the search covered every state within the bounds.
+    the search covered every state within the bounds. `needs` has the conditions of the `recovers` properties, by name.
     """
 
     states: int
@@ -37,6 +39,7 @@ class CheckSummary:
     answer: Answer
     reason: str
     seconds: float
+    needs: Mapping[str, tuple[Need, ...]] = field(default_factory=dict)
 
 
 def _build_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> list[Model]:
@@ -84,4 +87,5 @@ def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Op
         worst.answer,
         worst.reason,
         outcome.seconds if outcome is not None else 0.0,
+        collect_needs(explorations),
     )

@@ -6,11 +6,12 @@ intervals do not overlap.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from itertools import pairwise
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
-from oneleader.modelcheck.fault_tolerance.scenarios import describe_scenario
+from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, describe_scenario
+from oneleader.modelcheck.liveness.needs import describe_needs
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -68,16 +69,24 @@ def _list_size_warnings(protocol: Protocol, size: SizeResult) -> Iterator[str]:
             f"{name}: split brain in the partition {describe_scenario(protocol, case.scenario)}: "
             f"{_name_sides(case.winners)} can elect a leader"
         )
+    if needs := size.tolerance.needs:
+        cases = [case for case in (*size.tolerance.crashes, *size.tolerance.partitions) if case.needs]
+        yield f"{name}: with {_list_examples(protocol, cases)}, a leader can be elected {describe_needs(needs)}"
+    for claim, needs in size.explored.needs.items():
+        yield f"{name}: {claim} holds {describe_needs(needs)}"
     keeping_leader = [case for case in size.tolerance.crashes if case.answer is Survival.KEEPS]
     if keeping_leader:
-        examples = join_words([describe_scenario(protocol, case.scenario) for case in keeping_leader[:3]])
-        more = f" (and {len(keeping_leader) - 3} more)" if len(keeping_leader) > 3 else ""
         yield (
-            f"{name}: with {examples}{more}, some states keep their current leader, and no way was found "
-            "to replace that leader while it is running"
+            f"{name}: with {_list_examples(protocol, keeping_leader)}, some states keep their current leader, and no "
+            "way was found to replace that leader while it is running"
         )
     if size.problem:
         yield f"{name}: failover and message load were not measured: {size.problem}"
+
+
+def _list_examples(protocol: Protocol, cases: Sequence[ScenarioResult]) -> str:
+    examples = join_words([describe_scenario(protocol, case.scenario) for case in cases[:3]])
+    return examples + (f" (and {len(cases) - 3} more)" if len(cases) > 3 else "")
 
 
 def _name_sides(winners: tuple[int, ...]) -> str:

@@ -8,11 +8,11 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterator, Sequence
 
+from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
-from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT
 from oneleader.spec.immutable import immutable
-from oneleader.tools.compare.advice import describe_safety, recommend
+from oneleader.tools.compare.advice import describe_condition, describe_safety, recommend
 from oneleader.tools.compare.as_table import NOTHING, wrap
 from oneleader.tools.compare.commentary import describe_constants, list_warnings
 from oneleader.tools.compare.number_format import (
@@ -24,7 +24,6 @@ from oneleader.tools.compare.number_format import (
     join_words,
 )
 from oneleader.tools.compare.result import PROVED, Comparison, ProofStatus, SizeResult
-from oneleader.tools.compare.tolerance import SURVIVED
 from oneleader.tools.compare.trials import Elections
 from oneleader.tools.compare.zones import Layout, Placement, Zone
 
@@ -76,6 +75,8 @@ def format_tolerance(comparison: Comparison) -> Iterator[str]:
         return _format_row(comparison, title, cell, evidence)
 
     tolerance = describe_evidence(lambda size: size.tolerance.is_proved)
+    if condition := describe_condition(comparison):
+        tolerance += f", {condition}"
     uptime = f"assuming {100 * assumptions.each:.10g} % node uptime"
     yield format_row(comparison.protocol.name, lambda column: column.title, "evidence")
     yield format_row("quorum", _format_quorum, "from the spec")

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from itertools import product
 
 from oneleader.modelcheck.fault_tolerance.scenarios import (
+    SURVIVED,
     Answer,
     Scenario,
     ScenarioResult,
@@ -14,11 +15,10 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     iter_crash_scenarios,
     iter_partition_scenarios,
 )
+from oneleader.modelcheck.liveness.needs import Need, merge_needs
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-
-SURVIVED = (Answer.SURVIVES, Answer.KEEPS)
 
 
 @immutable
@@ -54,6 +54,11 @@ class Tolerance:
         return largest is not None and any(
             result.answer is Answer.KEEPS for result in self.crashes if len(result.scenario.down) <= largest
         )
+
+    @property
+    def needs(self) -> tuple[Need, ...]:
+        """The inputs on which any tolerated scenario relies."""
+        return merge_needs(need for result in (*self.crashes, *self.partitions) for need in result.needs)
 
     @property
     def survived_partitions(self) -> tuple[ScenarioResult, ...]:

@@ -7,10 +7,10 @@ from dataclasses import replace
 from itertools import accumulate, combinations, pairwise, product
 from math import prod
 
-from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult, describe_group
+from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, Answer, ScenarioResult, describe_group
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.spec.immutable import immutable
-from oneleader.tools.compare.tolerance import SURVIVED, Availability, Tolerance
+from oneleader.tools.compare.tolerance import Availability, Tolerance
 from oneleader.tools.compare.trials import Elections
 from oneleader.tools.compare.write_latency import Writes, sample_writes
 from oneleader.tools.tune.world import World
