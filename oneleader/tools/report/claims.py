@@ -11,7 +11,7 @@ from itertools import groupby
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER
-from oneleader.modelcheck.search.verdict import Exploration, Result
+from oneleader.modelcheck.search.verdict import Exploration, Result, collect_needs
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,
     LEADER_HOLDS_QUORUM,
@@ -27,6 +27,7 @@ from oneleader.tools.report.model import Claim, ClaimStatus, Statement, state
 from oneleader.tools.report.phrases import (
     covers_partitions,
     describe_bounded_sizes,
+    describe_conditions,
     describe_count,
     describe_environment,
     describe_recovery_sizes,
@@ -277,6 +278,8 @@ def _disclaim_liveness(evidence: Evidence) -> Iterator[Statement]:
         yield state("not_claimed.election_and_checked" if held else "not_claimed.election", names=held)
     else:
         yield state("not_claimed.liveness_proof" if held else "not_claimed.liveness", goal=goal, names=held)
+    for name, needs in collect_needs(list(evidence.explorations)).items():
+        yield state("not_claimed.unaided", name=name, conditions=describe_conditions(needs))
 
 
 def _has_property(exploration: Exploration, name: str) -> bool:

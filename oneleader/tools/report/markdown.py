@@ -111,7 +111,7 @@ def _format_property(result: PropertyRow) -> tuple[str, str, str]:
     name = format_inline_code(result.name) if title == result.name else escape_text(title)
     statement = escape_sentence(result.formula) if result.kind == STANDARD else format_inline_code(result.formula)
     scope = "; ".join(load_wording().format(text) for text in (result.where, result.remark) if text)
-    return f"{name}: {statement}", escape_text(_label_result(result.answer)), escape_text(scope)
+    return f"{name}: {statement}", escape_text(_label_result(result.answer)), escape_sentence(scope)
 
 
 def _render_clauses(proof: ProofPart) -> Iterator[str]:

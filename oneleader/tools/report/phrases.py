@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 
+from oneleader.modelcheck.liveness.needs import Need
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
@@ -69,6 +70,16 @@ def describe_sizes(protocol: Protocol, sizes: Sequence[Sizes]) -> Text:
     numbers = tuple(sorted({size[index] or 0 for size in sizes}))
     counts = state("count.many", numbers=numbers, kind=protocol.kinds[index].name)
     return _describe_size(protocol, sizes[0], {index: counts})
+
+
+def describe_conditions(needs: Iterable[Need]) -> Text:
+    """State the conditions on which a `recovers` property relies."""
+    conditions = []
+    for need in needs:
+        aids = [state("condition.old_messages")] if need.has_old_messages else []
+        aids += [state("condition.inputs", names=quote_names(need.inputs))] if need.inputs else []
+        conditions.append(state("condition.only_if" if need.is_certain else "condition.assuming", aids=tuple(aids)))
+    return join_statements("and", conditions)
 
 
 def describe_recovery_sizes(protocol: Protocol, sizes: Sequence[int | None]) -> Text:

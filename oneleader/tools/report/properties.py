@@ -7,7 +7,7 @@ from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.liveness.results import LeadsToResult
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
-from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result
+from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, collect_needs
 from oneleader.modelcheck.semantics.properties import FAILURE, STANDARD_TEXTS
 from oneleader.spec.protocol import LIVENESS_KINDS, Property, PropertyKind, Protocol
 from oneleader.spec.show import show
@@ -15,6 +15,7 @@ from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, RefutedPro
 from oneleader.tools.report.model import PropertyRow, Statement, Text, state
 from oneleader.tools.report.phrases import (
     describe_bounded_sizes,
+    describe_conditions,
     describe_count,
     describe_recovery_sizes,
     describe_sizes,
@@ -22,6 +23,7 @@ from oneleader.tools.report.phrases import (
 )
 
 PROVED = "proved"
+NEEDS_INPUTS = "remark.needs_inputs"
 STANDARD_NAMES = (*STANDARD_TEXTS, MINORITY_CANNOT_ELECT, SOMEBODY_LEADS)
 SAFETY, LIVENESS, SANITY = "safety", "liveness", "sanity"
 LIVENESS_KIND_NAMES = frozenset(kind.value for kind in LIVENESS_KINDS)
@@ -149,6 +151,9 @@ def _list_caveats(
     stated = {word for _, result in results for word in result.without}
     if omitted - stated:
         yield state("remark.checked_without", faults=tuple(sorted(omitted - stated)))
+    needs = collect_needs(matching).get(name, ())
+    if any(need.inputs for need in needs):
+        yield state(NEEDS_INPUTS, conditions=describe_conditions(needs))
     liveness = next((result for search in matching for result in search.liveness if result.claim.name == name), None)
     if isinstance(liveness, LeadsToResult) and str(liveness.fairness):
         yield state("remark.fairness", declared=str(liveness.fairness), described=liveness.fairness.describe())

@@ -26,6 +26,7 @@ from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.format_1 import convert_quotations
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import FORMAT, Report, Statement, StepDuration
+from oneleader.tools.report.properties import NEEDS_INPUTS
 from oneleader.tools.report.wording import Wording, WordingError, load_wording
 
 DATA = re.compile(r'<script type="application/json" id="(report|measured|wording)">([^<]*)</script>')
@@ -149,6 +150,8 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     stored, wording = received.report, received.wording
     if received.version is None:
         return VerificationResult((f"made_by: {_quote_value(stored.made_by)} is not a version of Oneleader",), ())
+    if omitted := tuple(_list_omitted_conditions(computed, wording)):
+        return VerificationResult(omitted, ())
     is_released = _hash_assets(received.text) in RELEASED_ASSETS.values()
     # The templates of an unknown wording are never run. An earlier format's wording does not come from the page.
     is_wording_known = is_released or wording == load_wording(stored.format)
@@ -173,6 +176,15 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     if unconfirmed := [*unconfirmed, *differences]:
         unconfirmed.insert(0, f"the report was written by {stored.made_by}, which this version does not know")
     return VerificationResult(tuple(wrong), tuple(unconfirmed), unverified)
+
+
+def _list_omitted_conditions(computed: Report, wording: Wording) -> Iterator[str]:
+    """Yield a problem for each property that needs an input, if the report's wording has no way to say so."""
+    for row in computed.properties if NEEDS_INPUTS not in wording.phrases else ():
+        remarks = row.remark.values.get("items", (row.remark,)) if isinstance(row.remark, Statement) else ()
+        for remark in remarks if isinstance(remarks, tuple) else ():
+            if isinstance(remark, Statement) and remark.kind == NEEDS_INPUTS:
+                yield f"properties: the report omits that `{row.name}` holds {load_wording().format(remark)}"
 
 
 def _list_unexplained_sections(stored: Report, computed: Report) -> Iterator[str]:
