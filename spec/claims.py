@@ -34,6 +34,7 @@ def check_leader(item: syntax.LeaderItem, names: Names) -> ir.Leader:
     elected_by = None
     if item.elected_by is not None:
         elected_by = check_expression(item.elected_by, Context(kind, {}, others=True), names)
+        reject_unbound_options(names)
         if not isinstance(elected_by.type, SetType):
             raise names.report(
                 "E0304", f"unexpected type `{elected_by.type}`", item.elected_by.span, "expected a set of processes"

@@ -11,7 +11,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.declarations import bind_parameters
 from oneleader.spec.names import AlreadyReportedError, Context, Names
-from oneleader.spec.narrowing import reject_unbound_options
+from oneleader.spec.narrowing import isolate_unwraps, reject_unbound_options
 from oneleader.spec.source import NOWHERE, Span
 from oneleader.spec.traversal import walk_expression
 from oneleader.spec.type_rules import count
@@ -111,8 +111,9 @@ def check_definition(word: syntax.Word, names: Names) -> ir.Definition:
         kind = names.resolve_kind(item.kind) if item.kind else names.sole_kind()
         context = Context(kind, {}, others=True, observes=True)
         parameters, context = bind_parameters(item.name, item.parameters, context, names)
-        body = check_expression(item.body, context, names)
-        reject_unbound_options(names)
+        with isolate_unwraps(names):
+            body = check_expression(item.body, context, names)
+            reject_unbound_options(names)
         about = kind if any(isinstance(part, ir.Self) for part in walk_expression(body)) else None
         definition = ir.Definition(name, about, parameters, body, item.name.span)
     except AlreadyReportedError:

@@ -18,7 +18,13 @@ from oneleader.spec.declarations import bind_all
 from oneleader.spec.definitions import apply_definition
 from oneleader.spec.flatten import COMPARED, extract_parts, flatten_expression, split_pair
 from oneleader.spec.names import BUILT_IN, AlreadyReportedError, Context, Names, bind
-from oneleader.spec.narrowing import bind_unwrapped_options, find_narrowed_options, to_singleton_set, unwrap_option
+from oneleader.spec.narrowing import (
+    bind_unwrapped_options,
+    find_narrowed_options,
+    isolate_unwraps,
+    to_singleton_set,
+    unwrap_option,
+)
 from oneleader.spec.order import compare_processes, compare_token_with_pair, process_in
 from oneleader.spec.source import Span
 from oneleader.spec.type_rules import (
@@ -58,7 +64,7 @@ def check_expression(
         flatten_expression(tree, context, names), context, names, expected
     )
     return (
-        bind_unwrapped_options(expression, held_count, names)
+        bind_unwrapped_options(expression, held_count, context.narrowed, names)
         if isinstance(expression.type, types.BoolType)
         else expression
     )
@@ -362,8 +368,10 @@ def _check_call(
         case "next":
             if not context.steps:
                 raise names.report("E0310", "`next` is only allowed in `step` properties", span, "not allowed here")
-            next_place = Context(context.kind, context.locals, context.others, False, context.observes)
-            operand = check_expression(arguments[0], next_place, names)
+            with isolate_unwraps(names):
+                operand = check_expression(arguments[0], context.after_step(), names)
+                unbound = [(local, ir.Next(option, option.type, span)) for local, option in names.pending_unwraps]
+            names.pending_unwraps += unbound
             return ir.Next(operand, operand.type, span)
         case "up":
             _require_property(name, span, context, names)

@@ -392,6 +392,10 @@ class Context:
     def narrow(self, options: frozenset[Expression]) -> Context:
         return replace(self, narrowed=self.narrowed | options) if options else self
 
+    def after_step(self) -> Context:
+        """Return the scope inside `next(...)`, where nothing is known about the options."""
+        return replace(self, steps=False, narrowed=frozenset())
+
     def with_shape(self, name: str, shape: CompoundType) -> Context:
         return replace(self, shapes={**self.shapes, name: shape})
 

@@ -3,10 +3,15 @@
 A `Protocol` has no expression for unwrapping an option, so narrowing is desugared into a quantifier, which all back
 ends support. Where `promised_to` is known to hold a process, `promised_to > self` becomes `exists p in node: p ==
 promised_to and p > self`.
+
+The quantifier encloses the nearest condition. In `(if boss != none then beats[boss] else 0) == 0`, that condition is
+also evaluated while `boss` is `none`. It does not use the process then, so any process may stand in for it.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import assert_never
 
 from oneleader.spec import protocol as ir
@@ -107,16 +112,34 @@ def unwrap_option(option: ir.Expression, kind: ProcessType, names: Names) -> ir.
     return local
 
 
-def bind_unwrapped_options(condition: ir.Expression, before: int, names: Names) -> ir.Expression:
-    """Wrap `condition` in an `exists` for each local that `unwrap_option` has added from index `before` onwards."""
+def bind_unwrapped_options(
+    condition: ir.Expression, before: int, known: NarrowedOptions, names: Names
+) -> ir.Expression:
+    """Wrap `condition` in an `exists` for each local that `unwrap_option` has added from index `before` onwards.
+
+    `known` holds the options that cannot be `none` where the whole condition is evaluated.
+    """
     for local, option in reversed(names.pending_unwraps[before:]):
-        equality = ir.Compare(ir.Comparison.EQUAL, local, option, condition.span)
-        body = ir.Logical(ir.Connective.AND, equality, condition, condition.span)
+        stands_in: ir.Expression = ir.Compare(ir.Comparison.EQUAL, local, option, condition.span)
+        if option not in known:
+            is_none = ir.Compare(ir.Comparison.EQUAL, option, ir.Constant(None, option.type), condition.span)
+            stands_in = ir.Logical(ir.Connective.OR, stands_in, is_none, condition.span)
+        body = ir.Logical(ir.Connective.AND, stands_in, condition, condition.span)
         assert isinstance(local.type, ProcessType)
         everyone = ir.Everyone(SetType(local.type), condition.span)
         condition = ir.Quantification(ir.Quantifier.EXISTS, local, everyone, body, condition.span)
     del names.pending_unwraps[before:]
     return condition
+
+
+@contextmanager
+def isolate_unwraps(names: Names) -> Iterator[None]:
+    """Hide the unbound locals of the enclosing expression from code that has another state or another `self`."""
+    outer, names.pending_unwraps = names.pending_unwraps, []
+    try:
+        yield
+    finally:
+        names.pending_unwraps = outer
 
 
 def to_singleton_set(option: ir.Expression, kind: ProcessType, names: Names) -> ir.Expression:
