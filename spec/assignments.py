@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from oneleader.spec import syntax, type_advice
-from oneleader.spec.compound import CompoundType, part_name
+from oneleader.spec.compound import CompoundType, part_name, refer_to_part, spell
 from oneleader.spec.definitions import walk_with_definitions
 from oneleader.spec.expressions import check_expression, check_value, run_all_checks
 from oneleader.spec.flatten import extract_parts, find_literal_key, infer_shape
@@ -15,18 +15,14 @@ from oneleader.spec.syntax import Word
 from oneleader.spec.types import MapType
 
 
-def check_assignment(
-    tree: syntax.AssignStatement, context: Context, names: Names
-) -> tuple[tuple[Statement, ...], Context]:
-    """Type-check an assignment and return its translation and the scope that follows it.
-
-    Raise `AlreadyReportedError` on error.
-    """
+def check_assignment(tree: syntax.AssignStatement, context: Context, names: Names) -> tuple[Statement, ...]:
+    """Type-check an assignment and return its translation. Raise `AlreadyReportedError` on error."""
     assert context.kind is not None
     target = tree.target
     shape = names.shapes.get(context.kind, {}).get(target.text) if target.text not in context.locals else None
     if shape is None:
-        return (_check_simple_assignment(tree, context, names),), context
+        _reject_part_of_list(target, context.kind, context, names)
+        return (_check_simple_assignment(tree, context, names),)
     if shape.keys is not None:
         return _assign_integer_map(tree, shape, shape.keys, context, names)
     if tree.key is not None:
@@ -35,34 +31,40 @@ def check_assignment(
         shape = shape.entry
     elif shape.entry is not None and infer_shape(tree.value, context, names) != shape:
         shape = shape.entry
-    return _sequence_assignments(_assign_all_parts(tree, shape, context, names), context, names)
+    return _sequence_assignments(_assign_all_parts(tree, shape, context, names), names)
+
+
+def _reject_part_of_list(target: Word, kind: str, context: Context, names: Names) -> None:
+    """Reject an assignment such as `log_size := 0`. Lookups and comparisons rely on unused entries being 0."""
+    for name, shape in names.shapes.get(kind, {}).items():
+        is_list = (shape.entry or shape).element is not None
+        parts = (part_name(name, field) for field, _ in shape.fields)
+        if is_list and target.text in parts and target.text not in context.locals:
+            hint = f"assign the whole list, as in `{name} := first({name}, 1)` or `{name} := append({name}, 1)`"
+            raise names.report("E0312", f"`{target}` is a part of a list", target.span, "cannot be assigned", hint)
 
 
 def _assign_integer_map(
     tree: syntax.AssignStatement, shape: CompoundType, keys: range, context: Context, names: Names
-) -> tuple[tuple[Statement, ...], Context]:
+) -> tuple[Statement, ...]:
     """Translate an assignment to one entry, or to all entries, of a map with integer keys."""
     key, value = tree.key, tree.value
     if key is None:
         if infer_shape(value, context, names) is not None:
-            return _sequence_assignments(_assign_all_parts(tree, shape, context, names), context, names)
+            return _sequence_assignments(_assign_all_parts(tree, shape, context, names), names)
         return _sequence_assignments(
             [
                 _check_simple_assignment(_make_part_assignment(tree, name, value), context, names)
                 for name, _ in shape.fields
             ],
-            context,
             names,
         )
     whole = replace(tree, key=None)
     if (position := find_literal_key(key, keys, context, names)) is not None:
-        return (
-            _check_simple_assignment(_make_part_assignment(whole, str(keys[position]), value), context, names),
-        ), context
+        return (_check_simple_assignment(_make_part_assignment(whole, str(keys[position]), value), context, names),)
     assigned = []
     for number in keys:
-        name = part_name(tree.target.text, str(number))
-        current = syntax.NameOf(Word(name, tree.span), tree.span)
+        current = syntax.NameOf(refer_to_part(Word(tree.target.text, tree.span), str(number)), tree.span)
         is_selected = syntax.Binary("==", key, syntax.Number(number, key.span), key.span)
         assigned.append(
             _check_simple_assignment(
@@ -71,12 +73,11 @@ def _assign_integer_map(
                 names,
             )
         )
-    return _sequence_assignments(assigned, context, names)
+    return _sequence_assignments(assigned, names)
 
 
 def _make_part_assignment(tree: syntax.AssignStatement, part: str, value: syntax.Expression) -> syntax.AssignStatement:
-    target = Word(part_name(tree.target.text, part), tree.target.span)
-    return syntax.AssignStatement(target, tree.key, value, tree.span)
+    return syntax.AssignStatement(refer_to_part(tree.target, part), tree.key, value, tree.span)
 
 
 def _assign_all_parts(
@@ -89,40 +90,35 @@ def _assign_all_parts(
     ]
 
 
-def _sequence_assignments(
-    assigned: list[Assign], context: Context, names: Names
-) -> tuple[tuple[Statement, ...], Context]:
+def _sequence_assignments(assigned: list[Assign], names: Names) -> tuple[Statement, ...]:
     """Turn simultaneous assignments into an equivalent sequence.
 
-    A key or a value that reads a part that is assigned earlier in the sequence is first saved in a `let`.
+    A key or a value that reads a part that is assigned earlier in the sequence is first saved in a `let`. Its local
+    enters no scope, so no name in the spec can refer to it.
     """
     # The first part of a list is its size, on which the new entries depend, so assign it last.
     assigned = [*assigned[1:], assigned[0]]
     temporaries: list[Let] = []
 
     def save(value: Expression, name: str, position: int) -> Expression:
-        nonlocal context
         changed = {earlier.variable for earlier in assigned[:position]}
         if not any(isinstance(node, Read) and node.variable in changed for node in walk_with_definitions(value, names)):
             return value
-        while name in context.locals:
-            name += "_"
         local = names.create_local(Word(name, assigned[position].span), value.type)
-        context = context.with_local(local)
         temporaries.append(Let(local, value, assigned[position].span))
         return local
 
     for position, later in enumerate(assigned):
         key = None if later.key is None else save(later.key, f"key_{later.variable}", position)
         assigned[position] = replace(later, key=key, value=save(later.value, f"next_{later.variable}", position))
-    return (*temporaries, *assigned), context
+    return (*temporaries, *assigned)
 
 
 def _check_simple_assignment(tree: syntax.AssignStatement, context: Context, names: Names) -> Assign:
     assert context.kind is not None
     word = tree.target
     variables = {v.name: v for v in names.kinds[context.kind].variables}
-    if word.text not in variables:
+    if word.text in context.locals or spell(word.text) not in variables:
         if word.text in names.broken:
             raise AlreadyReportedError()
         if word.text in context.locals:
@@ -142,7 +138,7 @@ def _check_simple_assignment(tree: syntax.AssignStatement, context: Context, nam
                 f"use `reset {word}` or `stop {word}`",
             )
         raise names.report_undeclared("E0201", "variable", word, variables, context.kind)
-    variable = variables[word.text]
+    variable = variables[spell(word.text)]
     if variable.given is not None:
         hint = "`given` declares a constant; use a variable for a value that changes"
         raise names.report("E0318", f"`{word}` is a constant", word.span, "cannot be assigned", hint)
@@ -154,7 +150,7 @@ def _check_simple_assignment(tree: syntax.AssignStatement, context: Context, nam
             return Assign(variable.name, None, value, tree.span)
         return Assign(variable.name, None, check_value(tree.value, variable.type, context, names), tree.span)
     if not isinstance(variable.type, MapType):
-        hint = type_advice.advise_on_indexed_variable(word.text, tree.key, variable.type)
+        hint = type_advice.advise_on_indexed_variable(str(word), tree.key, variable.type)
         raise names.report(
             "E0304", f"`{word}` has type `{variable.type}`", word.span, "expected a map before `[`", hint
         )

@@ -4,6 +4,9 @@ The type checker flattens each compound value into one variable, parameter or lo
 only simple types. `promised: ballot` becomes `promised_round` and `promised_owner`. `log: list 0..2 of nat` becomes
 `log_size`, `log_1` and `log_2`, where entries beyond the size are 0. `seen: map from 0..1 to nat` becomes `seen_0` and
 `seen_1`. `flatten.py` rewrites expressions to match.
+
+A spec may have a name of its own that is spelled like a part. Rewritten expressions therefore refer to a part by a key
+such as `promised:round`, which no spec can spell.
 """
 
 from __future__ import annotations
@@ -12,10 +15,12 @@ from collections.abc import Iterable
 
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Part
+from oneleader.spec.syntax import Word
 from oneleader.spec.types import Type
 
 SIZE = "size"
 """The name of the part that holds a list's length."""
+PART_SEPARATOR = ":"
 
 
 @immutable
@@ -46,6 +51,24 @@ Shape = Type | CompoundType
 def part_name(name: str, field: str) -> str:
     """Return the flattened name of one part of a variable, parameter or definition."""
     return f"{name}_{field}"
+
+
+@immutable
+class PartWord(Word):
+    """A reference to one part of a variable, local or definition. Diagnostics show the name of the whole."""
+
+    def __str__(self) -> str:
+        return self.text.partition(PART_SEPARATOR)[0]
+
+
+def refer_to_part(whole: Word, field: str) -> PartWord:
+    """Return a word for one part of `whole` that differs from every name in a spec."""
+    return PartWord(f"{whole.text}{PART_SEPARATOR}{field}", whole.span)
+
+
+def spell(key: str) -> str:
+    """Return the flattened name for the text of a `PartWord`. Any other name is returned unchanged."""
+    return key.replace(PART_SEPARATOR, "_")
 
 
 def parts_of(name: str, shape: Shape) -> tuple[Part | None, ...]:

@@ -68,6 +68,9 @@ def collect_kind(item: syntax.ProcessItem, names: Names) -> None:
             variables.append(Variable(member.name.text, type_, initial, member.durable, member.name.span))
         except AlreadyReportedError:
             names.broken.add(member.name.text)
+    names.declared_variables[item.name.text] = {
+        member.name.text for member in item.members if not isinstance(member, syntax.TimerMember)
+    }
     names.kinds[item.name.text] = ProcessKind(
         item.name.text, item.ordered, tuple(variables), tuple(timers), item.name.span
     )
@@ -237,12 +240,9 @@ def bind_all(word: syntax.Word, shape: Shape, context: Context, names: Names) ->
         return (local,), context.with_local(local)
     reject_reserved_name(word, names)
     reject_shadowing(word, context, names)
-    locals: list[Local] = []
-    for name, type_ in shape.fields:
-        local = bind(syntax.Word(part_name(word.text, name), word.span), type_, context, names)
-        locals.append(replace(local, part_of=word.text))
-        context = context.with_local(locals[-1])
-    return tuple(locals), context.with_shape(word.text, shape)
+    parts = (names.create_local(syntax.Word(part_name(word.text, name), word.span), of) for name, of in shape.fields)
+    locals = tuple(replace(part, part_of=word.text) for part in parts)
+    return locals, context.with_parts(word, shape, locals)
 
 
 def bind_parameters(

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
+from oneleader.spec.compound import PartWord, spell
 from oneleader.spec.declarations import bind_parameters
 from oneleader.spec.names import AlreadyReportedError, Context, Names
 from oneleader.spec.narrowing import isolate_unwraps, reject_unbound_options
@@ -16,6 +17,16 @@ from oneleader.spec.source import NOWHERE, Span
 from oneleader.spec.traversal import walk_expression
 from oneleader.spec.type_rules import count
 from oneleader.spec.types import NAT, ProcessType, SetType
+
+
+def find_definition(word: syntax.Word, names: Names) -> syntax.Word | None:
+    """Return the key of the definition that `word` names, or None if there is none.
+
+    The flattened name of a part, such as `best_round`, refers to that part unless the spec defines the name itself.
+    """
+    if word.text in names.definition_items:
+        return word
+    return next((PartWord(key, word.span) for key in names.definition_items if spell(key) == word.text), None)
 
 
 def apply_definition(
@@ -100,9 +111,9 @@ def check_definition(word: syntax.Word, names: Names) -> ir.Definition:
         cycle = " -> ".join([*names.definitions_begun[names.definitions_begun.index(name) :], name])
         raise names.report(
             "E0401",
-            f"`{name}` is defined recursively",
+            f"`{word}` is defined recursively",
             word.span,
-            cycle,
+            spell(cycle),
             "definitions cannot be recursive; use `exists`, `forall` or a set filter",
         )
     item = names.definition_items[name]
@@ -123,7 +134,7 @@ def check_definition(word: syntax.Word, names: Names) -> ir.Definition:
         names.broken.add(name)
         if len(names.definitions_begun) > 1:
             raise  # Only the outermost definition has enough stack left to report the error.
-        raise names.report("E0109", f"the definitions that `{name}` uses are nested too deeply", word.span) from None
+        raise names.report("E0109", f"the definitions that `{word}` uses are nested too deeply", word.span) from None
     finally:
         names.definitions_begun.pop()
     names.definitions[name] = definition

@@ -9,13 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from dataclasses import replace
 from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax, type_advice, types
-from oneleader.spec.compound import CompoundType, Shape
+from oneleader.spec.compound import CompoundType, Shape, spell
 from oneleader.spec.declarations import bind_all
-from oneleader.spec.definitions import apply_definition
+from oneleader.spec.definitions import apply_definition, find_definition
 from oneleader.spec.flatten import COMPARED, extract_parts, flatten_expression, split_pair
 from oneleader.spec.names import BUILT_IN, AlreadyReportedError, Context, Names, bind
 from oneleader.spec.narrowing import (
@@ -257,13 +258,16 @@ def _resolve_name(word: syntax.Word, context: Context, names: Names) -> ir.Expre
         return type(local)(local.identity, local.name, local.type, word.span)
     variables = names.kinds[context.kind].variables if context.kind else ()
     for variable in variables:
-        if variable.name == word.text:
+        if variable.name == spell(word.text):
             assert context.kind is not None
             return ir.Read(ir.Self(types.ProcessType(context.kind), word.span), variable.name, variable.type, word.span)
     if word.text in names.values:
         return ir.Constant(word.text, names.values[word.text], word.span)
     if word.text in names.ordered:
         return ir.Everyone(types.SetType(types.ProcessType(word.text)), word.span)
+    for part in context.locals.values():
+        if part is not None and part.name == word.text:  # The flattened name of a part, which nothing else has.
+            return replace(part, span=word.span)
     if word.text in names.broken:
         raise AlreadyReportedError()
     if context.kind and any(timer.name == word.text for timer in names.kinds[context.kind].timers):
@@ -306,11 +310,11 @@ def _check_field(tree: syntax.FieldOf, context: Context, names: Names) -> ir.Exp
     if tree.arguments is not None:
         if word.text in ("armed", "elapsed"):
             return _check_timer_query(word.text, tree.arguments, process, tree.span, context, names)
-        if word.text in names.definition_items:
-            return apply_definition(word, tree.arguments, process, tree.span, context, names)
+        if (definition := find_definition(word, names)) is not None:
+            return apply_definition(definition, tree.arguments, process, tree.span, context, names)
         raise names.report_undeclared("E0213", "definition", word, [*names.definition_items, "armed", "elapsed"])
     for variable in names.kinds[kind].variables:
-        if variable.name == word.text:
+        if variable.name == spell(word.text):
             return ir.Read(process, variable.name, variable.type, tree.span)
     if word.text in names.broken:
         raise AlreadyReportedError()
@@ -335,8 +339,8 @@ def _check_call(
     function: syntax.Word, arguments: tuple[syntax.Expression, ...], span: Span, context: Context, names: Names
 ) -> ir.Expression:
     name = function.text
-    if name in names.definition_items or name == "quorum":
-        return apply_definition(function, arguments, None, span, context, names)
+    if (definition := find_definition(function, names)) is not None or name == "quorum":
+        return apply_definition(definition or function, arguments, None, span, context, names)
     arities = {"size": 1, "min": 2, "max": 2, "successor": 1, "predecessor": 1, "next": 1, "up": 1, "armed": 1}
     arities |= {"elapsed": 1, "paused": 1}
     if name not in arities:

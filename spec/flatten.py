@@ -8,7 +8,7 @@ never contains a record. See `compound.py` for the naming of parts.
 from __future__ import annotations
 
 from oneleader.spec import syntax
-from oneleader.spec.compound import CompoundType, part_name
+from oneleader.spec.compound import CompoundType, refer_to_part
 from oneleader.spec.declarations import resolve_shape
 from oneleader.spec.names import Context, Names
 from oneleader.spec.source import Span
@@ -82,7 +82,7 @@ def extract_part(tree: syntax.Expression, position: int, context: Context, names
     def name_of_part(word: Word) -> Word:
         shape = infer_shape(tree, context, names)
         assert shape is not None
-        return Word(part_name(word.text, shape.fields[position][0]), word.span)
+        return refer_to_part(word, shape.fields[position][0])
 
     match tree:
         case syntax.Group(inner, _):

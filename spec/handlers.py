@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
-from oneleader.spec.compound import CompoundType, flatten_parameters
+from oneleader.spec.compound import flatten_parameters
 from oneleader.spec.declarations import bind_all, resolve_shape
 from oneleader.spec.expressions import bind_message_parameters, check_condition
 from oneleader.spec.names import (
@@ -26,10 +26,7 @@ def check_procedure(item: syntax.ProcedureItem, names: Names) -> ir.Procedure:
     if item.name.text not in names.procedures or names.procedures[item.name.text][0] is not item:
         raise AlreadyReportedError()
     _, kind, parameters = names.procedures[item.name.text]
-    typed_parameters = zip(item.parameters, names.taken[item.name.text], strict=True)
-    shapes = {parameter.name.text: shape for parameter, shape in typed_parameters if isinstance(shape, CompoundType)}
-    context = Context(kind, {local.name: local for local in parameters}, shapes=shapes)
-    body = check_block(item.body, context, names)
+    body = check_block(item.body, names.procedure_scopes[item.name.text], names)
     if not body.ok:
         raise AlreadyReportedError()
     _reject_wait(body.statements, names)

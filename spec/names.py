@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from typing import assert_never
 
 from oneleader.spec import syntax, types
-from oneleader.spec.compound import CompoundType, Shape
+from oneleader.spec.compound import PART_SEPARATOR, CompoundType, Shape, refer_to_part
 from oneleader.spec.diagnostics import Diagnostic, find_similar_name, suggest_name
 from oneleader.spec.foreign import NAMES, suggest_native_name
 from oneleader.spec.immutable import immutable
@@ -58,9 +58,13 @@ class Names:
     values: dict[str, types.EnumType] = field(default_factory=dict)
     messages: dict[str, Message] = field(default_factory=dict)
     procedures: dict[str, tuple[syntax.ProcedureItem, str, tuple[Local, ...]]] = field(default_factory=dict)
+    procedure_scopes: dict[str, Context] = field(default_factory=dict)
+    """The scope of each procedure's body."""
     definition_items: dict[str, syntax.DefinitionItem] = field(default_factory=dict)
     definitions: dict[str, Definition] = field(default_factory=dict)
     definitions_begun: list[str] = field(default_factory=list)
+    declared_variables: dict[str, set[str]] = field(default_factory=dict)
+    """The names of each process type's variables, before flattening."""
     records: dict[str, CompoundType] = field(default_factory=dict)
     """The record types, by name."""
     shapes: dict[str, dict[str, CompoundType]] = field(default_factory=dict)
@@ -180,7 +184,7 @@ class Names:
         self, code: str, what: str, word: syntax.Word, known: Iterable[str], of: str = ""
     ) -> AlreadyReportedError:
         """Report an undeclared name, with suggestions from `known`. `of` is the process type that was searched."""
-        known = list(known)
+        known = list(dict.fromkeys(name.partition(PART_SEPARATOR)[0] for name in known))
         kind = word.text.rstrip("0123456789")
         if kind in self.ordered and "variable" in what:
             alternatives = (
@@ -396,8 +400,11 @@ class Context:
         """Return the scope inside `next(...)`, where nothing is known about the options."""
         return replace(self, steps=False, narrowed=frozenset())
 
-    def with_shape(self, name: str, shape: CompoundType) -> Context:
-        return replace(self, shapes={**self.shapes, name: shape})
+    def with_parts(self, whole: syntax.Word, shape: CompoundType, parts: Iterable[Local]) -> Context:
+        """Return a scope in which `whole` is a compound local, with one of `parts` for each field."""
+        keys = (refer_to_part(whole, name).text for name, _ in shape.fields)
+        locals = {**self.locals, **dict(zip(keys, parts, strict=True))}
+        return replace(self, locals=locals, shapes={**self.shapes, whole.text: shape})
 
     def with_local(self, local: Local) -> Context:
         return replace(self, locals={**self.locals, local.name: local})
@@ -423,10 +430,7 @@ def reject_shadowing(word: syntax.Word, context: Context, names: Names) -> None:
     shadowed = None
     if word.text in context.locals or word.text in context.shapes:
         shadowed = "another local name"
-    elif context.kind is not None and (
-        any(v.name == word.text for v in names.kinds[context.kind].variables)
-        or word.text in names.shapes.get(context.kind, ())
-    ):
+    elif context.kind is not None and word.text in names.declared_variables[context.kind]:
         shadowed = f"a variable of `{context.kind}`"
     elif word.text in names.ordered:
         shadowed = "a process type"

@@ -708,6 +708,8 @@ class Definition:
 
     The built-in majority quorum is a definition whose span is `NOWHERE`. There is one for each kind to whose sets the
     protocol applies it. It is named `quorum`, or `quorum:KIND` if there are several kinds.
+
+    A definition of a record or a list becomes one definition per part, such as `best:round`.
     """
 
     name: str

@@ -6,6 +6,7 @@ from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
+from oneleader.spec.compound import spell
 
 # Precedence levels, from loosest to tightest. An operand is parenthesized if its level is lower than required.
 IMPLIES, OR, AND, NOT, COMPARED, SUM, PRODUCT, NEGATIVE, POSTFIX = range(9)
@@ -214,6 +215,6 @@ def _qualify(process: ir.Expression, what: str) -> str:
 
 def _show_call(expression: ir.Apply) -> str:
     # With several process types, the built-in majority is named `quorum:KIND`, but specs always write `quorum`.
-    name = expression.definition.partition(":")[0]
+    name = "quorum" if expression.definition.startswith("quorum:") else spell(expression.definition)
     call = f"{name}({', '.join(show(argument) for argument in expression.arguments)})"
     return call if expression.process is None else _qualify(expression.process, call)

@@ -61,7 +61,7 @@ def _check_and_flatten(
     The translation is a single statement unless a record or a list is involved.
     """
     if isinstance(tree, syntax.AssignStatement):
-        return check_assignment(tree, context, names)
+        return check_assignment(tree, context, names), context
     if isinstance(tree, syntax.LetStatement):
         shape = infer_shape(tree.value, context, names)
         if shape is not None:

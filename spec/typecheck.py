@@ -17,7 +17,7 @@ from oneleader.spec import syntax
 from oneleader.spec.claims import check_leader, check_property, check_refines, writes_of
 from oneleader.spec.clock_limits import UnsupportedTimingError
 from oneleader.spec.clocks import AGE, hidden_variables, with_clocks
-from oneleader.spec.compound import CompoundType, Shape, flatten_parameters, part_name, parts_of
+from oneleader.spec.compound import CompoundType, Shape, flatten_parameters, parts_of, refer_to_part
 from oneleader.spec.declarations import bind_parameters, collect_kind, declare_record, resolve_shape
 from oneleader.spec.definitions import check_definition, reads_others, walk_with_definitions
 from oneleader.spec.diagnostics import Diagnostic, SpecError
@@ -376,7 +376,7 @@ def _flatten_definitions(names: Names) -> None:
         for item, shape in pending:
             context = make_definition_context(item, names)
             for position, (name, _) in enumerate(shape.fields):
-                word = syntax.Word(part_name(item.name.text, name), item.name.span)
+                word = refer_to_part(item.name, name)
                 body = extract_part(item.body, position, context, names)
                 names.definition_items[word.text] = replace(item, name=word, body=body)
 
@@ -403,7 +403,8 @@ def _collect_procedures(file: syntax.File, names: Names) -> None:
             if item.name.text in names.procedures:
                 raise names.report("E0209", f"`{item.name}` is declared twice", item.name.span, "duplicate declaration")
             kind = names.resolve_optional_kind(item.kind, item.name.span, "procedure")
-            parameters, _ = bind_parameters(item.name, item.parameters, Context(kind, {}), names)
+            parameters, scope = bind_parameters(item.name, item.parameters, Context(kind, {}), names)
+            names.procedure_scopes[item.name.text] = scope
             names.procedures[item.name.text] = (item, kind, parameters)
         except AlreadyReportedError:
             names.broken.add(item.name.text)

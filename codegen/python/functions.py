@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 
 from oneleader.codegen.python.expressions import Names, translate_expression, translate_negation
@@ -59,7 +60,7 @@ def allocate_function_names(
 
     procedures = (declared.name for declared in protocol.procedures if declared.kind == kind)
     helpers = {
-        name: name_for(name.replace(":", "_of_"))
+        name: name_for(re.sub("^quorum:", "quorum_of_", name).replace(":", "_"))
         for name in (*(declared.name for declared in definitions), *procedures)
     }
     events = group_handlers(protocol, kind)

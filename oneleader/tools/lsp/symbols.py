@@ -72,11 +72,14 @@ class Scope:
     def with_local(self, word: Word, of: Shape | None, text: str, names: Names) -> Scope:
         meaning = Symbol(SymbolKind.LOCAL, word.text, f"{word.span.line}:{word.span.column}")
         declared = Declaration(meaning, word.span, of, text)
-        place = self.place.without(word.text) if of is None else self.place
-        if isinstance(of, CompoundType):
-            place = place.with_shape(word.text, of)
-        for name, part in flatten_parameters([(word.text, of)]) if of is not None else ():
-            place = place.with_local(names.create_local(Word(name, word.span), part))
+        if of is None:
+            place = self.place.without(word.text)
+        elif isinstance(of, CompoundType):
+            parts = flatten_parameters([(word.text, of)])
+            locals = [names.create_local(Word(name, word.span), part) for name, part in parts]
+            place = self.place.with_parts(word, of, locals)
+        else:
+            place = self.place.with_local(names.create_local(word, of))
         return Scope(place, {**self.locals, word.text: declared})
 
 
