@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
-from oneleader.spec.compound import PartWord, spell
+from oneleader.spec.compound import PART_SEPARATOR, PartWord, spell
 from oneleader.spec.declarations import bind_parameters
 from oneleader.spec.names import AlreadyReportedError, Context, Names
 from oneleader.spec.narrowing import isolate_unwraps, reject_unbound_options
@@ -66,17 +66,27 @@ def apply_definition(
         raise names.report(
             "E0304", f"`{word}` is defined for `{definition.kind}`", span, f"expected `{definition.kind}`"
         )
-    body = definition.body
-    if not context.others and any(reads_others(part) for part in walk_with_definitions(body, names)):
+    if not (context.others and context.observes):
+        _reject_forbidden_reads(word, context, names)
+    return ir.Apply(definition.name, process, values, definition.body.type, span)
+
+
+def _reject_forbidden_reads(word: syntax.Word, context: Context, names: Names) -> None:
+    """Report a definition that reads more than its caller may. A record or a list counts with all its parts."""
+    whole = word.text.partition(PART_SEPARATOR)[0]
+    keys = (key for key in names.definition_items if key.partition(PART_SEPARATOR)[0] == whole)
+    bodies = [
+        check_definition(PartWord(key, word.span), names).body for key in keys if key not in names.compound_definitions
+    ]
+    parts = [part for body in bodies for part in walk_with_definitions(body, names)]
+    if not context.others and any(map(reads_others, parts)):
         raise names.report(
             "E0307", f"`{word}` reads the variables of other processes, which is not allowed here", word.span, "here"
         )
     if not context.observes and any(
-        isinstance(part, ir.IsUp | ir.IsArmed | ir.ElapsedTicks | ir.IsPaused)
-        for part in walk_with_definitions(body, names)
+        isinstance(part, ir.IsUp | ir.IsArmed | ir.ElapsedTicks | ir.IsPaused) for part in parts
     ):
         raise names.report("E0310", f"`{word}` uses a function that is only allowed in properties", word.span, "here")
-    return ir.Apply(definition.name, process, values, body.type, span)
 
 
 def declare_majority(type_: ProcessType, names: Names) -> ir.Definition:
@@ -142,7 +152,8 @@ def check_definition(word: syntax.Word, names: Names) -> ir.Definition:
 
 
 def reads_others(part: ir.Expression) -> bool:
-    return isinstance(part, ir.Read) and not isinstance(part.process, ir.Self)
+    """Return whether an expression reads a variable of another process, or evaluates a definition for one."""
+    return isinstance(part, ir.Read | ir.Apply) and not isinstance(part.process, ir.Self | None)
 
 
 def walk_with_definitions(expression: ir.Expression, names: Names) -> Iterator[ir.Expression]:
