@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.definitions import declare_majority
@@ -17,20 +19,27 @@ from oneleader.spec.names import (
 )
 from oneleader.spec.narrowing import find_narrowed_options, reject_unbound_options
 from oneleader.spec.order import encode_pair
+from oneleader.spec.requirements import Requirement, derive_requirement
 from oneleader.spec.settings import resolve_fault
 from oneleader.spec.source import Span
-from oneleader.spec.traversal import walk_expression
+from oneleader.spec.traversal import contains_node, walk_expression
 from oneleader.spec.type_rules import expect_order
 from oneleader.spec.types import NatType, OptionType, ProcessType, SetType, is_number
 
 
-def check_leader(item: syntax.LeaderItem, names: Names) -> ir.Leader:
-    """Type-check a `leader` declaration. Raise `AlreadyReportedError` if it is invalid."""
+def check_leader(item: syntax.LeaderItem, names: Names) -> tuple[ir.Leader, tuple[ir.Property, ...]]:
+    """Type-check a `leader` declaration. Raise `AlreadyReportedError` if it is invalid.
+
+    Returns:
+        The declaration, and a property that excludes runtime errors in it if it can have any.
+    """
     kind = names.resolve_optional_kind(item.kind, item.condition.span, "`leader` declaration")
     context = Context(kind, {})
     condition = check_condition(item.condition, context, names)
-    token = _check_token(item.token, context.narrow(find_narrowed_options(condition, True)), names)
+    leading = context.narrow(find_narrowed_options(condition, True))
+    token = _check_token(item.token, leading, names)
     reject_unbound_options(names)
+    as_leader = derive_requirement(item.token, leading, names)
     elected_by = None
     if item.elected_by is not None:
         elected_by = check_expression(item.elected_by, Context(kind, {}, others=True), names)
@@ -39,6 +48,7 @@ def check_leader(item: syntax.LeaderItem, names: Names) -> ir.Leader:
             raise names.report(
                 "E0304", f"unexpected type `{elected_by.type}`", item.elected_by.span, "expected a set of processes"
             )
+        as_leader &= derive_requirement(item.elected_by, Context(kind, {}, others=True), names)
         quorum = names.definitions.get("quorum")
         if quorum is not None and quorum.kind not in (None, kind):
             raise names.report(
@@ -65,7 +75,23 @@ def check_leader(item: syntax.LeaderItem, names: Names) -> ir.Leader:
         if item.until.text not in timers:
             raise names.report_undeclared("E0214", "timer", item.until, timers, kind)
         until = item.until.text
-    return ir.Leader(kind, condition, token, elected_by, confirmed, item.span, until)
+    requirement = derive_requirement(item.condition, context, names) & as_leader.when(condition)
+    # A process that is down is no leader, whatever its variables are.
+    requirement = requirement.when(ir.IsUp(ir.Self(ProcessType(kind), item.span), item.span))
+    leader = ir.Leader(kind, condition, token, elected_by, confirmed, item.span, until)
+    return leader, _claim_requirement(requirement, ir.LEADER_CLAUSES, kind, item.span)
+
+
+def _claim_requirement(
+    requirement: Requirement, name: str, kind: str | None, span: Span, without: frozenset[ir.FaultKind] = frozenset()
+) -> tuple[ir.Property, ...]:
+    """Return the safety property that a requirement is always met, unless it requires nothing."""
+    if not requirement:
+        return ()
+    description = f"it never happens that {', or that '.join(requirement.errors)}"
+    about = kind if contains_node(requirement.condition, ir.Self) else None
+    claim = ir.Property(ir.PropertyKind.SAFETY, name + ir.NO_ERRORS_SUFFIX, description, about, requirement.condition)
+    return (replace(claim, span=span, without=without),)
 
 
 def _check_token(tree: syntax.Expression, context: Context, names: Names) -> ir.Expression:
@@ -133,8 +159,12 @@ def check_refines(item: syntax.RefinesItem, names: Names) -> ir.Refines:
     return ir.Refines(item.core.text, tuple(mapping.values()))
 
 
-def check_property(item: syntax.PropertyItem, names: Names) -> ir.Property:
-    """Type-check a property. Raise `AlreadyReportedError` if it is invalid."""
+def check_property(item: syntax.PropertyItem, names: Names) -> tuple[ir.Property, ...]:
+    """Type-check a property. Raise `AlreadyReportedError` if it is invalid.
+
+    A condition with a runtime error is false. That violates a safety property. Any other property that can have such an
+    error is followed by a safety property that excludes it.
+    """
     reject_reserved_name(item.name, names)
     if item.name.text in STANDARD_PROPERTIES:
         raise names.report(
@@ -146,8 +176,11 @@ def check_property(item: syntax.PropertyItem, names: Names) -> ir.Property:
     context = Context(
         kind, {}, others=True, steps=keyword is ir.PropertyKind.STEP, observes=True, network=is_state_property
     )
-    expression = check_condition(item.body, context, names)
-    then = check_condition(item.then, context, names) if item.then is not None else None
+    expression, requirement = _check_claimed_condition(item.body, context, names)
+    then = None
+    if item.then is not None:
+        then, then_requirement = _check_claimed_condition(item.then, context, names)
+        requirement &= then_requirement
     uses_self = any(
         isinstance(part, ir.Self)
         for is_state_property in (expression, then)
@@ -167,7 +200,18 @@ def check_property(item: syntax.PropertyItem, names: Names) -> ir.Property:
         raise names.report(
             "E0313", problem, span, "the quorum is ambiguous", f"state the property about a `{quorum_of}`"
         )
-    return ir.Property(*common_fields, quorum_of, without, bound_ms, one_is_enough, is_own)
+    claim = ir.Property(*common_fields, quorum_of, without, bound_ms, one_is_enough, is_own)
+    if keyword in (*ir.IN_EVERY_STATE, ir.PropertyKind.STEP):
+        return (claim,)
+    return claim, *_claim_requirement(requirement, claim.name, kind, span, without)
+
+
+def _check_claimed_condition(
+    tree: syntax.Expression, context: Context, names: Names
+) -> tuple[ir.Expression, Requirement]:
+    condition = check_condition(tree, context, names)
+    requirement = derive_requirement(tree, context, names)
+    return requirement.conjoin(condition), requirement
 
 
 def _check_time_bound(item: syntax.PropertyItem, about: str | None, names: Names) -> int | None:

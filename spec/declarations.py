@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from oneleader.spec import syntax
@@ -233,14 +234,20 @@ def _check_list_element_type(tree: syntax.ListOf, names: Names) -> Type:
 # Locals --------------------------------------------------------------------------------------------------------------
 
 
-def bind_all(word: syntax.Word, shape: Shape, context: Context, names: Names) -> tuple[tuple[Local, ...], Context]:
-    """Bind `word` to a local, or to one local per part of a compound type. Return them and the extended scope."""
+def bind_all(
+    word: syntax.Word, shape: Shape, context: Context, names: Names, part_types: Sequence[Type] = ()
+) -> tuple[tuple[Local, ...], Context]:
+    """Bind `word` to a local, or to one local per part of a compound type. Return them and the extended scope.
+
+    `part_types`, if given, replaces the types of the parts.
+    """
     if not isinstance(shape, CompoundType):
         local = bind(word, shape, context, names)
         return (local,), context.with_local(local)
     reject_reserved_name(word, names)
     reject_shadowing(word, context, names)
-    parts = (names.create_local(syntax.Word(part_name(word.text, name), word.span), of) for name, of in shape.fields)
+    words = (syntax.Word(part_name(word.text, name), word.span) for name, _ in shape.fields)
+    parts = map(names.create_local, words, part_types or [type_ for _, type_ in shape.fields])
     locals = tuple(replace(part, part_of=word.text) for part in parts)
     return locals, context.with_parts(word, shape, locals)
 

@@ -27,6 +27,7 @@ from oneleader.spec.narrowing import (
     unwrap_option,
 )
 from oneleader.spec.order import compare_processes, compare_token_with_pair, process_in
+from oneleader.spec.ranges import widen_to_fit
 from oneleader.spec.source import Span
 from oneleader.spec.type_rules import (
     count,
@@ -124,12 +125,8 @@ def _check_expression(
             local = bind(variable, domain_set.type.of, context, names)  # type: ignore[union-attr]
             predicate = check_condition(condition, context.with_local(local), names)
             return ir.Comprehension(local, domain_set, predicate, domain_set.type, span)  # type: ignore[arg-type]
-        case syntax.QuantifiedOver():
-            return _check_quantifier(tree, context, names)
-        case syntax.MessagesOver():
-            return _check_message_quantifier(tree, context, names)
-        case syntax.LeadersOver():
-            return _check_leader_quantifier(tree, context, names)
+        case syntax.QuantifiedOver() | syntax.MessagesOver() | syntax.LeadersOver():
+            return check_any_quantifier(tree, context, names, check_condition)
         case syntax.IfThenElse(condition, yes, no, _):
             return _check_conditional(tree, condition, yes, no, context, names, expected)
         case syntax.Unary("not", operand, _):
@@ -461,7 +458,26 @@ def _check_set_literal(
     return ir.SetOf(tuple(members), types.SetType(kind), span)
 
 
-def _check_quantifier(tree: syntax.QuantifiedOver, context: Context, names: Names) -> ir.Expression:
+BodyChecker = Callable[[syntax.Expression, Context, Names], ir.Expression]
+
+
+def check_any_quantifier(
+    tree: syntax.QuantifiedOver | syntax.MessagesOver | syntax.LeadersOver,
+    context: Context,
+    names: Names,
+    check_body: BodyChecker,
+) -> ir.Expression:
+    """Type-check a quantifier. `check_body` translates its body in the scope of the bound names."""
+    if isinstance(tree, syntax.QuantifiedOver):
+        return _check_quantifier(tree, context, names, check_body)
+    if isinstance(tree, syntax.MessagesOver):
+        return _check_message_quantifier(tree, context, names, check_body)
+    return _check_leader_quantifier(tree, context, names, check_body)
+
+
+def _check_quantifier(
+    tree: syntax.QuantifiedOver, context: Context, names: Names, check_body: BodyChecker
+) -> ir.Expression:
     domain = check_set(tree.domain, context, names)
     assert isinstance(domain.type, types.SetType)
     inner, locals = context, []
@@ -469,7 +485,7 @@ def _check_quantifier(tree: syntax.QuantifiedOver, context: Context, names: Name
         local = bind(word, domain.type.of, inner, names)
         locals.append(local)
         inner = inner.with_local(local)
-    body = check_condition(tree.body, inner, names)
+    body = check_body(tree.body, inner, names)
     for local in reversed(locals):
         body = ir.Quantification(ir.Quantifier(tree.quantifier), local, domain, body, tree.span)
     return body
@@ -481,7 +497,9 @@ def _require_state_property(what: str, span: Span, context: Context, names: Name
         raise names.report("E0310", f"cannot quantify over {what} here", span, label)
 
 
-def _check_message_quantifier(written: syntax.MessagesOver, context: Context, names: Names) -> ir.Expression:
+def _check_message_quantifier(
+    written: syntax.MessagesOver, context: Context, names: Names, check_body: BodyChecker
+) -> ir.Expression:
     _require_state_property("messages in flight", written.message.span, context, names)
     declared = _resolve_message(written.message, names)
     inner = context
@@ -510,7 +528,7 @@ def _check_message_quantifier(written: syntax.MessagesOver, context: Context, na
                 "E0304", f"`{word}` and `{written.message}` do not travel on the same link", word.span, label
             )
         later = (word.text, bind_payload(second, words, word))
-    body = check_condition(written.body, inner, names)
+    body = check_body(written.body, inner, names)
     quantifier = ir.Quantifier(written.quantifier)
     is_beside = written.later is not None and written.later[0] == "beside"
     return ir.MessageQuantification(
@@ -542,7 +560,9 @@ def _resolve_message(word: syntax.Word, names: Names) -> ir.Message:
     return names.messages[word.text]
 
 
-def _check_leader_quantifier(tree: syntax.LeadersOver, context: Context, names: Names) -> ir.Expression:
+def _check_leader_quantifier(
+    tree: syntax.LeadersOver, context: Context, names: Names, check_body: BodyChecker
+) -> ir.Expression:
     _require_state_property("past leaders", tree.process.span, context, names)
     if names.leading is None and names.has_leader:
         raise AlreadyReportedError()
@@ -552,7 +572,7 @@ def _check_leader_quantifier(tree: syntax.LeadersOver, context: Context, names: 
     inner = context.with_local(process)
     token = bind(tree.token, types.NAT, inner, names)
     names.past_tokens.add(token)
-    body = check_condition(tree.body, inner.with_local(token), names)
+    body = check_body(tree.body, inner.with_local(token), names)
     return ir.LeaderQuantification(ir.Quantifier(tree.quantifier), process, token, body, tree.span)
 
 
@@ -584,7 +604,7 @@ def _check_conditional(
         if is_assignable(yes_value.type, type_) and is_assignable(no_value.type, type_):
             if types.is_number(type_):
                 type_ = types.NAT if is_natural(yes_value) and is_natural(no_value) else types.NUMBER
-            return ir.Conditional(test, yes_value, no_value, type_, tree.span)
+            return ir.Conditional(test, yes_value, no_value, widen_to_fit(type_, yes_value, no_value), tree.span)
     raise report_mismatch(no_value.type, f"`{yes_value.type}`, to match the `then` branch", no.span, names)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import NamedTuple
 
 from oneleader.spec import protocol as ir
@@ -16,6 +17,7 @@ from oneleader.spec.names import (
     bind,
 )
 from oneleader.spec.narrowing import find_narrowed_options
+from oneleader.spec.requirements import NOTHING, derive_requirement
 from oneleader.spec.statements import check_block
 from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import NAT, MapType, NatType, ProcessType, SetType
@@ -34,8 +36,11 @@ def check_procedure(item: syntax.ProcedureItem, names: Names) -> ir.Procedure:
     return ir.Procedure(item.name.text, kind, parameters, body.statements, item.name.span)
 
 
-def check_handler(item: syntax.HandlerItem, names: Names) -> ir.Handler:
-    """Type-check a handler and register its coverage point. Raise `AlreadyReportedError` if it is invalid."""
+def check_handler(item: syntax.HandlerItem, names: Names) -> tuple[ir.Handler, ...]:
+    """Type-check a handler and register its coverage point. Raise `AlreadyReportedError` if it is invalid.
+
+    The translation is a single handler unless the guard can have a runtime error.
+    """
     kind, event, context = _check_event(item, names)
     guard = None
     guard_failed = False
@@ -60,7 +65,38 @@ def check_handler(item: syntax.HandlerItem, names: Names) -> ir.Handler:
     _reject_choose(body.statements[choice_count:], names, "move it before the handler's other statements")
     if not (handler.waits and isinstance(event, ir.OnMessage)):
         _reject_wait(body.statements, names)
-    return handler
+    return _add_requirements(item, handler, context, names)
+
+
+def _add_requirements(
+    item: syntax.HandlerItem, handler: ir.Handler, context: Context, names: Names
+) -> tuple[ir.Handler, ...]:
+    """Turn a runtime error in the guard, or in the set of a `choose`, into a step that fails."""
+    guard, requirement = handler.guard, NOTHING
+    earlier: tuple[ir.Handler, ...] = ()
+    if item.guard is not None and guard is not None:
+        requirement = derive_requirement(item.guard, context, names)
+        context = context.narrow(find_narrowed_options(guard, True))
+        fails = ir.Not(requirement.condition, guard.span)
+        if requirement and isinstance(handler.event, ir.OnMessage | ir.OnTimeout):
+            # A handler that waits has no room for an assertion, and the prover reads a plain guard more easily.
+            point = names.add_coverage_point(item.head, unreachable=True)
+            earlier = (replace(handler, guard=fails, body=requirement.to_assertions(), point=point),)
+            requirement = NOTHING
+        elif requirement:
+            guard = ir.Logical(ir.Connective.OR, fails, guard, guard.span)
+    choices = []
+    for tree, choice in zip(item.body, handler.choices, strict=False):
+        assert isinstance(tree, syntax.ChooseStatement) and isinstance(choice.domain.type, SetType)
+        requirement &= derive_requirement(tree.domain, context, names)
+        context = context.with_local(choice.local)
+        everyone = ir.Everyone(choice.domain.type, choice.domain.span)
+        if requirement and choice.domain != everyone:  # An empty set would disable the step, and hide the error.
+            domain = ir.Conditional(requirement.condition, choice.domain, everyone, everyone.type, everyone.span)
+            choice = replace(choice, domain=domain)
+        choices.append(choice)
+    body = (*choices, *requirement.to_assertions(), *handler.body[len(choices) :])
+    return (*earlier, replace(handler, guard=guard, body=body))
 
 
 def _reject_choose(body: tuple[ir.Statement, ...], names: Names, hint: str) -> None:

@@ -768,6 +768,10 @@ IN_EVERY_STATE = (PropertyKind.SAFETY, PropertyKind.INVARIANT)
 LIVENESS_KINDS = (PropertyKind.RECOVERS, PropertyKind.LEADS_TO, PropertyKind.STAYS)
 CHECKED_BY_EXPLORATION = (*IN_EVERY_STATE, PropertyKind.STEP, PropertyKind.REACHABLE)
 
+NO_ERRORS_SUFFIX = ".no_runtime_errors"
+"""Ends the name of the safety property that excludes runtime errors in another property, or in `LEADER_CLAUSES`."""
+LEADER_CLAUSES = "leader.clauses"
+
 
 @immutable
 class Property:

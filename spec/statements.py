@@ -15,6 +15,8 @@ from oneleader.spec.flatten import infer_shape
 from oneleader.spec.immutable import immutable
 from oneleader.spec.names import AlreadyReportedError, Context, Names, bind
 from oneleader.spec.narrowing import find_narrowed_options, keep_unchanged_options, reject_unbound_options
+from oneleader.spec.ranges import widen_to_fit
+from oneleader.spec.requirements import NOTHING, Requirement, derive_for_all, derive_for_send, derive_requirement
 from oneleader.spec.source import Span
 from oneleader.spec.traversal import iter_subexpressions, list_operands, list_statements
 from oneleader.spec.type_rules import count
@@ -35,8 +37,10 @@ def check_block(trees: tuple[syntax.Statement, ...], context: Context, names: Na
     ok = True
     for position, statement in enumerate(trees):
         try:
-            checked, context = _check_and_flatten(statement, context, names)
+            checked, after = _check_and_flatten(statement, context, names)
             reject_unbound_options(names)
+            checked = (*_derive_for_statement(statement, checked[-1], context, names).to_assertions(), *checked)
+            context = after
         except AlreadyReportedError:
             ok = False
             if isinstance(statement, syntax.LetStatement | syntax.ChooseStatement):
@@ -66,10 +70,54 @@ def _check_and_flatten(
         shape = infer_shape(tree.value, context, names)
         if shape is not None:
             values = check_values((tree.value,), (shape,), context, names)
-            locals, context = bind_all(tree.name, shape, context, names)
+            # A `let` has no declared type, so no range is checked, and each part needs a type that holds its value.
+            parts = zip(shape.fields, values, strict=True)
+            widened = [widen_to_fit(type_, value) for (_, type_), value in parts]
+            locals, context = bind_all(tree.name, shape, context, names, widened)
             return tuple(ir.Let(*pair, tree.span) for pair in zip(locals, values, strict=True)), context
     statement = _check_statement(tree, context, names)
     return (statement,), context.with_local(statement.local) if isinstance(statement, ir.Let | ir.Choose) else context
+
+
+def _derive_for_statement(tree: syntax.Statement, last: ir.Statement, context: Context, names: Names) -> Requirement:
+    """Return the requirement of a statement's own expressions. `last` is the end of its translation."""
+    match tree:
+        case syntax.AssignStatement(_, key, value):
+            index = derive_for_all([] if key is None else [key], context, names)
+            return index & derive_requirement(value, context, names, is_stored=True)
+        case syntax.IfStatement(arms):
+            assert isinstance(last, ir.If)
+            return _derive_for_arms(arms, last.arms, context, names)
+        case syntax.SendStatement() | syntax.BroadcastStatement():
+            assert isinstance(last, ir.Send | ir.Broadcast)
+            return derive_for_send(tree, last, context, names)
+        case syntax.CallStatement(_, arguments):
+            return derive_for_all(arguments, context, names, is_stored=True)
+        case syntax.LetStatement(_, operand) | syntax.ForStatement(_, operand) | syntax.AssertStatement(operand):
+            return derive_requirement(operand, context, names)
+        case syntax.ChooseStatement():
+            return NOTHING  # No assertion may precede a choice, so the handler takes care of it.
+        case syntax.TimerStatement() | syntax.PassStatement() | syntax.UnreachableStatement() | syntax.WaitStatement():
+            return NOTHING
+        case syntax.WhileStatement():
+            raise AlreadyReportedError()
+        case _:
+            assert_never(tree)
+
+
+def _derive_for_arms(
+    trees: tuple[syntax.ConditionalArm, ...], arms: tuple[ir.Arm, ...], context: Context, names: Names
+) -> Requirement:
+    """Return the requirement of the conditions of an `if`, each of which is evaluated if all earlier ones are false."""
+    conditions: list[tuple[Requirement, ir.Expression]] = []
+    for tree, arm in zip(trees, arms, strict=True):
+        if tree.condition is not None and arm.condition is not None:
+            conditions.append((derive_requirement(tree.condition, context, names), arm.condition))
+            context = context.narrow(find_narrowed_options(arm.condition, False))
+    requirement = NOTHING
+    for own, condition in reversed(conditions):
+        requirement = own & requirement.when(ir.Not(condition, condition.span))
+    return requirement
 
 
 def _check_statement(tree: syntax.Statement, context: Context, names: Names) -> ir.Statement:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 from typing import TypeVar
 
@@ -37,6 +38,7 @@ from oneleader.spec.names import (
 from oneleader.spec.parser import parse, read_spec_text
 from oneleader.spec.process_inference import infer_process_types
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.requirements import restrict_to_defined
 from oneleader.spec.settings import check_fairness, check_faults, check_network, collect_checks
 from oneleader.spec.size_limits import check_size_limits
 from oneleader.spec.source import Source, Span
@@ -103,11 +105,12 @@ def check_file(file: syntax.File) -> tuple[Protocol, tuple[Diagnostic, ...]]:
     file = infer_process_types(file)
     names = build_symbol_table(file)
     name, description = _read_header(file, names)
-    handlers = tuple(_check_items(file, syntax.HandlerItem, check_handler, names))
+    handlers = tuple(chain(*_check_items(file, syntax.HandlerItem, check_handler, names)))
     procedures = tuple(_check_items(file, syntax.ProcedureItem, check_procedure, names))
     leaders = _check_items(file, syntax.LeaderItem, check_leader, names)
     _require_at_most_one(file, syntax.LeaderItem, "leader", names)
-    properties = tuple(_check_items(file, syntax.PropertyItem, check_property, names))
+    properties = tuple(chain(*_check_items(file, syntax.PropertyItem, check_property, names)))
+    properties += tuple(chain.from_iterable(claims for _, claims in leaders))
     properties += tuple(_check_items(file, syntax.WritesItem, writes_of, names))
     _require_at_most_one(file, syntax.WritesItem, "writes", names)
     refinements = _check_items(file, syntax.RefinesItem, check_refines, names)
@@ -123,7 +126,7 @@ def check_file(file: syntax.File) -> tuple[Protocol, tuple[Diagnostic, ...]]:
         definitions=tuple(names.definitions.values()),
         procedures=procedures,
         handlers=handlers,
-        leader=leaders[0] if leaders else None,
+        leader=leaders[0][0] if leaders else None,
         properties=properties,
         checks=collect_checks(file, names),
         network=check_network(file, names),
@@ -363,6 +366,8 @@ def _collect_definitions(file: syntax.File, names: Names) -> None:
                 quorum.name.span,
                 "expected `define quorum(s: set of PROCESS_TYPE): CONDITION` that reads no other process's variables",
             )
+        else:
+            names.definitions["quorum"] = _attempt(lambda: restrict_to_defined(definition, names)) or definition
 
 
 def _flatten_definitions(names: Names) -> None:
