@@ -50,6 +50,8 @@ def test_every_source_directory_is_a_package():
         ("modelcheck/search/checks.py", "oneleader.cli.console"),
         ("modelcheck/semantics/model.py", "oneleader.modelcheck.search.checks"),
         ("codegen/tla/module.py", "oneleader.runtime.node"),
+        ("modelcheck/source_check/text/expressions.py", "oneleader.spec.protocol"),
+        ("modelcheck/source_check/compare.py", "oneleader.spec.flatten"),
     ],
 )
 def test_import_contracts_reject_a_forbidden_import(importer, imported, tmp_path):

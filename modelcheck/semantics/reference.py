@@ -242,12 +242,12 @@ def _iter_event_offers(
     if not chooses:
         yield _make_offer(model, state, step, name, candidates)
         return
-    for chosen, bound in _resolve_choices(model, name, process_state(model, state, name), candidates()):
+    for chosen, bound in resolve_choices(model, name, process_state(model, state, name), candidates()):
         chosen_step = step._replace(arguments=(*step.arguments, *chosen))
         yield CandidateStep(chosen_step, partial(_apply_event, model, state, chosen_step, name, bound))
 
 
-def _resolve_choices(
+def resolve_choices(
     model: Model, name: Name, process: ProcessState, candidates: list[Candidate]
 ) -> Iterator[tuple[tuple[Name, ...], list[Candidate]]]:
     """Yield each choice of the handler that will run, with that handler bound to the choice.

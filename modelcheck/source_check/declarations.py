@@ -1,0 +1,225 @@
+"""Compare the declarations that have no code: processes, messages, assumptions, clock limits and checks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from fractions import Fraction
+
+from oneleader.modelcheck.source_check.forms import encode
+from oneleader.modelcheck.source_check.result import report_mismatch
+from oneleader.modelcheck.source_check.subjects import WRITES_FOLLOW_TOKENS, name_event
+from oneleader.modelcheck.source_check.text import settings
+from oneleader.modelcheck.source_check.text.declarations import Cluster, Declarations, Type
+from oneleader.modelcheck.source_check.text.expressions import Evaluator, Scope
+from oneleader.modelcheck.source_check.text.values import World
+from oneleader.spec import protocol as ir
+from oneleader.spec import syntax, types
+from oneleader.spec.clock_limits import compute_clocks
+
+Fact = tuple[str, object]
+"""A description of something that a spec declares, and its value."""
+
+
+def compare_declarations(spec: Declarations, protocol: ir.Protocol) -> None:
+    """Raise SourceMismatchError unless the typed form declares exactly what the text does."""
+    by_form = dict(_list_typed_facts(protocol))
+    for item in spec.items:
+        for name, value in _list_written_facts(item, spec, protocol):
+            if (other := by_form.pop(name, "nothing")) != value:
+                raise report_mismatch(protocol.source, item.span.line, f"{name}: {value}", f"{name}: {other}")
+    for name, value in _list_assumptions(spec):
+        if (other := by_form.pop(name, "nothing")) != value:
+            classes = syntax.NetworkItem | syntax.FaultsItem | syntax.FairnessItem | syntax.TimedItem
+            lines = (item.span.line for item in spec.items if isinstance(item, classes))
+            line = next((line for line in lines if protocol.source.line(line).startswith(name.partition(" ")[0])), 1)
+            raise report_mismatch(protocol.source, line, f"{name}: {value}", f"{name}: {other}")
+    for name, other in by_form.items():
+        raise report_mismatch(protocol.source, 1, f"{name}: nothing", f"{name}: {other}")
+
+
+def find_kind(item: syntax.HandlerItem, spec: Declarations, protocol: ir.Protocol) -> str | None:
+    """Return the process type of a handler. If the text leaves it open, any that has its names will do."""
+    if item.event == "message":
+        return protocol.message(str(item.name)).receiver
+    inferred = next((handler.kind for handler in protocol.handlers if handler.span == item.head), None)
+    return spec.resolve_kind(item.kind) or inferred
+
+
+# The text ------------------------------------------------------------------------------------------------------------
+
+
+def _list_written_facts(item: syntax.Item, spec: Declarations, protocol: ir.Protocol) -> Iterator[Fact]:
+    """Yield what one declaration says. `protocol` supplies only the process types that are left to inference."""
+    if isinstance(item, syntax.ProcessItem):
+        yield f"process {item.name}", (list(spec.kinds).index(item.name.text), item.ordered)
+        for member in item.members:
+            yield from _list_member_facts(item.name.text, member, spec)
+    elif isinstance(item, syntax.MessageItem):
+        typed = next((message for message in protocol.messages if message.name == item.name.text), None)
+        sender = spec.resolve_kind(item.sender) or (typed and typed.sender)
+        receiver = spec.resolve_kind(item.receiver) or (typed and typed.receiver)
+        yield f"message {item.name}", (_list_fields(item.parameters, spec), sender, receiver)
+    elif isinstance(item, syntax.HandlerItem):
+        kind = find_kind(item, spec, protocol)
+        handlers = (other for other in spec.select(syntax.HandlerItem) if find_kind(other, spec, protocol) == kind)
+        if next(other for other in handlers if (other.event, str(other.name)) == (item.event, str(item.name))) is item:
+            parameters = tuple(parameter for parameter in item.parameters if isinstance(parameter, syntax.Parameter))
+            yield f"{item.event} {item.name or ''} at {kind}", _list_fields(parameters, spec)
+    elif isinstance(item, syntax.LeaderItem):
+        kind = spec.resolve_kind(item.kind) or (protocol.leader.kind if protocol.leader else None)
+        confirmed = tuple(map(str, item.confirmed_by or ()))
+        yield "leader", (kind, item.elected_by is not None, confirmed, item.until and item.until.text)
+    elif isinstance(item, syntax.PropertyItem):
+        yield f"property {item.name}", _describe_property(item, spec, protocol)
+    elif isinstance(item, syntax.WritesItem):
+        yield f"property {WRITES_FOLLOW_TOKENS}", ("step", [], None, None, False)
+    elif isinstance(item, syntax.RefinesItem):
+        yield "refines", (item.core.text, [entry.variable.text for entry in item.seen])
+    elif isinstance(item, syntax.CheckItem):
+        yield f"check {item.name}", [settings.read_row(spec, row) for row in item.rows]
+
+
+def _list_member_facts(kind: str, member: syntax.Member, spec: Declarations) -> Iterator[Fact]:
+    if isinstance(member, syntax.TimerMember):
+        yield f"timer {kind}.{member.name}", settings.read_timer(member)
+        return
+    parts = spec.list_parts(member.type)
+    starts: list[object]
+    if isinstance(member, syntax.GivenMember):
+        starts = ["given distinct" if member.distinct else "given any"]
+    elif isinstance(member.type, syntax.SetOfType) and isinstance(member.initial, syntax.NameOf):
+        starts = ["founders"]
+    else:
+        cluster = Cluster(spec, [1] * len(spec.kinds), {}, None)
+        initial = cluster.fit(Evaluator(cluster).evaluate(member.initial, Scope(World({}), None, {})), member.type)
+        starts = [encode(part) for part in spec.split(initial)]
+    is_durable = isinstance(member, syntax.GivenMember) or member.durable
+    for (suffix, type_), start in zip(parts, starts, strict=True):
+        yield f"variable {kind}.{member.name}{suffix}", (_format_written_type(type_, spec), start, is_durable)
+
+
+def _list_fields(parameters: tuple[syntax.Parameter, ...], spec: Declarations) -> list[str]:
+    parts = ((parameter.name, *part) for parameter in parameters for part in spec.list_parts(parameter.type))
+    return [f"{name}{suffix}: {_format_written_type(type_, spec)}" for name, suffix, type_ in parts]
+
+
+def _format_written_type(type_: Type, spec: Declarations) -> str:
+    """Format a type that has no parts."""
+    if isinstance(type_, syntax.NamedType | syntax.Enumeration):
+        name = type_.word.text if isinstance(type_, syntax.NamedType) else ""
+        values = type_.values if isinstance(type_, syntax.Enumeration) else spec.enumerations.get(name, ())
+        return " | ".join(map(str, values)) or name
+    if isinstance(type_, syntax.OptionOf | syntax.SetOfType):
+        return ("{}?" if isinstance(type_, syntax.OptionOf) else "set of {}").format(
+            _format_written_type(type_.of, spec)
+        )
+    if isinstance(type_, syntax.MapFrom):
+        return f"map from {type_.key} to {_format_written_type(type_.value, spec)}"
+    return f"int {type_.low}..{type_.high}"
+
+
+def _describe_property(item: syntax.PropertyItem, spec: Declarations, protocol: ir.Protocol) -> object:
+    quorum = item.quorum
+    leading = protocol.leader.kind if protocol.leader else None
+    quorum_of = None if quorum is None else spec.resolve_kind(quorum.kind) or leading
+    within = None if item.within is None else settings.to_milliseconds(item.within)
+    return item.keyword, sorted(set(map(str, item.without))), within, quorum_of, quorum is not None and quorum.one
+
+
+def _list_assumptions(spec: Declarations) -> Iterator[Fact]:
+    faults, timing = settings.read_faults(spec), settings.read_timing(spec)
+    yield "network", sorted(settings.read_network(spec))
+    yield "faults", faults
+    yield "fairness", sorted(settings.read_fairness(spec))
+    yield "timed", timing
+    for drifts in (False, True) if timing else ():
+        assert timing is not None
+        active = [fault for fault in faults if fault.name == "drift" and drifts]
+        limits = {
+            f"{kind}.{name}": settings.count_ticks(timer, timing, settings.can_happen("drift", kind, active))
+            for kind, timers in spec.timers.items()
+            for name, timer in timers.items()
+            if name not in timing.free
+        }
+        pausing = [
+            kind for kind in spec.kinds if any(item.name == "pause" and item.kind in (None, kind) for item in faults)
+        ]
+        pauses = dict.fromkeys(pausing, settings.round_up(timing.pause, timing))
+        yield (
+            f"timed, in ticks, with{'' if drifts else 'out'} drift",
+            (limits, settings.round_up(timing.delay, timing), pauses),
+        )
+
+
+# The typed form ------------------------------------------------------------------------------------------------------
+
+
+def _list_typed_facts(protocol: ir.Protocol) -> Iterator[Fact]:
+    for position, kind in enumerate(protocol.kinds):
+        yield f"process {kind.name}", (position, kind.ordered)
+        yield from ((f"timer {kind.name}.{timer.name}", (timer.low, timer.high)) for timer in kind.timers)
+        for variable in kind.variables:
+            initial = (variable.initial,) if isinstance(variable.type, types.MapType) else variable.initial
+            start = f"given {variable.given.value}" if variable.given else "founders" if variable.founders else initial
+            yield f"variable {kind.name}.{variable.name}", (_format_type(variable.type), start, variable.durable)
+    for message in protocol.messages:
+        fields = [f"{name}: {_format_type(type_)}" for name, type_ in message.parameters]
+        yield f"message {message.name}", (fields, message.sender, message.receiver)
+    for handler in protocol.handlers:
+        parameters = handler.event.parameters if isinstance(handler.event, ir.OnInput) else ()
+        fields = [f"{local.name}: {_format_type(local.type)}" for local in parameters]
+        yield f"{' '.join(name_event(handler.event))} at {handler.kind}", fields
+    if (leader := protocol.leader) is not None:
+        confirmed = (leader.confirmed_by.message, leader.confirmed_by.timer) if leader.confirmed_by else ()
+        yield "leader", (leader.kind, leader.elected_by is not None, confirmed, leader.until)
+    for claim in protocol.properties:
+        if not claim.name.endswith(ir.NO_ERRORS_SUFFIX):
+            without = sorted(fault.value for fault in claim.without)
+            yield (
+                f"property {claim.name}",
+                (claim.kind.value, without, claim.within, claim.quorum_of, claim.one_is_enough),
+            )
+    if protocol.refines is not None:
+        yield "refines", (protocol.refines.core, [entry.variable for entry in protocol.refines.seen])
+    yield from ((f"check {check.name}", list(map(_describe_row, check.rows))) for check in protocol.checks)
+    yield from _list_typed_assumptions(protocol)
+
+
+def _format_type(type_: types.Type) -> str:
+    if isinstance(type_, types.OptionType):
+        return f"{_format_type(type_.of)}?"
+    if isinstance(type_, types.MapType):
+        return f"map from {type_.key} to {_format_type(type_.value)}"
+    return " | ".join(type_.values) if isinstance(type_, types.EnumType) else str(type_)
+
+
+def _describe_row(row: ir.Row) -> settings.Row:
+    bounds = frozenset((bound.kind, bound.variable, bound.limit) for bound in row.bounds)
+    founders = row.founders if isinstance(row.founders, int) else None
+    without = row.kept | {fault.value for fault in row.without}
+    return settings.Row(frozenset(row.sizes), bounds, row.channel, without, founders)
+
+
+def _list_typed_assumptions(protocol: ir.Protocol) -> Iterator[Fact]:
+    fairness, timing = protocol.fairness, protocol.timing
+    yield "network", sorted(protocol.network.faults)
+    yield "faults", [settings.Fault(fault.kind.value, fault.up_to, fault.of) for fault in protocol.faults]
+    general = {"eventually calm": fairness.calm, "timers apart": fairness.apart} if fairness else {}
+    promises = map(str, fairness.promises if fairness else ())
+    yield "fairness", sorted([*promises, *(words for words, is_assumed in general.items() if is_assumed)])
+    if timing is None:
+        yield "timed", None
+        return
+    drift = Fraction(*timing.drift or (0, 1))
+    yield (
+        "timed",
+        settings.Timing(timing.tick, drift, timing.offset, timing.delay, timing.pause, frozenset(timing.free)),
+    )
+    for drifts in (False, True):
+        faults = tuple(fault for fault in protocol.faults if drifts or fault.kind is not ir.FaultKind.DRIFT)
+        clocks = compute_clocks(replace(protocol, properties=()), timing, faults)
+        counted = (clock for clock in clocks.timers if clock.timer not in timing.free)
+        limits = {f"{clock.kind}.{clock.timer}": (clock.shortest, clock.longest) for clock in counted}
+        pauses = {clock.kind: clock.longest if clock.lasted else None for clock in clocks.pauses}
+        yield f"timed, in ticks, with{'' if drifts else 'out'} drift", (limits, clocks.delay, pauses)

@@ -1,0 +1,393 @@
+"""Evaluate one declaration in both ways: by its text, and by a typed form with the reference semantics."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from oneleader.modelcheck.semantics import model as typed
+from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
+from oneleader.modelcheck.semantics.handlers import match_handlers, match_receivers, run_handlers
+from oneleader.modelcheck.semantics.properties import holds_quorum, is_quorum
+from oneleader.modelcheck.semantics.reference import get_leader_token, resolve_choices
+from oneleader.modelcheck.source_check.forms import Form, encode
+from oneleader.modelcheck.source_check.sampling import Sample, Sampler
+from oneleader.modelcheck.source_check.text.declarations import Type
+from oneleader.modelcheck.source_check.text.expressions import Evaluator, Scope
+from oneleader.modelcheck.source_check.text.statements import NoEffect, Reaction, list_bound_names, list_reactions
+from oneleader.modelcheck.source_check.text.values import Message, ProcessState, SpecRuntimeError, Value, World
+from oneleader.spec import protocol as ir
+from oneleader.spec import syntax
+from oneleader.spec.show import show_value
+
+FAILS = NoEffect.FAILS.value
+WRITES_FOLLOW_TOKENS = "writes_follow_tokens"
+
+
+class Subject(ABC):
+    """Something with code that is compared as a whole: an event, a property, or the clauses of `leader`.
+
+    Attributes:
+        line: The line of its declaration.
+        arguments: The name and the type of each argument of an event.
+    """
+
+    line: int
+    arguments: Sequence[tuple[str, Type]] = ()
+
+    @abstractmethod
+    def draw(self, sampler: Sampler) -> Sample:
+        """Return a random state in which the declaration can be evaluated."""
+
+    @abstractmethod
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> Value:
+        """Return what the text means. Raises MeaninglessError."""
+
+    @abstractmethod
+    def run_form(self, form: Form, sample: Sample) -> Value:
+        """Return what a typed form means."""
+
+    def encode(self, meaning: Value, form: Form, sample: Sample) -> Value:
+        """Return a result of `run_text` as `run_form` must return it."""
+        return meaning
+
+    def describe(self, result: Value, other: Value, form: Form, sample: Sample) -> str:
+        """Describe a result of `run_form` or `encode`, or the part of it that differs from the `other` one."""
+        return str(result).lower() if isinstance(result, bool) else str(result)
+
+    def find_line(self, meaning: Value) -> int:
+        return self.line
+
+    def is_on(self, lines: frozenset[int]) -> bool:
+        """Return whether a selection of handlers and properties concerns this subject."""
+        return True
+
+    def find_arguments(self, name: str) -> list[int]:
+        """Return the position of each argument that the code may call `name`."""
+        return [index for index, (declared, _) in enumerate(self.arguments) if declared == name]
+
+
+# Events --------------------------------------------------------------------------------------------------------------
+
+Effect = NoEffect | tuple[typed.ProcessState, list[typed.Packet]]
+Effects = dict[tuple[typed.Name, ...] | None, Effect]
+"""The effect of each choice of processes. All choices that fail share the key None."""
+
+
+@dataclass
+class Event(Subject):
+    """All handlers of one event, such as a message or a timeout, at one process type."""
+
+    kind: str
+    sort: str
+    name: str
+    handlers: Sequence[syntax.HandlerItem]
+    line: int
+    arguments: Sequence[tuple[str, Type]] = ()
+
+    def draw(self, sampler: Sampler) -> Sample:
+        me = sampler.rng.choice(sampler.cluster.processes[self.kind])
+        state = sampler.draw_state(self.kind) if sampler.rng.random() < 0.5 else sampler.pick_state(self.kind)
+        return Sample(sampler.cluster, World({me: state}), me, tuple(sampler.draw(of) for _, of in self.arguments))
+
+    def _get_state(self, sample: Sample) -> ProcessState:
+        """Return the state of a process that can take a step. A timer is disarmed before its handler runs."""
+        (state,) = sample.world.processes.values()
+        timers = {name: age for name, age in state.timers.items() if (self.sort, self.name) != ("timeout", name)}
+        is_ready = state.is_up and not state.is_paused and timers == state.timers
+        return state if is_ready else ProcessState(state.variables, timers)
+
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> list[Reaction]:
+        assert sample.me is not None
+        return list_reactions(evaluator, self.handlers, sample.me, self._get_state(sample), sample.arguments)
+
+    def encode(self, meaning: list[Reaction], form: Form, sample: Sample) -> Effects:
+        effects: Effects = {}
+        for _, chosen, result, sent in meaning:
+            key = None if result is NoEffect.FAILS else tuple(typed.Name(*process) for process in chosen)
+            packets = _sort_by_link([form.encode_message(message) for message in sent])
+            effects[key] = result if isinstance(result, NoEffect) else (form.encode_state(self.kind, result), packets)
+        return effects
+
+    def run_form(self, form: Form, sample: Sample) -> Effects:
+        assert sample.me is not None
+        model, me = form.model, typed.Name(*sample.me)
+        state = form.encode_state(self.kind, self._get_state(sample))
+        if self.sort == "timeout":  # The step disarms the timer, but leaves it to a handler to clear the counter.
+            (before,) = sample.world.processes.values()
+            state = state._replace(values=form.encode_state(self.kind, replace(before, is_paused=False)).values)
+        if self.sort == "message":
+            *fields, sender = sample.arguments
+            candidates = match_receivers(model, form.encode_message(Message(self.name, sender, sample.me, (*fields,))))
+        else:
+            events = (event for kind, event in model.handlers if kind == self.kind)
+            event = next((event for event in events if name_event(event) == (self.sort, self.name)), None)
+            arguments = tuple(form.encode_all(sample.arguments))
+            candidates = [] if event is None else match_handlers(model, me, event, arguments)
+        effects: Effects = {}
+        for chosen, bound in resolve_choices(model, me, state, candidates):
+            after, sent, _, _ = run_handlers(model, me, state, bound)
+            if after is None:
+                effects[None] = NoEffect.FAILS
+            else:
+                waits = bound is not candidates and bound[0][0].waits
+                effects[chosen] = NoEffect.WAITS if waits else (after, _sort_by_link(sent))
+        return effects
+
+    def describe(self, result: Effects, other: Value, form: Form, sample: Sample) -> str:
+        descriptions = []
+        for chosen, effect in result.items():
+            counterpart = other.get(chosen) if isinstance(other, dict) else None
+            if effect != counterpart or result.keys() != other.keys():
+                if not isinstance(counterpart, tuple):
+                    counterpart = form.encode_state(self.kind, self._get_state(sample)), []
+                text = ", ".join(self._list_differences(effect, counterpart, form)) or "no change"
+                descriptions.append(f"{text} after choosing {', '.join(map(str, chosen))}" if chosen else text)
+        return "; ".join(descriptions) or "nothing to choose"
+
+    def _list_differences(
+        self, effect: Effect, other: tuple[typed.ProcessState, list[typed.Packet]], form: Form
+    ) -> Iterator[str]:
+        if isinstance(effect, NoEffect):
+            yield effect.value
+            return
+        (state, sent), (other_state, other_sent), kind = effect, other, form.model.kinds[self.kind]
+        for variable, value, other_value in zip(kind.variables, state.values, other_state.values, strict=True):
+            if value != other_value:
+                yield f"{variable.name} = {show_value(value, variable.type)}"
+        for timer, is_armed, is_other_armed in zip(kind.timers, state.armed, other_state.armed, strict=True):
+            if is_armed != is_other_armed:
+                yield f"{timer.name} is {'armed' if is_armed else 'not armed'}"
+        if sent != other_sent:
+            yield f"sends {' and '.join(_format_packet(packet, form) for packet in sent) or 'nothing'}"
+
+    def find_line(self, meaning: Value) -> int:
+        handler = meaning[0].handler if isinstance(meaning, list) and meaning else None
+        return self.line if handler is None else int(handler.head.line)
+
+    def is_on(self, lines: frozenset[int]) -> bool:
+        return any(handler.head.line in lines for handler in self.handlers)
+
+    def find_arguments(self, name: str) -> list[int]:
+        bound = (enumerate(list_bound_names(handler)) for handler in self.handlers)
+        return [index for names in bound for index, other in names if other == name]
+
+
+def name_event(event: ir.Event) -> tuple[str, str]:
+    """Return the sort and the name of a typed event, as the syntax tree has them."""
+    if isinstance(event, ir.OnTimeout | ir.OnMessage):
+        return ("timeout", event.timer) if isinstance(event, ir.OnTimeout) else ("message", event.message)
+    if isinstance(event, ir.OnStart):
+        return "start", ""
+    return "input" if isinstance(event, ir.OnInput) else "action", event.name
+
+
+def _sort_by_link(packets: Sequence[typed.Packet]) -> list[typed.Packet]:
+    """Sort messages by their receiver. Only the order on one link is observable."""
+    return sorted(packets, key=lambda packet: packet.receiver)
+
+
+def _format_packet(packet: typed.Packet, form: Form) -> str:
+    fields = zip(packet.arguments, form.model.messages[packet.message].parameters, strict=False)
+    return (
+        f"{packet.message}({', '.join(show_value(value, type_) for value, (_, type_) in fields)}) to {packet.receiver}"
+    )
+
+
+# Conditions on a whole cluster ---------------------------------------------------------------------------------------
+
+
+class _ClusterSubject(Subject):
+    """A declaration that is evaluated for one process of `kind`, if that is not None, in the state of a cluster."""
+
+    item: syntax.PropertyItem | syntax.WritesItem | syntax.LeaderItem | syntax.MappingPart | syntax.DefinitionItem
+    kind: str | None
+
+    @property
+    def line(self) -> int:  # type: ignore[override]
+        return self.item.span.line
+
+    def draw(self, sampler: Sampler) -> Sample:
+        me = None if self.kind is None else sampler.rng.choice(sampler.cluster.processes[self.kind])
+        world, after = sampler.draw_world(self.item), None
+        if isinstance(self.item, syntax.WritesItem) or getattr(self.item, "keyword", "") == "step":
+            changed = sampler.draw_world(()).processes
+            after = World({name: sampler.rng.choice((changed[name], state)) for name, state in world.processes.items()})
+        return Sample(sampler.cluster, world, me, tuple(sampler.draw(of) for _, of in self.arguments), after)
+
+
+def _make_scope(sample: Sample, *, is_local: bool = False) -> Scope:
+    if is_local and sample.me is not None:
+        return Scope(World({sample.me: sample.world.processes[sample.me]}), sample.me, {})
+    return Scope(sample.world, sample.me, {}, sample.after)
+
+
+def _evaluate(expression: ir.Expression, about: str | None, form: Form, sample: Sample) -> Value:
+    me = None if about is None or sample.me is None else typed.Name(*sample.me)
+    after = None if sample.after is None else form.encode_world(sample.after)
+    return evaluate(expression, build_property_scope(form.model, form.encode_world(sample.world), me, after))
+
+
+def _find_property(form: Form, name: str) -> ir.Property | None:
+    return next((claim for claim in form.protocol.properties if claim.name == name), None)
+
+
+def _has_error(name: str, form: Form, sample: Sample) -> bool:
+    """Return whether the property that excludes runtime errors in the declaration `name`, if any, is violated."""
+    claim = _find_property(form, name + ir.NO_ERRORS_SUFFIX)
+    return claim is not None and not _evaluate(claim.expression, claim.about, form, sample)
+
+
+@dataclass
+class Claim(_ClusterSubject):
+    """A property. A condition with a runtime error is false, and must also violate some safety property."""
+
+    item: syntax.PropertyItem
+    kind: str | None
+
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> str:
+        values, fails = [], False
+        for condition in (self.item.body, self.item.then) if self.item.then else (self.item.body,):
+            try:
+                values.append(evaluator.test(condition, _make_scope(sample)))
+            except SpecRuntimeError:
+                values.append(False)
+                fails = self.item.keyword not in ("safety", "invariant", "step")
+        return self._format(values, fails)
+
+    def run_form(self, form: Form, sample: Sample) -> str:
+        claim = _find_property(form, self.item.name.text)
+        assert claim is not None
+        conditions = (claim.expression, claim.then) if claim.then else (claim.expression,)
+        values = [_evaluate(condition, claim.about, form, sample) for condition in conditions]
+        return self._format(values, _has_error(claim.name, form, sample))
+
+    def is_on(self, lines: frozenset[int]) -> bool:
+        return self.item.name.span.line in lines
+
+    def _format(self, values: Sequence[bool], fails: bool) -> str:
+        return " ~> ".join(str(value).lower() for value in values) + (f", with {FAILS}" if fails else "")
+
+
+@dataclass
+class Writes(_ClusterSubject):
+    """The step property of `writes`: the variable with the newest token never falls."""
+
+    item: syntax.WritesItem
+    kind: str
+
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> bool:
+        assert sample.after is not None
+        before, after = (Scope(world, sample.me, {}) for world in (sample.world, sample.after))
+        return bool(
+            evaluator.look_up(self.item.variable.text, after) >= evaluator.look_up(self.item.variable.text, before)
+        )
+
+    def run_form(self, form: Form, sample: Sample) -> Value:
+        claim = _find_property(form, WRITES_FOLLOW_TOKENS)
+        assert claim is not None
+        return _evaluate(claim.expression, claim.about, form, sample)
+
+
+def _is_quorum(evaluator: Evaluator, members: Value, kind: str, sample: Sample) -> bool:
+    """Judge a set of `kind` by the spec's definition for such sets, or else by the majority.
+
+    A set for which the definition has a runtime error is no quorum.
+    """
+    definition = evaluator.spec.definitions.get("quorum")
+    counted = None if definition is None else definition.parameters[0].type
+    if definition is None or not isinstance(counted, syntax.SetOfType) or str(getattr(counted.of, "word", "")) != kind:
+        return evaluator.is_majority(members)
+    try:
+        return bool(evaluator.apply(definition, [members], sample.me, _make_scope(sample, is_local=True)))
+    except SpecRuntimeError:
+        return False
+
+
+@dataclass
+class Leadership(_ClusterSubject):
+    """The clauses of `leader`. The condition and the token may read only the process's own variables."""
+
+    item: syntax.LeaderItem
+    kind: str
+    voter_kind: str
+
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> str:
+        own = _make_scope(sample, is_local=True)
+        try:
+            if not own.get_state(sample.me).is_up or not evaluator.test(self.item.condition, own):
+                return self._format(None)
+            token = sample.cluster.encode_token(evaluator.evaluate(self.item.token, own))
+            if self.item.elected_by is None:
+                return self._format(token)
+            voters = evaluator.evaluate(self.item.elected_by, _make_scope(sample))
+            return self._format(token, encode(voters), _is_quorum(evaluator, voters, self.voter_kind, sample))
+        except SpecRuntimeError:
+            return FAILS
+
+    def run_form(self, form: Form, sample: Sample) -> str:
+        leader, state = form.protocol.leader, form.encode_world(sample.world)
+        assert leader is not None and sample.me is not None
+        if _has_error(ir.LEADER_CLAUSES, form, sample):
+            return FAILS
+        me = typed.Name(*sample.me)
+        token = get_leader_token(form.model, state, me)
+        if token is None or leader.elected_by is None:
+            return self._format(token)
+        voters = _evaluate(leader.elected_by, leader.kind, form, sample)
+        return self._format(token, voters, holds_quorum(form.model, state, me))
+
+    def _format(self, token: int | None, voters: frozenset[int] | None = None, is_enough: bool = False) -> str:
+        if token is None or voters is None:
+            return "no leader" if token is None else f"a leader with token {token}"
+        names = ", ".join(str(typed.Name(self.voter_kind, number)) for number in sorted(voters))
+        return f"a leader with token {token}, elected by {{{names}}}, which is {'a' if is_enough else 'no'} quorum"
+
+
+@dataclass
+class Mapping(_ClusterSubject):
+    """One entry of `refines`. Any function may serve as a mapping, so a runtime error in it may have any value."""
+
+    item: syntax.MappingPart
+    kind: str
+
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> Value:
+        try:
+            return encode(evaluator.evaluate(self.item.value, _make_scope(sample, is_local=True)))
+        except SpecRuntimeError:
+            return NoEffect.FAILS
+
+    def encode(self, meaning: Value, form: Form, sample: Sample) -> Value:
+        return self.run_form(form, sample) if meaning is NoEffect.FAILS else meaning
+
+    def run_form(self, form: Form, sample: Sample) -> Value:
+        assert form.protocol.refines is not None
+        place = self.kind, self.item.variable.text
+        (entry,) = (entry for entry in form.protocol.refines.seen if (entry.kind, entry.variable) == place)
+        return _evaluate(entry.value, self.kind, form, sample)
+
+
+@dataclass
+class Quorum(Subject):
+    """Which sets of a process type are quorums, which `quorums_intersect` and `with a quorum` are about."""
+
+    counted: str
+    kind: str | None
+    line: int
+    arguments: Sequence[tuple[str, Type]] = ()
+
+    def draw(self, sampler: Sampler) -> Sample:
+        me = None if self.kind is None else sampler.rng.choice(sampler.cluster.processes[self.kind])
+        return Sample(sampler.cluster, sampler.draw_world(()), me, (sampler.draw(self.arguments[0][1]),))
+
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> Value:
+        return _is_quorum(evaluator, sample.arguments[0], self.counted, sample)
+
+    def run_form(self, form: Form, sample: Sample) -> Value:
+        members = encode(sample.arguments[0])
+        if self.kind is None:
+            return is_quorum(form.model, self.counted, members)
+        definition = form.protocol.definition("quorum")
+        argument = ir.Constant(members, definition.parameters[0].type)
+        return _evaluate(ir.Apply("quorum", None, (argument,), definition.body.type), self.kind, form, sample)
