@@ -249,7 +249,7 @@ def _encode_arithmetic(expression: ir.Arithmetic, scope: Scope) -> logic.Term:
     setting = scope.setting
     is_abstract_order = setting.any_number and left.sort != logic.INTEGER
     if (is_abstract_order or setting.spells_out) and (
-        result := _encode_by_cases(expression, left, right, setting)
+        result := encode_by_cases(expression, left, right, setting)
     ) is not None:
         return result
     if is_abstract_order and expression.operator is not ir.Operator.MINUS:
@@ -259,7 +259,7 @@ def _encode_arithmetic(expression: ir.Arithmetic, scope: Scope) -> logic.Term:
         if result is not None:
             return result
     if (is_abstract_order or setting.spells_out) and (
-        result := _add_by_cases(expression, left, right, setting)
+        result := add_by_cases(expression, left, right, setting)
     ) is not None:
         return result
     if is_abstract_order and expression.operator is ir.Operator.PLUS:
@@ -273,7 +273,7 @@ MAX_ARITHMETIC_CASES = 16
 """The largest number of operand pairs for which an operation on small ranges is expanded into cases."""
 
 
-def _encode_by_cases(
+def encode_by_cases(
     expression: ir.Arithmetic, left: logic.Term, right: logic.Term, setting: Setting
 ) -> logic.Term | None:
     """Encode arithmetic on small ranges as a case split, or return None if there are too many cases.
@@ -298,9 +298,7 @@ def _encode_by_cases(
     return result
 
 
-def _add_by_cases(
-    expression: ir.Arithmetic, left: logic.Term, right: logic.Term, setting: Setting
-) -> logic.Term | None:
+def add_by_cases(expression: ir.Arithmetic, left: logic.Term, right: logic.Term, setting: Setting) -> logic.Term | None:
     """Encode a sum such as `term + skip` as a case split on a small addend, or return None if it has no such form."""
     # A ballot such as `round * size(node) + rank` has its own encoding.
     has_product = any(node.operator is ir.Operator.TIMES for node in find_nodes(expression, ir.Arithmetic))
