@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.system_files import is_left_over
-from oneleader.modelcheck.proof.certificate import legacy_v2
+from oneleader.modelcheck.proof.certificate import legacy_v2, legacy_v4
 from oneleader.modelcheck.proof.certificate.counters import rebuild_spec
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, ClaimGroup
 from oneleader.modelcheck.proof.certificate.write import MANIFEST, digest, render_report, without_to_json
@@ -16,7 +16,12 @@ from oneleader.modelcheck.proof.inferred_clauses import INFERRED_HEADING, USER_C
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.scope import ANY, describe_sizes, find_singleton_kinds
 from oneleader.modelcheck.proof.solvers import UNSAT
-from oneleader.modelcheck.proof.statements import describe_claims_under, list_unproved_claims
+from oneleader.modelcheck.proof.statements import (
+    STEP_SUFFIX,
+    describe_claims_under,
+    extract_claim_names,
+    list_unproved_claims,
+)
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
 from oneleader.spec import syntax
@@ -24,7 +29,7 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.parser import parse
-from oneleader.spec.protocol import Local, PropertyKind, Protocol
+from oneleader.spec.protocol import NO_ERRORS_SUFFIX, Local, PropertyKind, Protocol
 from oneleader.spec.show import show
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError, read_text
@@ -176,7 +181,22 @@ def _verify_statement(group: ClaimGroup, original: Protocol, claimed: Certificat
 def _list_properties(group: ClaimGroup, original: Protocol, claimed: CertificateContents) -> tuple[str, ...]:
     """Return the properties that a group must list, in the wording of the certificate's version."""
     statements = describe_claims_under(original, group.assumptions)
+    if claimed.manifest.version <= legacy_v4.VERSION:
+        statements = tuple(_quote_as_listed(statements, original, group.told.properties))
     return tuple(map(legacy_v2.reword_property, statements)) if claimed.manifest.is_legacy else statements
+
+
+def _quote_as_listed(statements: Sequence[str], original: Protocol, listed: Sequence[str]) -> Iterator[str]:
+    """Yield the statements with the formulas of an earlier version, and without the properties that it did not add."""
+    conditions = {claim.name: claim.expression for claim in original.properties}
+    for name, statement in zip(extract_claim_names(statements), statements, strict=True):
+        formulas = legacy_v4.list_earlier_formulas(conditions[name]) if name in conditions else []
+        suffix = STEP_SUFFIX if statement.endswith(STEP_SUFFIX) else ""
+        earlier = (f"{name}: {formula}{suffix}" for formula in formulas if statement not in listed)
+        if not name.endswith(NO_ERRORS_SUFFIX):
+            yield next(
+                (text for text in earlier if text in listed or legacy_v2.reword_property(text) in listed), statement
+            )
 
 
 def _verify_proved_sizes(group: ClaimGroup, whole: Protocol) -> Iterator[str]:

@@ -10,6 +10,7 @@ import hashlib
 import re
 import time
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from itertools import repeat
 from pathlib import Path
@@ -25,6 +26,7 @@ from oneleader.modelcheck.proof.certificate.write import digest, iter_propositio
 from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.encode.obligations import Obligation, ObligationFile, Uses
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.scope import ANY
 from oneleader.modelcheck.proof.size_problem import render_obligation_files
@@ -35,6 +37,10 @@ from oneleader.spec.text_file import TextDecodeError, read_text
 
 TRIAL_SECONDS = 1.0
 """The time limit for a query on whose answer the verdict does not depend."""
+
+REFUTATION_SIZES = (2, 3)
+REFUTATION_SECONDS = 5.0
+"""The sizes at which another build's proof for any number of processes is tested, and the time limit of each query."""
 
 COMMENT = re.compile(r"^;[^\r\n]*$", re.MULTILINE)
 """A comment line of SMT-LIB. Another build may word its comments differently."""
@@ -100,6 +106,8 @@ def check_size(
             wrong = [*_check_stored_obligations(folder, name, listed, size, solving)]
             answers = _solve(rebuilt, replace(solving, seconds=min(solving.seconds, TRIAL_SECONDS)))
             if any(answer != UNSAT for _, _, answer in _iter_goal_answers(rebuilt, answers)):
+                if size.size == ANY and (refuted_goals := _refute_with_few_processes(name, group, whole, solving)):
+                    return SizeCheckResult(size.description, (*wrong, *refuted_goals), matches_stored=False)
                 refuted = {
                     (obligation_name, goal)
                     for obligation_name, goal, answer in _iter_goal_answers(rebuilt, answers)
@@ -143,6 +151,22 @@ def check_size(
 
 
 # Obligations ---------------------------------------------------------------------------------------------------------
+
+
+def _refute_with_few_processes(name: str, group: ClaimGroup, whole: Protocol, solving: Cvc5Options) -> list[str]:
+    """Return the goals that are false for a small size, which a proof for any number of processes includes.
+
+    For any number, cvc5 rarely finds a counterexample, and would leave a false claim merely unconfirmed.
+    """
+    if MEMBERSHIP_THEOREM in group.told.invariant:
+        return []  # Its obligations do not depend on the size.
+    for count in REFUTATION_SIZES:
+        with suppress(UnprovableError):
+            rebuilt = render_obligation_files(group.setting(whole, str(count)), group.told.invariant, {})
+            answers = _solve(rebuilt, Cvc5Options(min(solving.seconds, REFUTATION_SECONDS), solving.run))
+            if refuted := [f"{goal} with {count} processes" for goal in _describe_false_goals(name, rebuilt, answers)]:
+                return refuted
+    return []
 
 
 def _select_hypotheses(

@@ -23,6 +23,7 @@ import msgspec
 from oneleader.build_id import is_this_build
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
+from oneleader.tools.report import earlier_formulas
 from oneleader.tools.report.format_1 import convert_quotations
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import FORMAT, Report, Statement, StepDuration
@@ -166,7 +167,10 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
         unconfirmed.append(f"the page's wording is not known to be that of {stored.made_by}")
     if stored.format != FORMAT:
         computed = wording.apply(computed)
-    differences = [text for _, text in _list_differences("", _extract_claims(stored), _extract_claims(computed))]
+    stored_claims, computed_claims = _extract_claims(stored), _extract_claims(computed)
+    if received.version in earlier_formulas.RELEASES:
+        computed_claims = earlier_formulas.quote_as_stored(computed_claims, stored_claims, protocol)
+    differences = [text for _, text in _list_differences("", stored_claims, computed_claims)]
     unverified = tuple(
         title for name, title in ENGINE_DEPENDENT.items() if getattr(stored, name) != getattr(computed, name)
     )
