@@ -15,6 +15,7 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
+from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
@@ -70,6 +71,7 @@ def prove_upgrade(cluster: MixedCluster, run: RunContext = DEFAULT_RUN) -> Proof
     proof = prove(whole, WANTED, run)
     if not proof.proved:
         return ProofAttempt(cluster.protocol, f"no invariant was found that implies {', '.join(proof.unproved)}")
+    check_proof_against_text(proof)
     return ProofAttempt(proof.protocol if proof.counters is None else whole)
 
 

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
         InputError,
         MissingDependencyError,
         OneleaderError,
+        TranslationError,
     )
     from oneleader.api.exporting import ExportResult, export
     from oneleader.api.generating import GenerateResult, generate
@@ -51,6 +52,7 @@ __all__ = [
     "RecheckResult",
     "Result",
     "SpecError",
+    "TranslationError",
     "check",
     "compare",
     "export",
@@ -65,7 +67,14 @@ __all__ = [
 _NAMES_BY_MODULE = {
     "api.checking": ("CheckResult", "check"),
     "api.comparing": ("CompareResult", "compare"),
-    "api.errors": ("CancelledError", "CodeValidationError", "InputError", "MissingDependencyError", "OneleaderError"),
+    "api.errors": (
+        "CancelledError",
+        "CodeValidationError",
+        "InputError",
+        "MissingDependencyError",
+        "OneleaderError",
+        "TranslationError",
+    ),
     "api.exporting": ("ExportResult", "export"),
     "api.generating": ("GenerateResult", "generate"),
     "api.loading": ("load", "parse"),

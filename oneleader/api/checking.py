@@ -28,6 +28,7 @@ from oneleader.modelcheck.search.no_compiler import count_python_states
 from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Verdict, collect_needs
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, property_names
+from oneleader.modelcheck.source_check.background import check_source_beside
 from oneleader.spec.diagnostics import suggest_name
 from oneleader.spec.immutable import immutable
 from oneleader.spec.overrides import check_from, parse_fairness, parse_faults, parse_network, parse_timing
@@ -205,6 +206,7 @@ def run_checks(
     verdicts: list[Verdict] = []
     beyond = None
     with ExitStack() as cleanup:
+        wait_for_source_check = cleanup.enter_context(check_source_beside(protocol, run))
         options = plan.options.with_run(cleanup.enter_context(allow_precompilation(run)))
         background = cleanup.enter_context(open_background(protocol, plan.checks, options))
         for check, next_check in zip_longest(plan.checks, plan.checks[1:]):
@@ -225,6 +227,7 @@ def run_checks(
             verdicts.append(
                 verdict if verdict.is_interrupted else add_blocking_bounds(protocol, check, verdict, options)
             )
+            wait_for_source_check()
             on_verdict(verdicts[-1])
             if verdict.answer is Answer.VIOLATED or verdict.is_interrupted:
                 break

@@ -9,6 +9,7 @@ from threading import Event
 from typing import ParamSpec, TypeVar
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
 
@@ -49,6 +50,14 @@ class MissingDependencyError(OneleaderError):
 
 class CancelledError(OneleaderError):
     """The `cancel` event of a call was set. The call has ended its workers and removed its temporary files."""
+
+
+class TranslationError(OneleaderError):
+    """Oneleader has translated the spec into something that means something else, so there is no verdict.
+
+    This is a bug in Oneleader. The message shows the line, the state and both values. The command line exits with
+    status 3.
+    """
 
 
 class CodeValidationError(OneleaderError):
@@ -105,6 +114,8 @@ def public(function: Callable[P, R]) -> Callable[P, R]:
             if isinstance(cancel := kwargs.get("cancel"), Event) and cancel.is_set():
                 raise CancelledError(f"{function.__name__} was cancelled") from None
             raise
+        except SourceMismatchError as problem:
+            raise TranslationError(str(problem)) from None
         except SpecError as problem:
             name = problem.source.name
             lines = (

@@ -20,12 +20,14 @@ from oneleader.codegen.python.names import is_reserved
 from oneleader.codegen.python.package import Follows, generate_package
 from oneleader.codegen.python.template_values import RuntimeSupport
 from oneleader.codegen.python.vendored import vendor_runtime
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, prove_guarantees
 from oneleader.modelcheck.proof.layers.roles import find_election_roles
 from oneleader.modelcheck.proof.scope import describe_sizes, make_untimed_setting
 from oneleader.modelcheck.proof.solvers import MissingSolverError, z3_version
+from oneleader.modelcheck.source_check.background import check_source_beside
 from oneleader.modelcheck.translation_validation.validate import SIZES, Difference, find_differences
 from oneleader.modelcheck.translation_validation.wiring import Names
 from oneleader.spec.immutable import immutable
@@ -137,7 +139,15 @@ def generate_and_validate(
         MissingSolverError: The SMT solver is not installed.
         UnprovableError: The code cannot be compared with the spec.
         CodeValidationError: The code differs from the spec.
+        SourceMismatchError: The typed form, from which the code is generated, differs from the spec's text.
     """
+    with check_source_beside(protocol, DEFAULT_RUN):
+        return _generate_from_typed_form(protocol, runtime_from, follows)
+
+
+def _generate_from_typed_form(
+    protocol: Protocol, runtime_from: str | None, follows: Follows | None
+) -> GeneratedPackage:
     imported = runtime_from or ".runtime"
     files = {
         module.name: module.text

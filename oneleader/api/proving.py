@@ -31,10 +31,12 @@ from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute
 from oneleader.modelcheck.proof.result import Proof
+from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.proof.verdict_json import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED, proof_to_json
 from oneleader.modelcheck.semantics.timed import with_time
+from oneleader.modelcheck.source_check.background import check_source_beside
 from oneleader.spec.immutable import immutable
 from oneleader.spec.overrides import parse_faults, parse_network
 from oneleader.spec.protocol import Protocol
@@ -124,7 +126,8 @@ class ProofResult(Result):
 
     def summarize(self, *, verbose: bool = False) -> list[str]:
         """Return the lines of the report without the chart."""
-        return list(describe_proof(self.proof, self.failure, self.seconds, self.warnings, verbose=verbose))
+        compared = [*check_proof_against_text(self.proof).describe(), ""] if verbose else []
+        return [*compared, *describe_proof(self.proof, self.failure, self.seconds, self.warnings, verbose=verbose)]
 
 
 @public
@@ -233,12 +236,19 @@ def run_proof(plan: ProofPlan, run: RunContext, on_safety: Callable[[Proof], Non
     """Prove or refute the planned spec, and then prove the guarantees of the runtime. Raises like `prove`."""
     protocol, extended, clauses = plan.protocol, plan.extended, plan.clauses
     began = time.monotonic()
-    task = ProofTask(protocol, extended, plan.options.start_clock(), plan.use_stored, on_safety)
     try:
-        proof, failure = prove_or_refute(task, run)
-        if failure is None or not failure.is_real:
-            run.check()
-            proof = replace(proof, guarantees=prove_node_guarantees(protocol))
+        with check_source_beside(extended, run) as wait_for_source_check:
+
+            def announce_safety(proved: Proof) -> None:
+                wait_for_source_check()
+                check_proof_against_text(proved)
+                on_safety(proved)
+
+            task = ProofTask(protocol, extended, plan.options.start_clock(), plan.use_stored, announce_safety)
+            proof, failure = prove_or_refute(task, run)
+            if failure is None or not failure.is_real:
+                run.check()
+                proof = replace(proof, guarantees=prove_node_guarantees(protocol))
     except UnprovableError as problem:
         place = f":{problem.span.line}:{problem.span.column}" if problem.span.line else ""
         raise InputError(f"{protocol.source.name}{place}: proofs do not support {problem.reason}") from None
@@ -247,6 +257,7 @@ def run_proof(plan: ProofPlan, run: RunContext, on_safety: Callable[[Proof], Non
     proof = replace(
         proof, original=protocol, restricted=tuple(replace(part, original=protocol) for part in proof.restricted)
     )
+    check_proof_against_text(proof)
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
     warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved else ()
     if failure is None or not failure.is_real:

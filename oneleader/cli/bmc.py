@@ -10,7 +10,7 @@ from dataclasses import replace
 from click.exceptions import Exit
 
 from oneleader.api.checking import select_properties
-from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, save_trace, show_trace
+from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read_checked, save_trace, show_trace
 from oneleader.cli.formats import CHART
 from oneleader.cli.options.checking import BmcOptions
 from oneleader.cli.resume import open_run
@@ -35,7 +35,7 @@ LOOKED_FOR = (PropertyKind.SAFETY, PropertyKind.INVARIANT, PropertyKind.STEP)
 
 def run(request: BmcOptions) -> None:
     """Search for a violation at each requested size, and exit with the status of the worst verdict."""
-    protocol = read(request.spec)
+    protocol = read_checked(request.spec)
     only = _select_properties(protocol, request)
     settings = _build_settings(protocol, request, only)
     try:

@@ -54,6 +54,7 @@ from oneleader.modelcheck.search.options import (
     Sampling,
 )
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
+from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
 
 REDUCTIONS = {
@@ -104,6 +105,8 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
             result = run_checks(replace(plan, options=options), checks_run, on_verdict, remark)
         if result.beyond is not None and result.beyond.violated is not None:
             _report(request, options, remark, result.beyond.violated)
+        if request.verbose and not request.as_json and (request.format == CHART or not result.counterexample):
+            print_verdict([*check_source(protocol).describe(), ""])
         # A counterexample in another format is for programs, so nothing else is printed with it.
         if not request.as_json and (request.format == CHART or not result.counterexample):
             print_verdict(result.summarize(printed_remarks))

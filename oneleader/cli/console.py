@@ -16,19 +16,20 @@ from typing import NoReturn, TextIO
 from click.exceptions import Exit
 from rich.text import Text
 
-from oneleader.api.errors import CodeValidationError, InputError, MissingDependencyError
+from oneleader.api.errors import CodeValidationError, InputError, MissingDependencyError, TranslationError
 from oneleader.api.loading import find_spec_file, load
 from oneleader.cli.annotations import annotate_diagnostics
 from oneleader.cli.atomic_write import write_whole
 from oneleader.cli.formats import CHART, JSON, MAX_CHART_COLUMNS, TRACES, supports_box_drawing
 from oneleader.cli.terminal import unwrap_stream
 from oneleader.modelcheck.search.verdict import BAD_INPUT, EXIT_STATUS, Answer
+from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.control_characters import replace_controls
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.render import render, render_rich
+from oneleader.spec.render import render, render_rich, sanitize_line
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError
 
@@ -113,6 +114,16 @@ def read(path: Path) -> Protocol:
     return protocol
 
 
+def read_checked(path: Path) -> Protocol:
+    """Load a spec like `read`, and exit with status 3 if its typed form differs from its text."""
+    from oneleader.modelcheck.source_check.background import check_source
+
+    protocol = read(path)
+    with exit_on_error():
+        check_source(protocol)
+    return protocol
+
+
 def resolve_spec(spec: Path) -> Path:
     """Return the file that a SPEC argument refers to, or exit with status 2."""
     with exit_on_error(str(spec)):
@@ -141,6 +152,11 @@ def exit_on_error(file: str = "a file") -> Iterator[None]:
         raise Exit(BAD_INPUT) from None
     except InputError as error:
         fail(error.message if error.argument is None else f"{name_flag(error.argument)}: {error.message}")
+    except (SourceMismatchError, TranslationError) as error:
+        first, *details = str(error).split("\n")
+        print_note(first)
+        print(*map(sanitize_line, details), sep="\n", file=sys.stderr)
+        raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None
     except MissingDependencyError as error:
         print_note(str(error))
         raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None

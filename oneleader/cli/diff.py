@@ -10,7 +10,7 @@ from pathlib import Path
 
 from click.exceptions import Exit
 
-from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, show_report
+from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read_checked, show_report
 from oneleader.cli.options.comparing import DiffOptions
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
@@ -37,7 +37,7 @@ def run(request: DiffOptions) -> None:
     """Compare two specs. Exit with status 1 if they differ, and with 3 if the search was incomplete."""
     if request.seconds is not None and not request.seconds > 0:
         fail("--time: expected more than 0 seconds")
-    old, new = read(request.old), read(request.new)
+    old, new = read_checked(request.old), read_checked(request.new)
     observed = _select_observed_variables(old, new, request.observe)
     with open_run(request, "diff", old.source.sha256, new.source.sha256) as context:
         try:

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from click.exceptions import Exit
 
-from oneleader.cli.console import fail, find_abstract_spec, handle_output_errors, read, show_report
+from oneleader.cli.console import fail, find_abstract_spec, handle_output_errors, read_checked, show_report
 from oneleader.cli.options.proving import RefinesOptions
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
@@ -31,11 +31,11 @@ def run(request: RefinesOptions) -> None:
     words = request.sizes.replace(",", " ").split()
     if not words or not all(word in map(str, range(1, MAX_SIZE + 1)) for word in words):
         fail(f"--sizes: expected numbers from 1 to {MAX_SIZE}, such as 3,4,5")
-    full = read(request.spec)
+    full = read_checked(request.spec)
     core_path = request.core or find_abstract_spec(request.spec, full)
     if core_path is None:
         fail(f"{request.spec} names no abstract spec; add `refines NAME` to it, or pass --core SPEC")
-    core = read(core_path)
+    core = read_checked(core_path)
     with open_run(request, "refines", full.source.sha256, core.source.sha256) as context:
         _check_refinement(full, core, sorted(set(map(int, words))), request, context)
 

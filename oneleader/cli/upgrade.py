@@ -12,7 +12,15 @@ from typing import TypeVar
 
 from click.exceptions import Exit
 
-from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, save_trace, show_report, write
+from oneleader.cli.console import (
+    exit_on_error,
+    fail,
+    handle_output_errors,
+    read_checked,
+    save_trace,
+    show_report,
+    write,
+)
 from oneleader.cli.options.comparing import UpgradeOptions
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
@@ -43,7 +51,7 @@ def run(request: UpgradeOptions) -> None:
         fail("--time: expected more than 0 seconds")
     if request.stop and request.prove:
         fail("--prove cannot be combined with --stop, because it applies only to rolling upgrades")
-    old, new = read(request.old), read(request.new)
+    old, new = read_checked(request.old), read_checked(request.new)
     with exit_on_error():
         world = World(
             None if request.network is None else parse_network(request.network, new, "--network"),

@@ -6,7 +6,7 @@ import sys
 
 from click.exceptions import Exit
 
-from oneleader.cli.console import exit_on_error, fail, read
+from oneleader.cli.console import exit_on_error, fail, read_checked
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.preflight import print_warnings
 from oneleader.cli.resume import open_run
@@ -48,7 +48,7 @@ def verify_upgrade(request: GenerateOptions | BundleOptions, new: Protocol) -> V
             if getattr(request, option) not in (None, ()):
                 fail(f"--{option} requires --upgrades OLD")
         return None
-    old = read(request.upgrades)
+    old = read_checked(request.upgrades)
     if old.source.sha256 == new.source.sha256:
         # This is also what a spec that was edited in place looks like, so it must not unlock any state file.
         print_warnings([SAME_TEXT])

@@ -19,13 +19,15 @@ def rebuild_spec(claimed: CertificateContents, original: Protocol, *, is_lemma: 
     """Return the spec that `proof.elect` or the counting lemma must extend, or None if the manifest is wrong."""
     if claimed.manifest.counters is None:
         return original
-    rewriting = _read_rewriting(claimed, original)
+    rewriting = read_rewriting(claimed, original)
     return None if rewriting is None else rewrite_counters(original, rewriting, is_lemma=is_lemma)
 
 
-def _read_rewriting(claimed: CertificateContents, original: Protocol) -> Rewriting | None:
+def read_rewriting(claimed: CertificateContents, original: Protocol) -> Rewriting | None:
+    """Return how the certificate rewrites the spec's counters, or None if it does not or the manifest is wrong."""
     told = claimed.manifest.counters
-    assert told is not None
+    if told is None:
+        return None
     plain = {counter.name: counter for counter in find_counters(original)}
     counters = plain | {item.name: item for counter in plain.values() for item in list_phased(original, counter)}
     if not counters.keys() >= set(told.sets) or not plain.keys() >= set(told.ignored):
@@ -47,7 +49,7 @@ def verify_counter_assumptions(folder: Path, claimed: CertificateContents, origi
         may_weaken and network in (WEAKEST_NETWORK, with_reordering(claimed.network))
     ):
         yield "the obligations assume a network that does not include the certificate's"
-    rewriting = _read_rewriting(claimed, original)
+    rewriting = read_rewriting(claimed, original)
     if manifest.recovery and (
         rewriting is None or rewriting.approximated or find_unsupported(original, claimed.network)
     ):

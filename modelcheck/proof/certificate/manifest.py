@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
 import msgspec
 
@@ -28,7 +28,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text
 
-FIELDS_ADDED = {"recovery": 3, "guarantees": 4, "counters": 4}
+FIELDS_ADDED = {"recovery": 3, "guarantees": 4, "counters": 4, "source_check": 5}
 """The first version of the format that allows each field."""
 
 
@@ -118,6 +118,17 @@ class _Counters(_Part, frozen=True):
     network: _Network
 
 
+class _SourceCheck(_Part, frozen=True):
+    """What the author compared with the text of the spec. See `source_check.result.SourceCheck`."""
+
+    declarations: Natural
+    states: Natural
+    largest_size: Natural
+    conditions: Natural
+    one_way_lines: tuple[Natural, ...]
+    rewrites: tuple[Literal["vote counters", "majority tests", "sums"], ...]
+
+
 class Manifest(_Part, frozen=True):
     format: str
     version: int
@@ -138,6 +149,7 @@ class Manifest(_Part, frozen=True):
     recovery: tuple[RecoveryProof, ...] = ()
     guarantees: tuple[ClaimedGuarantee, ...] = ()
     counters: _Counters | None = None
+    source_check: _SourceCheck | None = None
 
     @property
     def is_legacy(self) -> bool:

@@ -15,6 +15,9 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, field, replace
 from pathlib import Path
 
+import msgspec
+
+from oneleader.build_id import is_this_build
 from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.certificate.consistency import (
     is_about,
@@ -25,9 +28,9 @@ from oneleader.modelcheck.proof.certificate.consistency import (
     verify_report,
     verify_size_descriptions,
 )
-from oneleader.modelcheck.proof.certificate.counters import rebuild_spec, verify_counter_assumptions
+from oneleader.modelcheck.proof.certificate.counters import read_rewriting, rebuild_spec, verify_counter_assumptions
 from oneleader.modelcheck.proof.certificate.guarantees import check_guarantees
-from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, read_manifest
+from oneleader.modelcheck.proof.certificate.manifest import FIELDS_ADDED, CertificateContents, read_manifest
 from oneleader.modelcheck.proof.certificate.recovery import check_recovery
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult, check_size
 from oneleader.modelcheck.proof.certificate.write import (
@@ -38,15 +41,21 @@ from oneleader.modelcheck.proof.certificate.write import (
 )
 from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
+from oneleader.modelcheck.proof.rewrite_checks import check_rewrites
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.proof.solvers import cvc5_version
 from oneleader.modelcheck.proof.statements import extract_claim_names
 from oneleader.modelcheck.render.report import describe_faults, describe_network
 from oneleader.modelcheck.semantics.properties import property_names
+from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 TRUSTS_MEMBERSHIP = "The proof trusts the model of membership change, and the rules that relate the spec's steps to it."
+ERRATA = (
+    "{author} may have read this spec differently than it is written, and proved a false claim; see the errata in "
+    "the manual, and run `oneleader check` and `oneleader prove` again"
+)
 
 
 @immutable
@@ -137,6 +146,7 @@ def recheck(folder: Path, spec: Protocol | None, solving: Cvc5Options, notify: T
     Raises:
         InvalidCertificateError: The manifest is missing or malformed.
         MissingSolverError: A solver is not installed.
+        SourceMismatchError: This build's typed form of the spec differs from the text.
         FileExistsError: The directory for cvc5's proofs is inside `folder` or contains other files.
         OSError: A file cannot be read or written.
     """
@@ -159,6 +169,10 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     checked: list[SizeCheckResult] = []
     if specs.original is not None and specs.with_invariant is not None:
         wrong += verify_claims(claimed, specs.original, specs.with_invariant, spec)
+        if spec is not None:
+            check_source(spec)  # A wrong typed form could make it pass for the spec in the certificate.
+        if not wrong:
+            wrong += _verify_source_check(claimed, specs.original, specs.with_invariant)
         mismatches = list(verify_counter_assumptions(folder, claimed, specs.original))
         wrong += mismatches
         if not mismatches and is_about(specs.original, spec):
@@ -182,6 +196,9 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     wrong += [problem for result in checked for problem in result.wrong]
     if specs.with_invariant is not None:
         wrong += verify_size_descriptions(claimed, specs.with_invariant)
+    is_rebuilt = specs.original is not None and all(size.matches_stored for size in checked)
+    if wrong and not is_rebuilt and claimed.manifest.version < FIELDS_ADDED["source_check"]:
+        wrong.append(ERRATA.format(author=claimed.manifest.made_by))
     declared = [] if specs.original is None else property_names(specs.original)
     claimed_names = {name for claim in _iter_claims(claimed) for name in claim.properties}
     recovery = tuple((proof.goal, proof.size) for proof in claimed.manifest.recovery)
@@ -212,6 +229,16 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
         matches_stored=all(size.matches_stored for size in checked),
         matches_titles=all(size.matches_titles for size in checked),
     )
+
+
+def _verify_source_check(claimed: CertificateContents, original: Protocol, whole: Protocol) -> Iterator[str]:
+    """Compare the typed forms with the text. Another build may choose other states, and so report other figures."""
+    compared = check_rewrites(original, whole, read_rewriting(claimed, original))
+    stated = claimed.manifest.source_check
+    if is_this_build(claimed.manifest.made_by) and (
+        stated is None or msgspec.structs.asdict(stated) != asdict(compared)
+    ):
+        yield "the manifest's account of the source check is incorrect"
 
 
 def _uses_membership_model(claimed: CertificateContents) -> bool:

@@ -2,7 +2,8 @@
 
 - `spec.elect`: the original spec.
 - `proof.elect`: the spec with the invariant, from which every obligation is generated.
-- `manifest.json`: the claims, the hypotheses that each goal needs, and the SHA-256 of every other file.
+- `manifest.json`: the claims, what the source check compared, the hypotheses that each goal needs, and the SHA-256 of
+  every other file.
 - `report.md`: the claims in prose.
 - `3/NAME.smt2`: a self-contained obligation for 3 processes. Each of its queries must be `unsat`.
 - `3/NAME.GOAL.drup`: a DRUP refutation for one of its goals, if the goal has a propositional encoding.
@@ -42,17 +43,19 @@ from oneleader.modelcheck.proof.recovery.claims import DISCLAIMER, describe_reco
 from oneleader.modelcheck.proof.recovery.extend import instantiate
 from oneleader.modelcheck.proof.recovery.goals import write_queries
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
+from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.proof.size_problem import ObligationResult, SizeProof, build_size_obligations
 from oneleader.modelcheck.proof.solvers import UNSAT
 from oneleader.modelcheck.proof.statements import list_unproved_claims
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
+from oneleader.modelcheck.source_check.result import SourceCheck
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network
 
 FORMAT = "oneleader-proof"
-VERSION = 4
+VERSION = 5
 MANIFEST = "manifest.json"
 RECOVERY = "recovery/"
 GUARANTEES = "guarantees/"
@@ -227,6 +230,7 @@ def _build_files(proof: Proof, version: str, run: RunContext, contents: Certific
         "network": network_to_json(proof.claimed_network),
         "faults": faults_to_json(proof.faults),
         "solver": proof.solver,
+        "source_check": asdict(check_proof_against_text(proof)),
         **first,
         **({"stated_without": beside} if beside else {}),
         **({"left_open": list(missing)} if missing else {}),
@@ -361,6 +365,7 @@ def render_report(manifest: dict[str, Any]) -> str:
     beside = manifest.get("stated_without", [])
     proved = _list_proved_sizes(manifest)
     missing = manifest.get("left_open", [])
+    compared = manifest.get("source_check")
     some = "some properties " if missing else ""
     named = "; ".join(dict.fromkeys(size for part in (manifest, *beside) for size in _list_proved_sizes(part)))
     named = named or "no cluster size"
@@ -373,6 +378,7 @@ def render_report(manifest: dict[str, Any]) -> str:
         *_describe_counters(manifest.get("counters") or {}),
         f"- Proved for: {named}. Other sizes are not covered.",
         f"- Solver: {manifest['solver']}. Written by {manifest['made_by']}.",
+        *(f"- {line}" for line in (SourceCheck(**compared).describe() if compared else ())),
         *(f"- NOT proved: {line}." for line in missing),
         "",
     ]

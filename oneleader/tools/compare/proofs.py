@@ -11,6 +11,7 @@ from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.recovery.extend import add_recovery, is_election_promising
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
 from oneleader.modelcheck.proof.result import Proof
+from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, may_reuse, was_proved
 from oneleader.spec.immutable import immutable
@@ -47,6 +48,7 @@ def prove_sizes(
             if not is_required and (not (is_known or is_election_promising(protocol)) or is_violated()):
                 return Proofs({})
             proof = prove(protocol, options, run)
+        check_proof_against_text(proof)
         proof = add_recovery(proof, options, run, goals=[CAN_ELECT])
     except (UnprovableError, MissingSolverError) as problem:
         reason = (

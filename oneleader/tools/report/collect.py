@@ -17,6 +17,7 @@ from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol
@@ -74,6 +75,7 @@ def collect_inputs(
         MissingSolverError: The solver is not available.
         KeyboardInterrupt: A search was interrupted.
     """
+    check_source(protocol)
     measured: list[StepDuration] = []
     first, others = protocol.checks[:1], protocol.checks[1:]
     verdicts = list(_run_checks(protocol, first, run, measured))
