@@ -1,0 +1,191 @@
+"""The typed form means what the text says, for the constructs that the type checker has to desugar."""
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.engines import EngineKind
+from oneleader.modelcheck.search.options import Choice
+from oneleader.modelcheck.source_check.compare import compare_with_text
+
+HEAD = """protocol meaning
+type stamp = (round: nat, owner: node?)
+type mode_type = calm | b_round
+process node ordered:
+    ballot: stamp = (0, none)
+    next_ballot: stamp = (0, none)
+    boss: node? = none
+    beats: map from node to int 0..1 = 0
+    log: list 0..1 of int 0..2 = {}
+    seen: map from 0..1 to int 0..7 = 0
+    slot: int -1..5 = 0
+    small: int 0..1? = none
+    mode: mode_type = calm
+    flag: bool = false
+message note(b: stamp, is_set: bool)
+define is_old(t: nat): t < 1
+define seen_at(k: int 0..1): seen[k]
+check small: 2 nodes, ballot.round <= 2, next_ballot.round <= 2
+"""
+
+
+def find_violation(declarations):
+    """Return the violated property and the number of steps to it, or None."""
+    protocol = api.parse(f"{HEAD}{declarations}\n")
+    compare_with_text(protocol)
+    (exploration,) = run_check(protocol, protocol.checks[0], Options(choice=Choice(EngineKind.PYTHON))).explorations
+    if exploration.trace is None:
+        return None
+    counterexample = api.Counterexample(exploration.trace)
+    return counterexample.violated_property, len(counterexample)
+
+
+def list_errors(declarations):
+    with pytest.raises(api.SpecError) as error:
+        api.parse(f"{HEAD}{declarations}\n")
+    return [diagnostic.code for diagnostic in error.value.diagnostics]
+
+
+@pytest.mark.parametrize(
+    "condition",
+    [
+        "(if boss != none then beats[boss] else 0) == 0",
+        "(if boss == none then 0 else boss.slot) <= slot",
+        "size(if boss != none then {boss, self} else {self}) == 1",
+        "(if boss != none then boss.ballot else ballot) == (0, none)",
+        "forall n in (if boss != none then {successor(boss)} else node): n.slot == 0",
+    ],
+)
+def test_else_branch_applies_while_an_optional_process_is_none(condition):
+    assert find_violation(f"safety holds: {condition}") is None
+    assert find_violation(f"safety fails: not ({condition})") == ("fails", 0)
+
+
+def test_optional_process_inside_next_is_read_after_the_step():
+    step = "action follow:\n    boss := self\n    beats[self] := 1\n"
+    assert find_violation(f"{step}step rises: next(if boss != none then beats[boss] else 0) >= beats[self]") is None
+    assert find_violation(f"{step}step stays: next(if boss != none then beats[boss] else 0) == 0") == ("stays", 1)
+
+
+def test_optional_process_cannot_leak_from_elected_by():
+    clause = "leader if flag with token 1, elected by if boss != none then {successor(boss)} else {}"
+    assert list_errors(clause) == ["E0304"]
+
+
+@pytest.mark.parametrize(
+    "declarations",
+    [
+        # The assignment saves the new round in a temporary.
+        "action a:\n    ballot := if (1, self) > ballot then (1, self) else ballot\n    flag := next_ballot.round == 0",
+        "action a:\n    let b = ballot\n    mode := b_round\n    flag := mode != calm and b.round == 0",
+        "define pair(): (0, 0)\ndefine pair_1(): 7\naction a: flag := pair_1() == 7 and pair() == (0, 0)",
+        "action a:\n    let ballot_round = 2\n    flag := ballot.round == 0 and ballot_round == 2",
+        "action a:\n    let b_owner = self\n    let b = ballot\n    flag := b.owner == none and b_owner == self",
+        # The flattened names keep working where the spec has no such name of its own.
+        "action a:\n    let c = ballot\n    ballot_round := c_round + 1\n    flag := ballot.round == log_size + 1",
+        "define pair(): (5, 0)\naction a: flag := pair_1() == 5",
+    ],
+)
+def test_invented_name_does_not_capture_a_name_of_the_spec(declarations):
+    assert find_violation(f"{declarations}\nsafety never: not flag") == ("never", 1)
+
+
+@pytest.mark.parametrize("statement", ["log_size := 0", "log_1 := 2"])
+def test_part_of_a_list_cannot_be_assigned(statement):
+    assert list_errors(f"action a: {statement}") == ["E0312"]
+
+
+@pytest.mark.parametrize(
+    ("use", "code"),
+    [
+        ("action a if has_rival(): flag := true", "E0307"),
+        ("action a: flag := not has_rival()", "E0307"),
+        ("leader if has_rival() with token 1", "E0307"),
+        ("define b(): if flag then ballot else (0, first_rival())\naction a: slot := b().round", "E0307"),
+        ("action a: slot := size(append(log, if has_rival() then 1 else 0))", "E0307"),
+        ("define quorum(s: set of node): has_rival()", "E0313"),
+    ],
+)
+def test_other_process_cannot_be_read_through_nested_definitions(use, code):
+    definitions = "define is_set(): flag\ndefine has_rival(): exists n in node - {self}: n.is_set()\n"
+    definitions += "define first_rival(): if has_rival() then successor(self) else none\n"
+    assert list_errors(definitions + use) == [code]
+
+
+@pytest.mark.parametrize(
+    ("declarations", "steps"),
+    [
+        ("action a: flag := is_old(slot - 1)", 1),
+        ("action a if is_old(slot - 1): pass", 1),
+        ("action a if not is_old(slot - 1): pass", 1),
+        ("action a: flag := seen_at(slot + 2) == 0", 1),
+        ("action a:\n    if flag: pass\n    elif is_old(-1): pass", 1),
+        ("define outer(t: nat): is_old(t - 1)\naction a: flag := outer(0)", 1),
+        ("define older(b: stamp): b < ballot\naction a: flag := older((slot - 1, self))", 1),
+        ("action a: flag := exists n in node: n == self or is_old(slot - 1)", 1),
+        ("action a: slot := last(append(append(log, 1), 2))", 1),
+        ("action a: slot := size(append(log, 3))", 1),
+        ("action a: flag := first(log, slot - 1) == log", 1),
+        ("action a: log := first(append(append(log, 1), 1), 1)", 1),
+        ("action a:\n    let longer = append(log, 1)\n    log := longer", 2),
+        ("action a:\n    choose n in {m in node if is_old(slot - 1) and flag}\n    boss := n", 1),
+        ("action a:\n    for n in node: beats[n] := if is_old(slot - 1) then 1 else 0", 1),
+        ("action a: broadcast note(ballot, is_old(-1))", 1),
+        ("action a: broadcast note(ballot, true)\non note(b, s) from n if is_old(b.round - 1): wait", 2),
+        ("define is_none(v: int 0..1?): v == none\naction a: flag := is_none(if flag then none else slot + 2)", 1),
+        ("action a:\n    let level = if flag then small else 5\n    small := level", 1),
+    ],
+)
+def test_runtime_error_inside_an_expression_fails_the_step(declarations, steps):
+    assert find_violation(declarations) == ("failure", steps)
+
+
+@pytest.mark.parametrize(
+    "declarations",
+    [
+        "action a if slot > 0 and is_old(slot - 1): pass",
+        "action a: flag := slot == 0 or is_old(slot - 1)",
+        "action a: flag := if slot > 0 then is_old(slot - 1) else true",
+        "action a:\n    if slot == 0: flag := true\n    elif is_old(slot - 1): pass",
+        "action a: send note(ballot, is_old(-1)) to boss",
+        "action a if size(log) == 0:\n    let longer = append(log, 1)\n    log := longer",
+        "action a:\n    let b = if flag then ballot else (slot - 1, self)\n    flag := b.round < 0",
+    ],
+)
+def test_operand_that_is_not_evaluated_has_no_runtime_error(declarations):
+    assert find_violation(declarations) is None
+
+
+@pytest.mark.parametrize(
+    ("declaration", "violated"),
+    [
+        ("safety s: seen_at(slot + 5) == 0", "s"),
+        ("reachable r: seen_at(slot + 5) == 0", "r.no_runtime_errors"),
+        ("recovers r: is_old(slot - 1)", "r.no_runtime_errors"),
+        ("leads_to l: flag ~> is_old(slot - 1)", "l.no_runtime_errors"),
+        ("leader if not is_old(slot - 1) with token 1", "leader.clauses.no_runtime_errors"),
+    ],
+)
+def test_runtime_error_in_a_claim_is_a_violation(declaration, violated):
+    assert find_violation(declaration) == (violated, 0)
+
+
+def test_optional_number_must_fit_its_parameter():
+    assert list_errors("define is_two(v: int 2..3?): v == 2\naction a: flag := is_two(small)") == ["E0304"]
+
+
+@pytest.mark.slow
+def test_definitions_whose_checks_grow_exponentially_are_rejected():
+    chain = (f"define d{n + 1}(t: nat): d{n}(t - 1) and d{n}(t - 2)" for n in range(40))
+    assert "E0109" in list_errors("\n".join(["define d0(t: nat): t == 0", *chain, "action a: flag := d40(99)"]))
+
+
+def test_named_list_that_never_overflows_can_be_generated(tmp_path):
+    text = """protocol named
+process node:
+    durable log: list 0..1 of nat = {}
+input add() if last(log) == 0:
+    let longer = append(log, 2)
+    log := longer
+"""
+    assert api.generate(api.parse(text), tmp_path / "node", runtime_from="oneleader.runtime").files
