@@ -57,6 +57,14 @@ def check_leader(item: syntax.LeaderItem, names: Names) -> tuple[ir.Leader, tupl
                 item.elected_by.span,
                 f"but the leader is a `{kind}`",
             )
+        if quorum is not None and quorum.kind is not None and quorum.parameters[0].type != elected_by.type:
+            raise names.report(
+                "E0313",
+                f"each leader judges its voters by its own `quorum`, which takes a `{quorum.parameters[0].type}`",
+                item.elected_by.span,
+                f"this is a `{elected_by.type}`",
+                "give that definition another name, so that these voters are judged by the majority",
+            )
         if quorum is None or quorum.parameters[0].type != elected_by.type:
             # The leader must hold a quorum, so define one even if nothing else in the spec uses it.
             declare_majority(elected_by.type.of, names)
@@ -238,15 +246,13 @@ def _check_time_bound(item: syntax.PropertyItem, about: str | None, names: Names
 def _has_per_process_quorum(kind: str, span: Span, names: Names) -> bool:
     """Return whether each process of `kind` defines its quorums in terms of its own variables.
 
-    If no such definition applies, declare the built-in majority as a side effect.
+    If the spec defines no quorums of that type, declare the built-in majority as a side effect.
     """
     quorum = names.definitions.get("quorum")
-    if (
-        quorum is None
-        or quorum.kind is None
-        or [parameter.type for parameter in quorum.parameters] != [SetType(ProcessType(kind))]
-    ):
+    if quorum is None or [parameter.type for parameter in quorum.parameters] != [SetType(ProcessType(kind))]:
         declare_majority(ProcessType(kind), names)
+        return False
+    if quorum.kind is None:
         return False
     if quorum.kind != kind:
         problem = f"`quorum` depends on the variables of a `{quorum.kind}`, but is a quorum of `{kind}`"

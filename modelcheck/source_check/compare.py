@@ -160,7 +160,7 @@ def _list_clauses(spec: Declarations, protocol: ir.Protocol) -> Iterator[Subject
         if definition.name.partition(":")[0] == "quorum":
             counted = kind_of(definition.parameters[0].type)
             members = [("the set", syntax.SetOfType(_name_type(counted), NOWHERE))]
-            yield subjects.Quorum(counted, definition.kind, max(definition.span.line, 1), members)
+            yield subjects.Quorum(definition.name, counted, definition.kind, max(definition.span.line, 1), members)
 
 
 def _name_type(kind: str) -> Type:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from oneleader.modelcheck.semantics import model as typed
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.handlers import match_handlers, match_receivers, run_handlers
-from oneleader.modelcheck.semantics.properties import holds_quorum, is_quorum
+from oneleader.modelcheck.semantics.properties import holds_quorum
 from oneleader.modelcheck.semantics.reference import get_leader_token, resolve_choices
 from oneleader.modelcheck.source_check.forms import Form, encode
 from oneleader.modelcheck.source_check.sampling import Sample, Sampler
@@ -370,8 +370,12 @@ class Mapping(_ClusterSubject):
 
 @dataclass
 class Quorum(Subject):
-    """Which sets of a process type are quorums, which `quorums_intersect` and `with a quorum` are about."""
+    """Which sets of a process type are quorums, which `quorums_intersect` and `with a quorum` are about.
 
+    `name` is a typed definition. Each one must agree with the text, because a back end may pick any of them.
+    """
+
+    name: str
     counted: str
     kind: str | None
     line: int
@@ -386,8 +390,6 @@ class Quorum(Subject):
 
     def run_form(self, form: Form, sample: Sample) -> Value:
         members = encode(sample.arguments[0])
-        if self.kind is None:
-            return is_quorum(form.model, self.counted, members)
-        definition = form.protocol.definition("quorum")
+        definition = form.protocol.definition(self.name)
         argument = ir.Constant(members, definition.parameters[0].type)
-        return _evaluate(ir.Apply("quorum", None, (argument,), definition.body.type), self.kind, form, sample)
+        return _evaluate(ir.Apply(self.name, None, (argument,), definition.body.type), self.kind, form, sample)

@@ -40,9 +40,9 @@ def find_violation(declarations):
     return counterexample.violated_property, len(counterexample)
 
 
-def list_errors(declarations):
+def list_errors(declarations, head=HEAD):
     with pytest.raises(api.SpecError) as error:
-        api.parse(f"{HEAD}{declarations}\n")
+        api.parse(f"{head}{declarations}\n")
     return [diagnostic.code for diagnostic in error.value.diagnostics]
 
 
@@ -189,3 +189,25 @@ input add() if last(log) == 0:
     log := longer
 """
     assert api.generate(api.parse(text), tmp_path / "node", runtime_from="oneleader.runtime").files
+
+
+TWO_TYPES = """protocol two_types
+process node:
+    durable voted: node? = none
+    members: set of node = {}
+process client:
+    is_idle: bool = true
+action stand if voted == none: voted := self
+check small: 1 node, 1 client
+"""
+
+
+def test_own_quorum_is_the_only_one_of_its_process_type():
+    """The native engine and the exports preferred a built-in majority, which `with a quorum` used to declare."""
+    text = "define quorum(s: set of node): size(s) == size(node)\nrecovers r with a quorum of node: voted != none\n"
+    assert [definition.name for definition in api.parse(TWO_TYPES + text).definitions] == ["quorum"]
+
+
+def test_leader_cannot_judge_other_processes_by_its_own_quorum():
+    text = "define quorum(s: set of node): members <= s\nleader if voted == self with token 1, elected by client\n"
+    assert list_errors(text, TWO_TYPES) == ["E0313"]
