@@ -94,6 +94,9 @@ def extract_part(tree: syntax.Expression, position: int, context: Context, names
         case syntax.IndexOf(container, key, _):
             return syntax.IndexOf(extract_part(container, position, context, names), key, span)
         case IfThenElse(condition, yes, no, _):
+            # A position means the same part in both branches only if they have the same type.
+            if (shape := infer_shape(tree, context, names) or _infer_tuple_shape(tree)) is not None:
+                expect(tree, shape, context, names)
             return IfThenElse(
                 condition, extract_part(yes, position, context, names), extract_part(no, position, context, names), span
             )

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import TypeVar
@@ -376,14 +377,24 @@ def _flatten_definitions(names: Names) -> None:
     One definition can take its value from another, so this iterates to a fixed point.
     """
     while pending := _find_compound_definitions(names):
+        found = list(pending)
+        while found:  # The branches of a conditional can be compared only when the types of all calls are known.
+            names.compound_definitions.update((item.name.text, shape) for item, shape in found)
+            pending += (found := _find_compound_definitions(names))
         for item, shape in pending:
-            names.compound_definitions[item.name.text] = shape
-        for item, shape in pending:
-            context = make_definition_context(item, names)
-            for position, (name, _) in enumerate(shape.fields):
-                word = refer_to_part(item.name, name)
-                body = extract_part(item.body, position, context, names)
-                names.definition_items[word.text] = replace(item, name=word, body=body)
+            _attempt(partial(_declare_parts, item, shape, names))
+
+
+def _declare_parts(item: syntax.DefinitionItem, shape: CompoundType, names: Names) -> None:
+    context = make_definition_context(item, names)
+    words = [refer_to_part(item.name, name) for name, _ in shape.fields]
+    try:
+        bodies = [extract_part(item.body, position, context, names) for position in range(len(words))]
+    except AlreadyReportedError:
+        names.broken.update(word.text for word in words)
+        raise
+    for word, body in zip(words, bodies, strict=True):
+        names.definition_items[word.text] = replace(item, name=word, body=body)
 
 
 def _find_compound_definitions(names: Names) -> list[tuple[syntax.DefinitionItem, CompoundType]]:

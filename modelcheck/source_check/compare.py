@@ -14,7 +14,7 @@ from oneleader.modelcheck.source_check.sampling import Sample, Sampler
 from oneleader.modelcheck.source_check.search import Decision, Search
 from oneleader.modelcheck.source_check.subjects import Subject
 from oneleader.modelcheck.source_check.text import settings
-from oneleader.modelcheck.source_check.text.declarations import Cluster, Declarations, Type
+from oneleader.modelcheck.source_check.text.declarations import Cluster, Declarations, Type, iter_nodes
 from oneleader.modelcheck.source_check.text.values import MeaninglessError, Value
 from oneleader.modelcheck.source_check.type_claims import check_type_claims
 from oneleader.spec import protocol as ir
@@ -26,6 +26,8 @@ from oneleader.spec.types import kind_of
 
 SIZES = (1, 2, 3, 4, 5)
 """The cluster sizes that are always compared. The largest size in the spec's checks is added."""
+MAX_SIZE = 15
+MAX_NAMED_SIZES = 4
 
 
 def compare_with_text(
@@ -110,8 +112,20 @@ def _make_clusters(spec: Declarations, protocol: ir.Protocol) -> Iterator[Cluste
     checked = [
         sizes for check in protocol.checks for row in check.rows for sizes in row.sizes if max(sizes) > SIZES[-1]
     ]
-    for sizes in dict.fromkeys([(1,) * len(kinds), (2,) * len(kinds), *rows, *sorted(checked, key=max)[-1:]]):
+    named = [(size,) * len(kinds) for size in _list_named_sizes(spec)]
+    for sizes in dict.fromkeys([(1,) * len(kinds), (2,) * len(kinds), *rows, *sorted(checked, key=max)[-1:], *named]):
         yield Cluster(spec, sizes, endpoints, token_kind)
+
+
+def _list_named_sizes(spec: Declarations) -> list[int]:
+    """Return a few sizes beyond `SIZES` on either side of a number that the spec compares with the size of a set."""
+    numbers: set[int] = set()
+    for node in spec.nodes:
+        if isinstance(node, syntax.Binary) and node.operator not in ("and", "or", "implies"):
+            parts = list(iter_nodes(node))
+            if any(isinstance(part, syntax.CallOf) and part.function.text == "size" for part in parts):
+                numbers |= {part.value + step for part in parts if isinstance(part, syntax.Number) for step in (0, 1)}
+    return [size for size in sorted(numbers) if SIZES[-1] < size <= MAX_SIZE][-MAX_NAMED_SIZES:]
 
 
 def _group_subjects(spec: Declarations, protocol: ir.Protocol) -> dict[frozenset[str], list[Subject]]:

@@ -211,3 +211,26 @@ def test_own_quorum_is_the_only_one_of_its_process_type():
 def test_leader_cannot_judge_other_processes_by_its_own_quorum():
     text = "define quorum(s: set of node): members <= s\nleader if voted == self with token 1, elected by client\n"
     assert list_errors(text, TWO_TYPES) == ["E0313"]
+
+
+@pytest.mark.parametrize(
+    "declarations",
+    [
+        "safety s: (if flag then ballot else other()).round == 0",
+        "safety s: (if flag then ballot else (0, none, 1)).round == 0",
+        "safety s: (if flag then ballot else 0).round == 0",
+        "safety s: size(if flag then log else ballot) == 0",
+        "safety s: last(append(if flag then log else seen, 1)) == 0",
+        "define either(): if flag then ballot else other()\nsafety s: either().round == 0",
+    ],
+)
+def test_branches_of_a_conditional_must_have_the_same_compound_type(declarations):
+    other = (
+        "type swapped = (owner: int 0..1, round: node?)\ndefine keep(s: swapped): s\ndefine other(): keep((0, none))\n"
+    )
+    assert list_errors(other + declarations) == ["E0304"]
+
+
+def test_branch_can_call_a_definition_that_is_declared_later():
+    chain = "define a(): if flag then ballot else b()\ndefine b(): c()\ndefine c(): next_ballot\n"
+    assert find_violation(f"{chain}safety s: a().round == 0") is None

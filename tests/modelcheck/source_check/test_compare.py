@@ -86,6 +86,13 @@ def test_difference_behind_a_long_guard_is_found(tmp_path):
         compare_with_text(mistranslate(path, "a := 1", "a := 2"))
 
 
+def test_size_that_the_spec_mentions_is_compared(tmp_path):
+    path = tmp_path / "large.elect"
+    path.write_text("protocol large\nprocess node:\n    a: nat = 0\naction go if size(node) > 8: a := 1\n")
+    with pytest.raises(SourceMismatchError):
+        compare_with_text(mistranslate(path, "a := 1", "a := 2"))
+
+
 def test_mismatch_matches_golden(tmp_path):
     path = tmp_path / "vote.elect"
     path.write_text(
