@@ -123,8 +123,9 @@ def _check_founders_variable(member: syntax.VariableMember, type_: SetType, name
 def _flatten_variable(member: syntax.VariableMember, shape: CompoundType, names: Names) -> list[Variable]:
     values = _flatten_initial_value(member.initial, shape, names)
     part_of = Part(member.name.text, shape.element is not None) if shape.entry is None else None
+    whole, span = member.name.text, member.name.span
     return [
-        Variable(part_name(member.name.text, name), type_, value, member.durable, member.name.span, part=part_of)
+        Variable(part_name(whole, name), type_, value, member.durable, span, part=part_of, whole=whole)
         for (name, type_), value in zip(shape.fields, values, strict=True)
     ]
 

@@ -144,9 +144,15 @@ def reads_of_step(protocol: Protocol, claim: ir.Property) -> frozenset[tuple[str
     The name `up` stands for whether a process is up.
 
     The property is checked only on steps that change one of these for some process, like `[P]_v` in TLA+. A step that
-    changes only messages or dead values therefore cannot violate it.
+    changes only messages or dead values therefore cannot violate it. A record, a list or a map is one variable, so a
+    property that reads one of its parts watches all of them.
     """
-    return frozenset(find_reads(protocol, (claim.expression,)))
+    reads = find_reads(protocol, (claim.expression,))
+    wholes = {
+        (kind.name, item.whole) for kind in protocol.kinds for item in kind.variables if (kind.name, item.name) in reads
+    }
+    parts = ((kind.name, item) for kind in protocol.kinds for item in kind.variables if item.whole is not None)
+    return frozenset(reads | {(kind, item.name) for kind, item in parts if (kind, item.whole) in wholes})
 
 
 def _check_unused_declarations(protocol: Protocol) -> Iterator[Diagnostic]:

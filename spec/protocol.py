@@ -590,6 +590,8 @@ class Variable:
     part: Part | None = field(default=None, compare=False)
     founders: bool = False
     """Whether the initial value is the set of initial cluster members. `spec.founders` then fills in `initial`."""
+    whole: str | None = field(default=None, compare=False, repr=False)
+    """The declared variable that this is a part of. Unlike `part`, it is also set for a map of records or lists."""
 
     def survives(self, disk_loss: bool) -> bool:
         """Return whether the variable retains its value across a restart."""

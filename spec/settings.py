@@ -291,9 +291,11 @@ def _read_bounds(part: syntax.BoundPart, names: Names) -> list[Bound]:
         for kind in kinds
         if kind in names.kinds
         for variable in names.kinds[kind].variables
-        if variable.part is not None and variable.part.of == part.variable.text and types.is_nat(variable.type)
+        if variable.whole == part.variable.text and types.is_nat(variable.type)
     ]
-    return parts or [_read_bound(part, names)]
+    others = (variable for kind in kinds if kind in names.kinds for variable in names.kinds[kind].variables)
+    is_also_simple = any(variable.name == part.variable.text and types.is_nat(variable.type) for variable in others)
+    return [*parts, _read_bound(part, names)] if is_also_simple or not parts else parts
 
 
 def _read_bound(part: syntax.BoundPart, names: Names) -> Bound:

@@ -136,7 +136,9 @@ def _group_subjects(spec: Declarations, protocol: ir.Protocol) -> dict[frozenset
     about = {claim.name: claim.about for claim in protocol.properties}
     for item in spec.select(syntax.PropertyItem):
         without = frozenset(map(str, item.without if protocol.timed else ()))
-        claim = subjects.Claim(item, spec.resolve_kind(item.kind) or about[item.name.text])
+        claim = (subjects.Step if item.keyword == "step" else subjects.Claim)(
+            item, spec.resolve_kind(item.kind) or about[item.name.text]
+        )
         groups.setdefault(without, []).append(claim)
     return groups
 

@@ -13,10 +13,10 @@ from oneleader.modelcheck.semantics.properties import holds_quorum
 from oneleader.modelcheck.semantics.reference import get_leader_token, resolve_choices
 from oneleader.modelcheck.source_check.forms import Form, encode
 from oneleader.modelcheck.source_check.sampling import Sample, Sampler
-from oneleader.modelcheck.source_check.text.declarations import Type
+from oneleader.modelcheck.source_check.text.declarations import Cluster, Type
 from oneleader.modelcheck.source_check.text.expressions import Evaluator, Scope
 from oneleader.modelcheck.source_check.text.statements import NoEffect, Reaction, list_bound_names, list_reactions
-from oneleader.modelcheck.source_check.text.values import Message, ProcessState, SpecRuntimeError, Value, World
+from oneleader.modelcheck.source_check.text.values import Message, Process, ProcessState, SpecRuntimeError, Value, World
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.show import show_value
@@ -246,7 +246,7 @@ class Claim(_ClusterSubject):
     item: syntax.PropertyItem
     kind: str | None
 
-    def run_text(self, evaluator: Evaluator, sample: Sample) -> str:
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> Value:
         values, fails = [], False
         for condition in (self.item.body, self.item.then) if self.item.then else (self.item.body,):
             try:
@@ -268,6 +268,35 @@ class Claim(_ClusterSubject):
 
     def _format(self, values: Sequence[bool], fails: bool) -> str:
         return " ~> ".join(str(value).lower() for value in values) + (f", with {FAILS}" if fails else "")
+
+
+@dataclass
+class Step(Claim):
+    """A step property, which must also apply to every step that changes a variable that its condition reads."""
+
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> Value:
+        value = super().run_text(evaluator, sample)  # This one limits the work, so it comes first.
+        super().run_text(recorder := _ReadRecorder(sample.cluster), sample)
+        return value, recorder.parts
+
+    def encode(self, meaning: Value, form: Form, sample: Sample) -> Value:
+        value, parts = meaning
+        ignored = sorted(name for _, name in parts - form.model.reads_of_steps[self.item.name.text])
+        return f"{value}, also for a step that changes only `{ignored[0]}`" if ignored else value
+
+
+class _ReadRecorder(Evaluator):
+    """An evaluator that collects the process type and the name of each part of the variables that it reads."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        super().__init__(cluster)
+        self.parts: set[tuple[str, str]] = set()
+
+    def read(self, process: Process, name: str, scope: Scope) -> Value:
+        value = super().read(process, name, scope)
+        if (member := self.spec.variables[process.kind].get(name)) is not None:
+            self.parts |= {(process.kind, name + suffix) for suffix, _ in self.spec.list_parts(member.type)}
+        return value
 
 
 @dataclass

@@ -234,3 +234,26 @@ def test_branches_of_a_conditional_must_have_the_same_compound_type(declarations
 def test_branch_can_call_a_definition_that_is_declared_later():
     chain = "define a(): if flag then ballot else b()\ndefine b(): c()\ndefine c(): next_ballot\n"
     assert find_violation(f"{chain}safety s: a().round == 0") is None
+
+
+@pytest.mark.parametrize(
+    ("action", "condition"),
+    [
+        ("ballot := (0, self)", "next(n.ballot.round) > n.ballot.round"),
+        ("seen[1] := 1", "next(n.seen[0]) > n.seen[0]"),
+    ],
+)
+def test_step_property_watches_all_parts_of_a_variable(action, condition):
+    assert find_violation(f"action a: {action}\nstep rises: exists n in node: {condition}") == ("rises", 1)
+
+
+def test_bound_applies_to_every_variable_with_its_name():
+    text = "process client:\n    ballot: nat = 0\n"
+    protocol = api.parse(
+        HEAD.replace("2 nodes, ballot.round", "2 nodes, 1 client, ballot").replace(
+            "note(b: stamp, is_set: bool)", "note() from node to node"
+        )
+        + text
+    )
+    bounded = {(bound.kind, bound.variable) for bound in protocol.checks[0].rows[0].bounds}
+    assert bounded >= {("node", "ballot_round"), ("client", "ballot")}
