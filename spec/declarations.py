@@ -254,14 +254,16 @@ def bind_all(
 
 
 def bind_parameters(
-    name: syntax.Word, trees: tuple[syntax.Parameter, ...], context: Context, names: Names
+    trees: tuple[syntax.Parameter, ...], context: Context, names: Names
 ) -> tuple[tuple[Local, ...], Context]:
     """Bind the parameters of a procedure or definition, and return their locals and the extended scope."""
     parameters: list[Local] = []
-    shapes: list[Shape] = []
-    for parameter in trees:
-        shapes.append(resolve_shape(parameter.type, names))
-        locals, context = bind_all(parameter.name, shapes[-1], context, names)
+    for parameter, shape in zip(trees, resolve_shapes(trees, names), strict=True):
+        locals, context = bind_all(parameter.name, shape, context, names)
         parameters += locals
-    names.taken[name.text] = tuple(shapes)
     return tuple(parameters), context
+
+
+def resolve_shapes(parameters: tuple[syntax.Parameter, ...], names: Names) -> tuple[Shape, ...]:
+    """Return the types of some parameters before flattening."""
+    return tuple(resolve_shape(parameter.type, names) for parameter in parameters)

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.compound import PART_SEPARATOR, PartWord, spell
-from oneleader.spec.declarations import bind_parameters
+from oneleader.spec.declarations import bind_parameters, resolve_shapes
 from oneleader.spec.names import AlreadyReportedError, Context, Names
 from oneleader.spec.narrowing import isolate_unwraps, reject_unbound_options
 from oneleader.spec.source import NOWHERE, Span
@@ -47,7 +47,7 @@ def apply_definition(
         definition = declare_majority(members.type.of, names)
         return ir.Apply(definition.name, None, (members,), definition.body.type, span)
     definition = check_definition(word, names)
-    shapes = names.taken[word.text]
+    shapes = resolve_shapes(names.definition_items[word.text].parameters, names)
     count(arguments, len(shapes), span, word.text, names)
     values = check_values(arguments, shapes, context, names)
     if definition.kind is None:
@@ -131,7 +131,7 @@ def check_definition(word: syntax.Word, names: Names) -> ir.Definition:
     try:
         kind = names.resolve_kind(item.kind) if item.kind else names.sole_kind()
         context = Context(kind, {}, others=True, observes=True)
-        parameters, context = bind_parameters(item.name, item.parameters, context, names)
+        parameters, context = bind_parameters(item.parameters, context, names)
         with isolate_unwraps(names):
             body = check_expression(item.body, context, names)
             reject_unbound_options(names)

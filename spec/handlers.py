@@ -194,5 +194,9 @@ def _check_input_event(item: syntax.HandlerItem, name: syntax.Word, names: Names
                     "the checker tries every value, so use a range such as `int 0..3`",
                 )
         locals, context = bind_all(parameter.name, shape, context, names)
+        # The flattened names are those of the arguments in saved runs, formulas and generated nodes.
+        if repeated := sorted({local.name for local in locals} & {local.name for local in parameters}):
+            problem = f"the parameter `{repeated[0]}` is declared twice"
+            raise names.report("E0209", problem, parameter.name.span, "a part of a record has the same name")
         parameters += locals
     return _CheckedEvent(kind, ir.OnInput(name.text, tuple(parameters)), context)

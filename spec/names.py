@@ -73,8 +73,6 @@ class Names:
     """The parameters of each message, before flattening."""
     compound_definitions: dict[str, CompoundType] = field(default_factory=dict)
     """The definitions whose value has a compound type. Each part is also a separate definition."""
-    taken: dict[str, tuple[Shape, ...]] = field(default_factory=dict)
-    """The parameter types of each procedure and definition, before flattening."""
     requirements: dict[str, tuple[tuple[Local, ...], Expression, tuple[str, ...]]] = field(default_factory=dict)
     """The parameters of each definition, and the condition and errors of its body. See `requirements.py`."""
     broken: set[str] = field(default_factory=set)

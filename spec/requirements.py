@@ -17,8 +17,8 @@ from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
-from oneleader.spec.compound import Shape, flatten_parameters
-from oneleader.spec.declarations import bind_parameters
+from oneleader.spec.compound import flatten_parameters
+from oneleader.spec.declarations import bind_parameters, resolve_shapes
 from oneleader.spec.definitions import find_definition
 from oneleader.spec.early_limits import MAX_NODES, report_too_large
 from oneleader.spec.expressions import (
@@ -231,7 +231,7 @@ def _derive_for_definition(
 ) -> Requirement:
     """Require that the arguments are within their ranges, and that the body has no runtime error for them."""
     parameters, body = _derive_for_declaration(name, names)
-    shapes: tuple[Shape, ...] = names.taken[name]
+    shapes = resolve_shapes(names.definition_items[name].parameters, names)
     values = check_values(arguments, shapes, context, names)
     declared = zip((parameter.name.text for parameter in names.definition_items[name].parameters), shapes, strict=True)
     requirement = NOTHING
@@ -258,7 +258,7 @@ def _derive_for_declaration(name: str, names: Names) -> tuple[tuple[ir.Local, ..
         kind = names.resolve_kind(item.kind) if item.kind else names.sole_kind()
         scope = Context(kind, {}, others=True, observes=True)
         identities = names.identities
-        parameters, scope = bind_parameters(item.name, item.parameters, scope, names)
+        parameters, scope = bind_parameters(item.parameters, scope, names)
         names.requirements[name] = parameters, TRUE, ()  # Recursion has its own diagnostic.
         body = derive_requirement(item.body, scope, names)
         if next(islice(walk_expression(body.condition), MAX_NODES, None), None) is not None:

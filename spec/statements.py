@@ -8,7 +8,7 @@ from typing import assert_never
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.assignments import check_assignment
-from oneleader.spec.declarations import bind_all
+from oneleader.spec.declarations import bind_all, resolve_shapes
 from oneleader.spec.definitions import walk_with_definitions
 from oneleader.spec.expressions import check_condition, check_expression, check_set, check_values
 from oneleader.spec.flatten import infer_shape
@@ -257,10 +257,10 @@ def _check_procedure_call(
                 f"{names.text(span)}` to send to all others",
             )
         raise names.report_undeclared("E0215", "procedure", word, names.procedures)
-    _, kind, _ = names.procedures[word.text]
+    item, kind, _ = names.procedures[word.text]
     if kind != context.kind:
         raise names.report("E0407", f"`{word}` is a procedure of `{kind}`", word.span, f"called from `{context.kind}`")
-    shapes = names.taken[word.text]
+    shapes = resolve_shapes(item.parameters, names)
     count(arguments, len(shapes), span, word.text, names)
     return ir.Call(word.text, check_values(arguments, shapes, context, names), span)
 

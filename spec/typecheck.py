@@ -419,7 +419,7 @@ def _collect_procedures(file: syntax.File, names: Names) -> None:
             if item.name.text in names.procedures:
                 raise names.report("E0209", f"`{item.name}` is declared twice", item.name.span, "duplicate declaration")
             kind = names.resolve_optional_kind(item.kind, item.name.span, "procedure")
-            parameters, scope = bind_parameters(item.name, item.parameters, Context(kind, {}), names)
+            parameters, scope = bind_parameters(item.parameters, Context(kind, {}), names)
             names.procedure_scopes[item.name.text] = scope
             names.procedures[item.name.text] = (item, kind, parameters)
         except AlreadyReportedError:

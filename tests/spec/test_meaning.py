@@ -257,3 +257,13 @@ def test_bound_applies_to_every_variable_with_its_name():
     )
     bounded = {(bound.kind, bound.variable) for bound in protocol.checks[0].rows[0].bounds}
     assert bounded >= {("node", "ballot_round"), ("client", "ballot")}
+
+
+def test_parameters_of_an_input_need_distinct_flattened_names():
+    assert list_errors("type pair = (a: bool, b: bool)\ninput set(p: pair, p_a: bool): flag := p_a") == ["E0209"]
+
+
+def test_definition_and_procedure_of_one_name_have_their_own_parameters():
+    both = "define f(k: int 0..1): k == 0\nprocedure f(k: int 0..5): slot := k\n"
+    assert find_violation(f"{both}action a:\n    f(5)\n    flag := f(0)") is None
+    assert find_violation(f"{both}action a: flag := f(slot + 5)") == ("failure", 1)
