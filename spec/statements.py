@@ -326,7 +326,11 @@ def _find_shared_reads(expression: ir.Expression, variable: ir.Local, names: Nam
         return [expression]
     reads = [read for child in iter_subexpressions(expression) for read in _find_shared_reads(child, variable, names)]
     definition_reads = (
-        [part for part in walk_with_definitions(expression, names) if isinstance(part, ir.Read)]
+        [
+            part
+            for part in walk_with_definitions(names.definitions[expression.definition].body, names)
+            if isinstance(part, ir.Read)
+        ]
         if isinstance(expression, ir.Apply)
         else []
     )

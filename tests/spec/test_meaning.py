@@ -267,3 +267,7 @@ def test_definition_and_procedure_of_one_name_have_their_own_parameters():
     both = "define f(k: int 0..1): k == 0\nprocedure f(k: int 0..5): slot := k\n"
     assert find_violation(f"{both}action a:\n    f(5)\n    flag := f(0)") is None
     assert find_violation(f"{both}action a: flag := f(slot + 5)") == ("failure", 1)
+
+
+def test_loop_can_pass_its_own_entry_to_a_definition():
+    assert find_violation("action a:\n    for n in node:\n        if is_old(beats[n]): beats[n] := 1") is None
