@@ -11,6 +11,7 @@ from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict, collect_needs
 from oneleader.modelcheck.semantics.properties import property_names
+from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, MixedCluster, World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
@@ -144,6 +145,7 @@ def check_upgrade(
     def check_scenario(first: Protocol, second: Protocol, mode: UpgradeMode, label: str) -> ScenarioResult:
         on_scenario(label)
         cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new), mode)
+        check_source(cluster.protocol)  # The mixed cluster is a spec too, with constructs that neither spec has.
         proving = replace(options, recovery_prover=ScheduleProver(assumes_bounds=assumes_bounds, lemmas=cluster.lemmas))
         return ScenarioResult(cluster, run_check(cluster.protocol, cluster.check, proving))
 

@@ -352,7 +352,9 @@ def _group_by_event(
     """Group the handlers by process type, kind of event and name."""
     groups: dict[tuple[str, str, str], tuple[syntax.HandlerItem, ...]] = {}
     handlers = (item for item in items if isinstance(item, syntax.HandlerItem))
-    for item, handler in zip(handlers, protocol.handlers, strict=True):
+    # A guard that can have a runtime error becomes two handlers, which have the same span.
+    typed = {handler.span: handler for handler in protocol.handlers}
+    for item, handler in zip(handlers, typed.values(), strict=True):
         if item.event != "start":
             key = handler.kind, item.event, str(item.name)
             groups[key] = (*groups.get(key, ()), item)

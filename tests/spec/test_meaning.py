@@ -7,6 +7,7 @@ from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineKind
 from oneleader.modelcheck.search.options import Choice
 from oneleader.modelcheck.source_check.compare import compare_with_text
+from oneleader.modelcheck.upgrades.mixed_cluster import UpgradeMode, World, build_mixed_cluster
 
 HEAD = """protocol meaning
 type stamp = (round: nat, owner: node?)
@@ -271,3 +272,21 @@ def test_definition_and_procedure_of_one_name_have_their_own_parameters():
 
 def test_loop_can_pass_its_own_entry_to_a_definition():
     assert find_violation("action a:\n    for n in node:\n        if is_old(beats[n]): beats[n] := 1") is None
+
+
+def test_guard_that_can_fail_is_supported_by_upgrade():
+    text = """protocol up
+process node:
+    durable x: int 0..2 = 0
+message m(k: int 0..3)
+define is_small(k: int 0..2): k < 2
+action a if x < 2:
+    x := x + 1
+    broadcast m(x)
+on m(k) from s if is_small(k): x := max(x, k)
+leader if x == 2 with token 1
+check c: 1 node
+"""
+    old, new = api.parse(text), api.parse(text.replace("k < 2", "k < 1"))
+    cluster = build_mixed_cluster(old, new, World(), UpgradeMode.ONCE)
+    assert compare_with_text(cluster.protocol).states
