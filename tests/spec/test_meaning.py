@@ -290,3 +290,9 @@ check c: 1 node
     old, new = api.parse(text), api.parse(text.replace("k < 2", "k < 1"))
     cluster = build_mixed_cluster(old, new, World(), UpgradeMode.ONCE)
     assert compare_with_text(cluster.protocol).states
+
+
+@pytest.mark.slow
+def test_leader_condition_that_reads_nothing_can_be_proved():
+    text = "protocol never\nprocess node:\n    d: bool = false\naction a if size(node) == 1: d := true\n"
+    assert api.prove(api.parse(f"{text}leader if false with token 1\ncheck c: 1 node\n"), sizes=[3]).exit_status == 0

@@ -192,7 +192,8 @@ def _history_atoms(
         holds: ir.Expression = substitute_self(leader.condition, process)
         if any(fault.kind.value == "crash" for fault in protocol.faults):
             holds = ir.Logical(ir.Connective.AND, ir.IsUp(process), holds)
-        yield Atom(holds, (process,), lambda s, v: s.leading[v[0]])
+        if process in walk_nodes(holds):  # A condition such as `false` says nothing about the process.
+            yield Atom(holds, (process,), lambda s, v: s.leading[v[0]])
 
 
 def _order_atoms(protocol: Protocol, processes: tuple[ir.Local, ...]) -> Iterator[Atom]:
