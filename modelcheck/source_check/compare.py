@@ -14,7 +14,7 @@ from oneleader.modelcheck.source_check.sampling import Sample, Sampler
 from oneleader.modelcheck.source_check.search import Decision, Search
 from oneleader.modelcheck.source_check.subjects import Subject
 from oneleader.modelcheck.source_check.text import settings
-from oneleader.modelcheck.source_check.text.declarations import Cluster, Declarations, Type, iter_nodes
+from oneleader.modelcheck.source_check.text.declarations import Cluster, Declarations, Type, iter_nodes, name_type
 from oneleader.modelcheck.source_check.text.values import MeaninglessError, Value
 from oneleader.modelcheck.source_check.type_claims import check_type_claims
 from oneleader.spec import protocol as ir
@@ -156,7 +156,7 @@ def _list_events(spec: Declarations, protocol: ir.Protocol) -> Iterator[Subject]
             (parameter.name.text, parameter.type) for parameter in declared if isinstance(parameter, syntax.Parameter)
         ]
         if sort == "message":
-            arguments.append(("the sender", _name_type(protocol.message(name).sender)))
+            arguments.append(("the sender", name_type(protocol.message(name).sender)))
         line = (handlers[0] if handlers else spec.timers[kind][name]).span.line
         yield subjects.Event(kind, sort, name, handlers, line, arguments)
 
@@ -175,9 +175,5 @@ def _list_clauses(spec: Declarations, protocol: ir.Protocol) -> Iterator[Subject
     for definition in protocol.definitions:
         if definition.name.partition(":")[0] == "quorum":
             counted = kind_of(definition.parameters[0].type)
-            members = [("the set", syntax.SetOfType(_name_type(counted), NOWHERE))]
+            members = [("the set", syntax.SetOfType(name_type(counted), NOWHERE))]
             yield subjects.Quorum(definition.name, counted, definition.kind, max(definition.span.line, 1), members)
-
-
-def _name_type(kind: str) -> Type:
-    return syntax.NamedType(syntax.Word(kind, NOWHERE), NOWHERE)

@@ -13,6 +13,10 @@ ItemT = TypeVar("ItemT")
 Type = syntax.TypeExpression
 
 
+def name_type(name: str) -> Type:
+    return syntax.NamedType(syntax.Word(name, NOWHERE), NOWHERE)
+
+
 def iter_nodes(root: object) -> Iterator[object]:
     """Yield all nodes of a syntax tree."""
     pending = [root]

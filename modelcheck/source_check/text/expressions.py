@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import combinations, permutations, product
 from typing import Any, NamedTuple, assert_never
 
-from oneleader.modelcheck.source_check.text.declarations import Cluster, Type
+from oneleader.modelcheck.source_check.text.declarations import Cluster, Type, name_type
 from oneleader.modelcheck.source_check.text.values import (
     List,
     Map,
@@ -88,7 +88,7 @@ class Evaluator:
             case syntax.IndexOf(container, key):
                 entries, index = self.evaluate(container, scope), self.evaluate(key, scope)
                 if not isinstance(entries, Map):
-                    return entries[index - 1] if 1 <= index <= len(entries) else 0
+                    return entries[index - 1] if index in range(1, len(entries) + 1) else 0
                 if index not in entries:
                     raise MeaninglessError("it looks up a key that the map does not have")
                 return entries[index]
@@ -115,16 +115,25 @@ class Evaluator:
         """Return the value of a bare name. The name of a part, such as `b_round`, gives way to every declared name."""
         if name in scope.locals:
             return scope.locals[name]
+        if scope.me is not None and name in self.spec.variables[scope.me.kind]:
+            return self.read(scope.me, name, scope)
         if name in self.spec.values:
             return name
         if name in self.spec.kinds:
             return frozenset(self.cluster.processes[name])
-        if scope.me is not None and (name in self.spec.variables[scope.me.kind] or self._find_part(scope.me, name)):
+        if scope.me is not None and self._find_part(scope.me, name):
             return self.read(scope.me, name, scope)
-        compound = {local: value.type for local, value in scope.locals.items() if hasattr(value, "type")}
-        if (part := self.spec.find_part(name, compound)) is None:
-            raise MeaninglessError(f"`{name}` is not declared")
-        return self.spec.split(scope.locals[part[0]])[part[1]]
+        for whole, value in scope.locals.items():
+            if name in (parts := self._name_parts(whole, value)):
+                return parts[name]
+        raise MeaninglessError(f"`{name}` is not declared")
+
+    def _name_parts(self, whole: str, value: Value) -> dict[str, Value]:
+        """Return the parts of a value by their names. Those of a tuple are numbered from 1."""
+        if type(value) is tuple:
+            return {f"{whole}_{position}": part for position, part in enumerate(value, 1)}
+        suffixes = [suffix for suffix, _ in self.spec.list_parts(value.type)] if hasattr(value, "type") else [""]
+        return {whole + suffix: part for suffix, part in zip(suffixes, self.spec.split(value), strict=True)}
 
     def read(self, process: Process, name: str, scope: Scope) -> Value:
         """Return the value of a process's variable, or of one part of it."""
@@ -187,17 +196,23 @@ class Evaluator:
         return self.compare(expression, left, right)
 
     def compare(self, comparison: syntax.Binary, left: Value, right: Value) -> bool:
-        """Apply a comparison to the values of its operands. A number that meets a pair is a past token."""
-        if isinstance(left, int) and isinstance(right, tuple):
-            left = self.cluster.decode_token(left)
-        if isinstance(right, int) and isinstance(left, tuple):
-            right = self.cluster.decode_token(right)
+        """Apply a comparison to the values of its operands."""
+        if isinstance(left, tuple) or isinstance(right, tuple):
+            left, right = self._decode_tokens(left, right), self._decode_tokens(right, left)
         operator = comparison.operator
         if are_equal(left, right):
             return operator in ("==", "<=", ">=")
         if operator in ("==", "!="):
             return operator == "!="
         return is_below(left, right) if operator in ("<", "<=") else is_below(right, left)
+
+    def _decode_tokens(self, value: Value, other: Value) -> Value:
+        """Replace each number that is compared with a pair, and so is a past token, with the pair that it encodes."""
+        if isinstance(other, Process) or not isinstance(other, tuple):
+            return value
+        if isinstance(value, int):
+            return self.cluster.decode_token(value)
+        return tuple(map(self._decode_tokens, value, other)) if type(value) is tuple else value
 
     # Calls
 
@@ -257,11 +272,9 @@ class Evaluator:
         """Evaluate a call such as `best_round()`, which selects a part of the value of `best()`."""
         for whole, item in self.spec.definitions.items():
             if name.startswith(f"{whole}_") and len(item.parameters) == len(values):
-                value = self.apply(item, values, process, scope)
-                if type(value) is tuple and name.removeprefix(f"{whole}_").isdecimal():
-                    return value[int(name.removeprefix(f"{whole}_")) - 1]
-                if hasattr(value, "type") and (part := self.spec.find_part(name, {whole: value.type})):
-                    return self.spec.split(value)[part[1]]
+                parts = self._name_parts(whole, self.apply(item, values, process, scope))
+                if name in parts:
+                    return parts[name]
         raise MeaninglessError(f"`{name}` is not defined for these arguments")
 
     # The type of `(1, self)` or `{}` in one branch of a conditional
@@ -270,7 +283,10 @@ class Evaluator:
         """Turn a tuple into a record, or `{}` into a list, if the other branch has such a type."""
         if type(value) is not tuple and value != frozenset():
             return value
-        local_types = {name: getattr(local, "type", None) for name, local in scope.locals.items()}
+        local_types = {
+            name: name_type(local.kind) if isinstance(local, Process) else getattr(local, "type", None)
+            for name, local in scope.locals.items()
+        }
         type_ = self._find_type(conditional, local_types, scope.me.kind if scope.me else None)
         if isinstance(type_, syntax.ListOf):
             return List((), type_)
@@ -290,9 +306,14 @@ class Evaluator:
         if not isinstance(tree, syntax.CallOf | syntax.FieldOf):
             return None
         name = (tree.function if isinstance(tree, syntax.CallOf) else tree.name).text
-        if tree.arguments is None:
-            return next((members[name].type for members in self.spec.variables.values() if name in members), None)
+        if isinstance(tree, syntax.FieldOf) and tree.arguments is None:
+            owner = self._find_type(tree.object, locals, kind)
+            owner = owner.of if isinstance(owner, syntax.OptionOf) else owner
+            kinds = [str(getattr(owner, "word", kind)), *self.spec.kinds]  # The name usually decides by itself.
+            members = (self.spec.variables.get(candidate, {}).get(name) for candidate in kinds)
+            return next((member.type for member in members if member is not None), None)
         if (item := self.spec.definitions.get(name)) is not None:
             parameters = {parameter.name.text: parameter.type for parameter in item.parameters}
             return self._find_type(item.body, parameters, self.spec.resolve_kind(item.kind) or kind)
-        return self._find_type(tree.arguments[0], locals, kind) if name in ("append", "first", "next") else None
+        is_same_type = name in ("append", "first", "next")
+        return self._find_type(tree.arguments[0], locals, kind) if tree.arguments and is_same_type else None

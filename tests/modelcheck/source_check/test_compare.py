@@ -86,6 +86,35 @@ def test_difference_behind_a_long_guard_is_found(tmp_path):
         compare_with_text(mistranslate(path, "a := 1", "a := 2"))
 
 
+UNUSUAL = """protocol unusual
+type entry = (rank: int 0..1, is_set: bool)
+process client:
+    best: bool = false
+process node ordered:
+    best: entry = (0, false)
+    vote: nat = 0
+    log: list 0..2 of nat = {}
+    index: int 1..2? = none
+message poll(answer: vote | veto) from node to node
+define pair() at node: (vote, 1)
+leader at node if best.is_set with token (vote, self)
+"""
+
+
+@pytest.mark.parametrize(
+    "declaration",
+    [
+        "safety variable_hides_value at node: vote == 0",
+        "safety typed_by_owner: forall n in node: (if n.best.is_set then n.best else (0, true)).rank == 0",
+        "safety optional_index at node: log[index] == 0",
+        "action part_of_tuple at node:\n    let p = pair()\n    vote := p_2",
+        "safety nested_token: forall n led with t: (t, 0) <= ((n.vote, n), 1)",
+    ],
+)
+def test_unusual_spec_is_no_false_alarm(declaration):
+    assert compare_with_text(api.parse(f"{UNUSUAL}{declaration}\n")).states
+
+
 def test_size_that_the_spec_mentions_is_compared(tmp_path):
     path = tmp_path / "large.elect"
     path.write_text("protocol large\nprocess node:\n    a: nat = 0\naction go if size(node) > 8: a := 1\n")
