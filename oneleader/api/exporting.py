@@ -10,6 +10,7 @@ from oneleader.codegen.instance import describe_omission
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.overrides import check_from, parse_faults, parse_timing
@@ -61,6 +62,7 @@ def export(
     """
     if inductive and to != "tla":
         raise InputError("only TLA+ has checks of inductive invariants; use --to tla", "inductive")
+    check_source(protocol)
     if to == "lean":
         for argument, given in (("within", within), ("timed", timed), ("symmetry", symmetry)):
             if given:

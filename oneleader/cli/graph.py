@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from oneleader.api.exporting import build_model
-from oneleader.cli.console import exit_on_error, fail, read, write
+from oneleader.cli.console import exit_on_error, fail, read_checked, write
 from oneleader.cli.formats import GRAPHS
 from oneleader.cli.options.traces import GraphOptions
 from oneleader.modelcheck.render.state_graph import TooManyStatesError, build_state_graph
@@ -13,7 +13,7 @@ def run(request: GraphOptions) -> None:
     """Write or print the graph of all reachable states."""
     if request.limit < 1:
         fail("--limit: expected 1 or more")
-    protocol = read(request.spec)
+    protocol = read_checked(request.spec)
     with exit_on_error():
         model = build_model(protocol, request.within)
     try:

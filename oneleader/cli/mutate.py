@@ -9,7 +9,14 @@ from collections.abc import Callable
 from click.exceptions import Exit
 
 from oneleader.api.checking import select_checks, select_properties
-from oneleader.cli.console import exit_on_error, fail, find_abstract_spec, handle_output_errors, read, show_report
+from oneleader.cli.console import (
+    exit_on_error,
+    fail,
+    find_abstract_spec,
+    handle_output_errors,
+    read_checked,
+    show_report,
+)
 from oneleader.cli.distribution import count_cluster_cores
 from oneleader.cli.options.checking import MutateOptions
 from oneleader.cli.resume import UnfinishedExit, open_run
@@ -33,9 +40,9 @@ def run(request: MutateOptions) -> None:
         fail("--time: expected more than 0 seconds")
     if request.each is not None and not request.each > 0:
         fail("--each: expected more than 0 seconds")
-    protocol = read(request.spec)
+    protocol = read_checked(request.spec)
     core_path = None if request.properties else find_abstract_spec(request.spec, protocol)
-    core = None if core_path is None else read(core_path)
+    core = None if core_path is None else read_checked(core_path)
     with exit_on_error():
         checks = select_checks(protocol, request.checks, request.within)
         only = select_properties(protocol, request.properties)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator
 
-from oneleader.cli.console import exit_on_error, fail, read, show_trace
+from oneleader.cli.console import exit_on_error, fail, read_checked, show_trace
 from oneleader.cli.formats import CHART
 from oneleader.cli.options.traces import ReplayOptions
 from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
@@ -22,7 +22,7 @@ from oneleader.spec.time_assumptions import describe_timing
 
 def run(request: ReplayOptions) -> None:
     """Replay a trace with the reference semantics and print it. Exit with status 2 if the spec does not allow it."""
-    protocol = read(request.spec)
+    protocol = read_checked(request.spec)
     with exit_on_error():
         text = read_text(request.trace)
     try:

@@ -9,7 +9,7 @@ from typing import NoReturn
 
 from click.exceptions import Exit
 
-from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, show_report, show_trace
+from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read_checked, show_report, show_trace
 from oneleader.cli.formats import CHART
 from oneleader.cli.options.nodes import ValidateTraceOptions
 from oneleader.modelcheck.trace_validation.as_json import validation_to_json
@@ -28,7 +28,7 @@ MAX_NAMED_FILES = 3
 
 def run(request: ValidateTraceOptions) -> None:
     """Check that the recorded traces are a behaviour of the spec, and exit with status 1 if they are not."""
-    protocol = read(request.spec)
+    protocol = read_checked(request.spec)
     if request.logs is not None:
         _validate_logs(protocol, request.logs, request)
     if request.nodes is not None or request.seconds is not None:
@@ -89,7 +89,7 @@ def with_other(other: Path | None, begin: tuple[str, ...], new: Protocol) -> Mix
         if begin:
             fail("--begin requires --upgrades OLD")
         return None
-    old = read(other)
+    old = read_checked(other)
     try:
         with exit_on_error():
             return build_unchecked_cluster(old, new, parse_initializers(begin, old, new))

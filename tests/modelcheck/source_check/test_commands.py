@@ -52,6 +52,8 @@ def break_type_checker(monkeypatch):
         ("generate", "--out", "written"),
         ("report", "--out", "written.html"),
         ("bmc", "--depth", "1"),
+        ("export", "--to", "tla", "--out", "written"),
+        ("mutate",),
     ],
     ids=lambda arguments: arguments[0],
 )
