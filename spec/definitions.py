@@ -26,6 +26,8 @@ def find_definition(word: syntax.Word, names: Names) -> syntax.Word | None:
     """
     if word.text in names.definition_items:
         return word
+    if isinstance(word, PartWord):
+        raise AlreadyReportedError()  # The whole definition is invalid.
     return next((PartWord(key, word.span) for key in names.definition_items if spell(key) == word.text), None)
 
 
