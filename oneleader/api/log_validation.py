@@ -17,6 +17,7 @@ from oneleader.modelcheck.log_validation.errors import LogInputError
 from oneleader.modelcheck.log_validation.log_map import load_map
 from oneleader.modelcheck.log_validation.moves import require_supported
 from oneleader.modelcheck.render.json_parts import to_builtins
+from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.control_characters import replace_controls
 from oneleader.spec.protocol import Protocol
 
@@ -85,6 +86,7 @@ def validate_logs(
         raise InputError("expected a list of at least one log file", "files")
     try:
         require_supported(protocol)
+        check_source(protocol)
         parsed_map = load_map(os.fspath(log_map), protocol)
         named_files = [_split_name(path) for path in dict.fromkeys(paths)]
         return LogResult(validate.validate_logs(protocol, parsed_map, named_files, nodes, context))
