@@ -10,6 +10,7 @@ from oneleader.codegen.python.names import attribute_name, to_camel_case
 from oneleader.codegen.python.quoting import source_name
 from oneleader.codegen.python.template_values import Variable
 from oneleader.codegen.python.values import add_range_check, format_annotation, format_literal
+from oneleader.spec.compound import spell
 from oneleader.spec.founders import FOUNDERS
 from oneleader.spec.identity import spec_names
 from oneleader.spec.immutable import immutable
@@ -113,4 +114,4 @@ def _check_expression(change: SpecChange, kind: ProcessKind, text: str, part: st
     while name in source.text:
         name += "_"
     whole, _ = check(Source(source.name, f"{source.text}\n\ndefine {name}() at {kind.name}: {text}\n"))
-    return whole.definition(name + part).body
+    return next(item.body for item in reversed(whole.definitions) if spell(item.name) == name + part)
