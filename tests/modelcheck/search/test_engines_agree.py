@@ -76,7 +76,7 @@ def test_value_over_64_bits_is_not_truncated() -> None:
     text = """protocol growth
 process node:
     x: int 0..2 = 2
-define squared(n: int 0..2): n * n
+define squared(n: nat): n * n
 action grow: x := squared(squared(squared(squared(squared(squared(x))))))
 safety small: x <= 2
 check small: 1 node

@@ -19,6 +19,7 @@ from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options
 from oneleader.modelcheck.proof.certificate.write import MANIFEST, replace_directory_atomically, save_certificate
 from oneleader.modelcheck.proof.inferred_clauses import INFERRED_HEADING
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, load
@@ -225,8 +226,10 @@ safety small: x < 2
 @pytest.mark.parametrize(
     "more", ["    or true\n", "\n# no\n    or true\n\ninvariant fine: true\n", "  implies false\n"]
 )
-def test_recheck_detects_text_appended_to_last_property(more: str, tmp_path: Path) -> None:
+def test_recheck_detects_text_appended_to_last_property(more: str, tmp_path: Path, monkeypatch) -> None:
     original = check(Source("tiny.elect", ENDS_IN_A_PROPERTY))[0]
+    # The source check would refuse to write this certificate, but a forger need not run it.
+    monkeypatch.setattr(f"{save_certificate.__module__}.check_proof_against_text", lambda _: check_source(original))
     forged = check(Source("tiny.elect", f"{ENDS_IN_A_PROPERTY}\n{INFERRED_HEADING}\n{more}"))[0]
     proof = prove(forged, ProofOptions((2, None), search=False, seconds=2.0))
     save_certificate(replace(proof, original=original), tmp_path / "forged", "0", DEFAULT_RUN)
