@@ -11,7 +11,7 @@ from oneleader.modelcheck.source_check.declarations import compare_declarations,
 from oneleader.modelcheck.source_check.forms import Form
 from oneleader.modelcheck.source_check.result import TYPED_FORM, SourceCheck, report_mismatch
 from oneleader.modelcheck.source_check.sampling import Sample, Sampler
-from oneleader.modelcheck.source_check.search import Decision, Search
+from oneleader.modelcheck.source_check.search import Decision, Search, explore_paths
 from oneleader.modelcheck.source_check.subjects import Subject
 from oneleader.modelcheck.source_check.text import settings
 from oneleader.modelcheck.source_check.text.declarations import Cluster, Declarations, Type, iter_nodes, name_type
@@ -28,6 +28,8 @@ SIZES = (1, 2, 3, 4, 5)
 """The cluster sizes that are always compared. The largest size in the spec's checks is added."""
 MAX_SIZE = 15
 MAX_NAMED_SIZES = 4
+QUORUM_SIZE = 8
+"""A further size for the definition of a quorum alone, which is cheap and depends on the size more than other code."""
 
 
 def compare_with_text(
@@ -49,6 +51,7 @@ def compare_with_text(
         check_type_claims(protocol)
     rng, leader_kind = Random(0), protocol.leader.kind if protocol.leader else None
     clusters = list(_make_clusters(spec, protocol))
+    large = Cluster(spec, [QUORUM_SIZE] * len(spec.kinds), {}, None)
     searches: list[Search] = []
     for without, group in _group_subjects(spec, protocol).items():
         faults = [fault for fault in settings.read_faults(spec) if fault.name not in without]
@@ -61,6 +64,10 @@ def compare_with_text(
             compare = partial(_compare_state, subject, {key: both[:count] for key, both in forms.items()}, form_name)
             searches.append(Search(subject, samplers, compare, rng))
             searches[-1].run()
+            if isinstance(subject, subjects.Quorum):
+                compare = partial(_compare_state, subject, {large: (Form(timed, large),)}, form_name)
+                Search(subject, [Sampler(large, faults, leader_kind, rng)], compare, rng).run(factor=8)
+    explore_paths(searches, is_whole_spec=lines is None)
     return _summarize(searches)
 
 

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from dataclasses import replace
+from itertools import chain
 from random import Random
 from typing import NamedTuple, assert_never
 
@@ -15,6 +17,7 @@ from oneleader.modelcheck.source_check.text.values import (
     Process,
     ProcessState,
     Record,
+    SpecRuntimeError,
     Value,
     World,
     format_value,
@@ -58,6 +61,12 @@ def _describe(state: ProcessState) -> str:
     return ", ".join(facts + ([] if state.is_up else ["down"]) + (["paused"] if state.is_paused else []))
 
 
+def _wrap(process: Process, cluster: Cluster) -> Process:
+    """Return the process of a cluster that has the same number, modulo the cluster's size."""
+    names = cluster.processes[process.kind]
+    return names[process.number % len(names)]
+
+
 class Sampler:
     """A source of random values and states for one cluster, under some faults."""
 
@@ -75,7 +84,8 @@ class Sampler:
         self._oldest = {
             (kind, name): self._find_oldest(kind, name, faults) for kind in spec.kinds for name in spec.timers[kind]
         }
-        self._pools = {kind: [self.draw_state(kind) for _ in range(POOL_STATES)] for kind in spec.kinds}
+        self._binders: dict[int, list[object]] = {}
+        self._pools: dict[tuple[str, int], ProcessState] = {}
 
     def _find_oldest(self, kind: str, timer: str, faults: Collection[settings.Fault]) -> int | None:
         """Return the most ticks for which a timer can stay armed, or None if there is no limit."""
@@ -126,12 +136,21 @@ class Sampler:
             case _:
                 assert_never(type_)
 
-    def change(self, value: Value, type_: Type, step: int) -> Value:
-        """Return a value of a type that differs from `value` in one place, if possible by `step` in a number."""
+    def change(self, value: Value, type_: Type, step: int, models: Sequence[Value] = ()) -> Value:
+        """Return a value of a type that differs from `value` in one place, if possible by `step` in a number.
+
+        If one of `models` is another set, record or list of this type, return that or a value that is close to it.
+        """
         rng = self.rng
+        if others := [model for model in models if model != value and self._has_type(model, type_)]:
+            if isinstance(value := rng.choice(others), frozenset):
+                return value
+            value = type(value)(value, type_)
+            if rng.random() < 0.3:
+                return value
         if isinstance(value, Map):
             key = rng.choice(list(value))
-            return Map({**value, key: self.change(value[key], value.type.value, step)}.items(), value.type)
+            return Map({**value, key: self.change(value[key], value.type.value, step, models)}.items(), value.type)
         if isinstance(value, Record | List) and value and rng.random() < 0.7:
             position = rng.randrange(len(value))
             is_list = isinstance(value, List)
@@ -144,11 +163,26 @@ class Sampler:
             return min(max(value + step, low), high)
         return not value if isinstance(value, bool) else self.draw(type_)
 
+    def _has_type(self, value: Value, type_: Type) -> bool:
+        """Return whether a value is a set, record or list of this type. A computed one can be out of range."""
+        if isinstance(value, frozenset) and isinstance(type_, syntax.SetOfType):
+            assert isinstance(type_.of, syntax.NamedType)
+            return value <= set(self.cluster.processes[type_.of.word.text])
+        name = type_.word.text if isinstance(type_, syntax.NamedType) else None
+        is_record = isinstance(value, Record) and value.type.word.text == name
+        if not (is_record or (isinstance(value, List) and isinstance(type_, syntax.ListOf))):
+            return False
+        try:
+            self.cluster.fit(value, type_)
+        except SpecRuntimeError:
+            return False
+        return True
+
     # States
 
     def draw_age(self, kind: str, timer: str) -> int:
         oldest = self._oldest[kind, timer]
-        age = int(self.rng.choice((self.draw(NAT), max(self.rng.choice(self._numbers), 0), oldest or 0)))
+        age = int(self.rng.choice((0, self.draw(NAT), max(self.rng.choice(self._numbers), 0), oldest or 0)))
         return age if oldest is None else min(age, oldest)
 
     def draw_state(self, kind: str) -> ProcessState:
@@ -160,14 +194,19 @@ class Sampler:
             is_paused=kind in self._can_pause and rng.random() < 0.3,
         )
 
-    def change_state(self, kind: str, state: ProcessState, name: str, step: int) -> ProcessState:
+    def change_state(
+        self, kind: str, state: ProcessState, name: str, step: int, models: Sequence[Value]
+    ) -> ProcessState:
         """Return a state in which the variable or timer `name` has changed, or else whether it is up or paused."""
         changed = ProcessState(dict(state.variables), dict(state.timers), state.is_up, state.is_paused)
         spec = self.cluster.spec
         if name in state.variables:
-            changed.variables[name] = self.change(state.variables[name], spec.variables[kind][name].type, step)
+            changed.variables[name] = self.change(state.variables[name], spec.variables[kind][name].type, step, models)
         elif name in spec.timers[kind]:
-            if changed.timers.pop(name, None) is None or self.rng.random() < 0.6:
+            age, oldest = changed.timers.pop(name, None), self._oldest[kind, name]
+            if age is not None and step and 0 <= age + step <= (age + step if oldest is None else oldest):
+                changed.timers[name] = age + step
+            elif age is None or self.rng.random() < 0.6:
                 changed.timers[name] = self.draw_age(kind, name)
         elif kind in self._can_pause and self.rng.random() < 0.5:
             changed.is_paused = not state.is_paused
@@ -175,19 +214,89 @@ class Sampler:
             changed.is_up = not state.is_up
         return changed
 
+    def adopt(self, sample: Sample, *, is_whole: bool) -> Sample:
+        """Return the counterpart of a state in this cluster. Surplus processes merge, and new ones copy old ones.
+
+        Unless `is_whole`, the state has only the process that it is evaluated for.
+        """
+
+        def find_original(key: Value) -> Value:
+            return _wrap(key, sample.cluster) if isinstance(key, Process) else key
+
+        def move(value: Value) -> Value:
+            if isinstance(value, Process):
+                return _wrap(value, self.cluster)
+            if isinstance(value, Map):
+                keys = self.cluster.list_keys(value.type)
+                return Map(((key, move(value[find_original(key)])) for key in keys), value.type)
+            if isinstance(value, Record):
+                return Record(map(move, value), value.type)
+            return frozenset(map(move, value)) if isinstance(value, frozenset) else value
+
+        def move_world(world: World) -> World:
+            states = {move(name): state for name, state in world.processes.items()}
+            if is_whole:
+                states = {
+                    name: world.processes[find_original(name)] for name in chain(*self.cluster.processes.values())
+                }
+            for name, state in states.items():
+                states[name] = replace(state, variables={key: move(value) for key, value in state.variables.items()})
+            messages = (
+                Message(name, move(sender), move(receiver), tuple(map(move, fields)))
+                for name, sender, receiver, fields in world.messages
+            )
+            leaders = {(move(process), token) for process, token in world.past_leaders}
+            return World(states, tuple(messages), tuple(sorted(leaders)))
+
+        after = None if sample.after is None else move_world(sample.after)
+        return Sample(self.cluster, move_world(sample.world), move(sample.me), (*map(move, sample.arguments),), after)
+
     def pick_state(self, kind: str) -> ProcessState:
-        return self.rng.choice(self._pools[kind])
+        key = kind, self.rng.randrange(POOL_STATES)
+        return self._pools.get(key) or self._pools.setdefault(key, self.draw_state(kind))
 
     def draw_world(self, code: object) -> World:
         """Return the state of a whole cluster, with the messages and past leaders that `code` quantifies over."""
-        processes = {name: self.pick_state(name.kind) for names in self.cluster.processes.values() for name in names}
+        processes: dict[Process, ProcessState] = {}
+        for kind, names in self.cluster.processes.items():
+            # A quantifier over unrelated states almost always has the same value, so they are sometimes alike.
+            common = self.pick_state(kind) if self.rng.random() < 0.25 else None
+            processes |= {
+                name: common if common and self.rng.random() < 0.8 else self.pick_state(kind) for name in names
+            }
         return self.redraw_history(World(processes), code)
+
+    def change_history(self, world: World, step: int, models: Sequence[Value]) -> World:
+        """Return a state in which one past leader or one message, of which there must be some, has changed."""
+        rng, messages, leaders = self.rng, list(world.messages), list(world.past_leaders)
+        index = rng.randrange(len(messages) + len(leaders))
+        if index >= len(messages):
+            process, token = leaders.pop(index - len(messages))
+            if rng.random() < 0.3:
+                process = rng.choice(self.cluster.processes[process.kind])
+            leaders += [(process, self.change(token, NAT, step))] if rng.random() < 0.85 else []
+        elif rng.random() < 0.15:
+            del messages[index]
+        elif (message := messages[index]).fields and rng.random() < 0.7:
+            fields, position = list(message.fields), rng.randrange(len(message.fields))
+            type_ = self.cluster.spec.messages[message.name].parameters[position].type
+            fields[position] = self.change(fields[position], type_, step, models)
+            messages[index] = message._replace(fields=tuple(fields))
+        else:
+            sender, receiver = (
+                rng.choice(self.cluster.processes[kind]) for kind in self.cluster.endpoints[message.name]
+            )
+            messages[index] = message._replace(sender=sender, receiver=receiver)
+        return World(world.processes, tuple(messages), tuple(sorted(set(leaders))))
 
     def redraw_history(self, world: World, code: object) -> World:
         rng, processes = self.rng, self.cluster.processes
         messages: list[Message] = []
         leaders: set[tuple[Process, int]] = set()
-        for node in iter_nodes(code):
+        if id(code) not in self._binders:
+            binder = syntax.MessagesOver | syntax.LeadersOver
+            self._binders[id(code)] = [node for node in iter_nodes(code) if isinstance(node, binder)]
+        for node in self._binders[id(code)]:
             if isinstance(node, syntax.MessagesOver):
                 names = [node.message.text, *([node.later[1].text] if node.later else [])]
                 for _ in range(rng.randrange(3)):

@@ -1,7 +1,12 @@
 """Choose the states for one declaration, so that each of its conditions is both true and false where that is possible.
 
 Random states rarely pass a long guard. The search therefore notes what each condition has read, and changes those
-values in a state that has reached the condition. Two numbers that are compared should also be lower, equal and higher.
+values in a state that has reached the condition. Two numbers that are compared should also be equal, one apart
+either way and further apart. Each part of two records or lists should be the first that differs.
+
+An outcome can still be hidden by the code around it. A second phase therefore looks for new *paths*, which are
+combinations of outcomes, as a coverage-guided fuzzer does.
+
 All limits count work and not time, so every run compares the same states.
 """
 
@@ -13,23 +18,34 @@ from random import Random
 from typing import NamedTuple
 
 from oneleader.modelcheck.source_check.sampling import Sample, Sampler
-from oneleader.modelcheck.source_check.subjects import Subject
+from oneleader.modelcheck.source_check.subjects import Event, Subject
 from oneleader.modelcheck.source_check.text.declarations import Cluster
 from oneleader.modelcheck.source_check.text.expressions import Evaluator, Scope
-from oneleader.modelcheck.source_check.text.values import MeaninglessError, Process, Value, World
+from oneleader.modelcheck.source_check.text.values import List, MeaninglessError, Process, Record, Value, World
 from oneleader.spec import syntax
 
-RANDOM_STATES = 8
+RANDOM_STATES = 6
 """The number of random states for each cluster size."""
 REPEATS = 4
 """The number of states in which each outcome should occur, so that the code behind it runs with different values."""
-CONDITION_TRIES = 40
-COMPARISON_TRIES = 6
-"""How often the search tries to reach another outcome of a condition, or of a comparison that decides nothing new."""
+CONDITION_TRIES = 60
+COMPARISON_TRIES = 8
+PARTS_TRIES = 40
+"""How often the search tries for another outcome of a condition, or of a comparison of numbers, or of parts."""
 SIZE_WORK = 400
 STATE_WORK = 5_000
 SUBJECT_WORK = 12_000
 """The most evaluations of conditions for the random states of one size, for one state, and for one declaration."""
+SPEC_COST = 16_000
+"""The cost up to which the second phase fills the check of a small spec. The first costs 12,000 for `raft`."""
+STATE_COST = 10
+"""The cost of a state apart from its reads, each of which costs 1."""
+EXTRA_SHARE = 0.08
+"""The least budget of the second phase, as a share of the cost of the first."""
+STATES_PER_PATH = 30
+"""The second phase leaves a declaration once it has tried this many states for each path that it knows."""
+BEST_SIZE = 2.4
+"""The search prefers the states whose number of processes is closest to this."""
 
 
 class _TooMuchWorkError(Exception):
@@ -45,11 +61,17 @@ class _Read(NamedTuple):
 
 
 class _Witness(NamedTuple):
-    """A state in which something had some outcome, what it read, and the difference of the numbers that it compared."""
+    """A state in which something had some outcome, and what it read.
+
+    `gap` is the difference of the numbers that it compared, and `operands` holds the sets, records and lists.
+    `recent_reads` includes those of the conditions that led to it.
+    """
 
     sample: Sample
     reads: Sequence[_Read]
     gap: int = 0
+    operands: Sequence[Value] = ()
+    recent_reads: Sequence[_Read] = ()
 
 
 @dataclass
@@ -59,15 +81,15 @@ class Decision:
     line: int
     is_condition: bool
     possible_outcomes: int
+    tries_left: int
     witnesses: dict[int, list[_Witness]] = field(default_factory=dict)
-    tries: int = 0
 
     @property
     def is_done(self) -> bool:
         is_complete = len(self.witnesses) == self.possible_outcomes
         if is_complete and all(len(witnesses) >= REPEATS for witnesses in self.witnesses.values()):
             return True
-        return self.tries >= (CONDITION_TRIES if self.is_condition else COMPARISON_TRIES)
+        return self.tries_left <= 0
 
 
 Decisions = dict[tuple[int, bool], Decision]
@@ -81,45 +103,70 @@ class _Observer(Evaluator):
         super().__init__(sample.cluster)
         self._sample = sample
         self._decisions = decisions
-        self._reads: list[_Read] = []
+        self.reads: list[_Read] = []
+        self.path: set[object] = set()
+        self.operands: list[Value] = []
+        self._gap = 0
         self.work = 0
 
     def test(self, condition: syntax.Expression, scope: Scope) -> bool:
         self.work += 1
         if self.work > STATE_WORK and len(self._sample.world.processes) > len(self.cluster.processes):
             raise _TooMuchWorkError
-        start = len(self._reads)
+        start, self._gap = len(self.reads), 0
         result = bool(self.evaluate(condition, scope))
-        self._record(condition, True, 2, result, start)
+        self._record(condition, True, 2, result, start, CONDITION_TRIES)
         return result
 
     def compare(self, comparison: syntax.Binary, left: Value, right: Value) -> bool:
         if type(left) is int and type(right) is int:
-            self._record(comparison, False, 3, (left > right) - (left < right), -4, left - right)
+            self._gap = gap = left - right
+            self._record(comparison, False, 4, gap if abs(gap) <= 1 else 2, -3, COMPARISON_TRIES)
+        elif isinstance(left, Record | List) and type(left) is type(right):
+            self.operands += left, right
+            pairs = list(zip(self.spec.split(left), self.spec.split(right), strict=False))
+            first = next((index for index, (ours, theirs) in enumerate(pairs) if ours != theirs), len(pairs))
+            self._record(comparison, False, len(pairs) + 1, first, -6, PARTS_TRIES)
+        elif isinstance(left, tuple) and isinstance(right, tuple):
+            self.path.add((id(comparison), *(ours == theirs for ours, theirs in zip(left, right, strict=False))))
+        else:
+            self.operands += (left, right) if isinstance(left, frozenset) else ()
+            self.path.add((id(comparison), left is None, right is None, left == right))
         return super().compare(comparison, left, right)
 
     def _record(
-        self, node: syntax.Expression, is_condition: bool, count: int, outcome: int, start: int, gap: int = 0
+        self, node: syntax.Expression, is_condition: bool, count: int, outcome: int, start: int, tries: int
     ) -> None:
         key = id(node), is_condition
         decision = self._decisions.get(key) or self._decisions.setdefault(
-            key, Decision(node.span.line, is_condition, count)
+            key, Decision(node.span.line, is_condition, count, tries)
         )
         witnesses = decision.witnesses.setdefault(outcome, [])
         if not witnesses or witnesses[-1].sample is not self._sample:
-            witnesses.append(_Witness(self._sample, self._reads[start:][-20:], gap))
+            self.path.add((key, outcome))
+            witnesses.append(
+                _Witness(self._sample, self.reads[start:][-20:], self._gap, self.operands[-2:], self.reads[-30:])
+            )
+
+    def pass_values(self, values: Sequence[Value], parameters: Sequence[syntax.Parameter]) -> dict[str, Value]:
+        for value, parameter in zip(values, parameters, strict=True):
+            if isinstance(limits := parameter.type, syntax.RangeType):
+                self.path.add((id(parameter), value < limits.low, value == limits.high, value > limits.high))
+        return super().pass_values(values, parameters)
 
     def look_up(self, name: str, scope: Scope) -> Value:
         if name in scope.locals:
-            self._reads.append(_Read(None, name))
+            self.reads.append(_Read(None, name))
         return super().look_up(name, scope)
 
     def read(self, process: Process, name: str, scope: Scope) -> Value:
-        self._reads.append(_Read(process, name, scope.world is self._sample.after))
-        return super().read(process, name, scope)
+        self.reads.append(_Read(process, name, scope.world is self._sample.after))
+        value = super().read(process, name, scope)
+        self.path.add((name, len(value)) if isinstance(value, List) else name)
+        return value
 
     def read_timer(self, process: Process | None, timer: str, scope: Scope) -> int:
-        self._reads.append(_Read(process, timer, scope.world is self._sample.after))
+        self.reads.append(_Read(process, timer, scope.world is self._sample.after))
         return super().read_timer(process, timer, scope)
 
 
@@ -128,7 +175,10 @@ Compare = Callable[[Sample, Value], None]
 
 
 class Search:
-    """The search for the states of one subject. `states` counts those that were compared."""
+    """The search for the states of one subject. `states` counts those that were compared, `cost` their cost.
+
+    The first sampler must have the smallest cluster.
+    """
 
     def __init__(self, subject: Subject, samplers: Sequence[Sampler], compare: Compare, rng: Random) -> None:
         self._subject = subject
@@ -136,24 +186,67 @@ class Search:
         self._compare = compare
         self._rng = rng
         self._work = 0
+        self._paths: set[frozenset[object]] = set()
+        self._corpus: list[_Witness] = []
         self.decisions: Decisions = {}
+        self.cost = 0
         self.states = 0
         self.largest_size = 0
 
-    def run(self) -> None:
+    def run(self, factor: int = 1) -> None:
+        """Run the first phase, with `factor` times as many random states."""
         for sampler in self._samplers.values():
             limit = self._work + SIZE_WORK
-            for count in range(RANDOM_STATES):
+            for count in range(factor * RANDOM_STATES):
                 if not self._try(self._subject.draw(sampler)) or (count and self._work > limit):
                     break
         limit = self._work + SUBJECT_WORK
         while pending := [decision for decision in self.decisions.values() if not decision.is_done]:
-            for decision in pending:
+            # The budget may run out, so a condition that has gone only one way gets more turns.
+            one_way = [decision for decision in pending if decision.is_condition and len(decision.witnesses) < 2]
+            for decision in (*one_way * 4, *pending):
                 if self._work > limit:
                     return
                 if not decision.is_done:
-                    decision.tries += 1
-                    self._try(self._aim_at(decision))
+                    decision.tries_left -= 1
+                    self._try(self._resize_sometimes(self._aim_at(decision)))
+
+    @property
+    def is_exhausted(self) -> bool:
+        return self.states >= STATES_PER_PATH * len(self._corpus)
+
+    def explore(self) -> None:
+        """Try one more state: a new one, or a neighbour of the first state that took some path."""
+        rng = self._rng
+        witness = self._pick_small(self._corpus)
+        sample = witness.sample
+        if rng.random() < 0.3:
+            sample = self._subject.draw(self._samplers[sample.cluster])
+        else:
+            for _ in range(rng.choice((1, 2, 3))):
+                # The last reads are those that ended the path, such as the part of a guard that was false.
+                reads = witness.reads[-2:] if rng.random() < 0.3 else witness.reads
+                read = rng.choice(reads) if reads and rng.random() < 0.8 else None
+                sample = self._change(sample, read, rng.choice((-1, 0, 1)), witness.operands)
+        self._try(self._resize_sometimes(sample))
+
+    def _resize_sometimes(self, sample: Sample) -> Sample:
+        """Occasionally move a state to another small cluster, because some outcomes need a certain size."""
+        if self._rng.random() >= 0.12:
+            return sample
+        smallest, *others = list(self._samplers.values())[:4]
+        avoids_smallest = others and (sample.cluster is smallest.cluster or self._rng.random() < 0.4)
+        sampler = self._rng.choice(others) if avoids_smallest else smallest
+        return sampler.adopt(sample, is_whole=not isinstance(self._subject, Event))
+
+    def _pick_small(self, witnesses: Sequence[_Witness]) -> _Witness:
+        """Prefer small clusters, which are cheaper and hide less in a quantifier.
+
+        A lone process is not preferred, because it cannot be confused with another one.
+        """
+        return min(
+            self._rng.choices(witnesses, k=2), key=lambda item: abs(len(item.sample.world.processes) - BEST_SIZE)
+        )
 
     def _try(self, sample: Sample) -> bool:
         """Compare the subject in one state, and return False if that takes too long."""
@@ -166,33 +259,50 @@ class Search:
             return False
         finally:
             self._work += observer.work + 1
+            self.cost += len(observer.reads) + STATE_COST
         self._compare(sample, meaning)
+        size = max(map(len, sample.cluster.processes.values()))
+        if (path := frozenset((*observer.path, min(size, 3)))) not in self._paths:
+            self._paths.add(path)
+            self._corpus.append(_Witness(sample, observer.reads, 0, observer.operands))
         self.states += 1
-        self.largest_size = max(self.largest_size, *map(len, sample.cluster.processes.values()))
+        self.largest_size = max(self.largest_size, size)
         return True
 
     def _aim_at(self, decision: Decision) -> Sample:
         """Return a state in which a decision may have a new outcome, or else repeat its rarest one."""
         rng = self._rng
-        witnesses = min(decision.witnesses.values(), key=len)
-        # Small clusters are cheaper, but some outcomes need a larger one.
-        witness = min(rng.choices(witnesses, k=2), key=lambda item: len(item.sample.world.processes))
+        witness = self._pick_small(min(decision.witnesses.values(), key=len))
         sample, is_repeat = witness.sample, len(decision.witnesses) == decision.possible_outcomes
+        if is_repeat and isinstance(self._subject, Event) and rng.random() < 0.5:
+            # The witnesses descend from few states. Fresh values elsewhere let the handler's statements show effects.
+            ((me, state),) = sample.world.processes.items()
+            fresh = self._samplers[sample.cluster].draw_state(me.kind)
+            kept = {read.name for read in witness.recent_reads}
+            fresh.variables.update((name, value) for name, value in state.variables.items() if name in kept)
+            return sample._replace(world=World({me: fresh}))
+        missing_gaps = [gap for gap in (-1, 0, 1) if not decision.is_condition and gap not in decision.witnesses]
         for _ in range(rng.choice((1, 2, 3) if is_repeat else (1, 1, 2))):
-            is_aimed = witness.reads and not is_repeat and rng.random() < 0.8
-            step = rng.choice((-1, 1)) * witness.gap + rng.choice((-1, 0, 0, 1))
-            sample = self._change(sample, rng.choice(witness.reads) if is_aimed else None, step)
+            is_aimed = witness.reads and (witness.operands or not is_repeat) and rng.random() < 0.8
+            step = rng.choice((-1, 1)) * (witness.gap - rng.choice(missing_gaps or (-1, 0, 0, 1)))
+            sample = self._change(sample, rng.choice(witness.reads) if is_aimed else None, step, witness.operands)
         return sample
 
-    def _change(self, sample: Sample, read: _Read | None, step: int) -> Sample:
-        """Change something that a decision has read, or anything if `read` is None or names a `let`."""
+    def _change(self, sample: Sample, read: _Read | None, step: int, operands: Sequence[Value]) -> Sample:
+        """Change something that a decision has read, or anything if `read` is None or names a `let`.
+
+        It may become equal to one of `operands`, because random values that have several parts rarely are.
+        """
         rng, sampler = self._rng, self._samplers[sample.cluster]
+        models = operands if operands and rng.random() < 0.7 else ()
         if read is None or read.process is None:
             named = [] if read is None else self._subject.find_arguments(read.name)
             if sample.arguments and (named or rng.random() < 0.3):
                 index = rng.choice(named or range(len(sample.arguments)))
-                value = sampler.change(sample.arguments[index], self._subject.arguments[index][1], step)
+                value = sampler.change(sample.arguments[index], self._subject.arguments[index][1], step, models)
                 return sample._replace(arguments=(*sample.arguments[:index], value, *sample.arguments[index + 1 :]))
+            if (sample.world.messages or sample.world.past_leaders) and rng.random() < 0.6:
+                return sample._replace(world=sampler.change_history(sample.world, step, models))
             if len(sample.world.processes) > 1 and rng.random() < 0.4:
                 other = self._subject.draw(sampler)
                 return sample._replace(me=other.me, world=other.world._replace(processes=sample.world.processes))
@@ -202,6 +312,19 @@ class Search:
         world = sample.after if read.is_after and sample.after is not None else sample.world
         if read.process is None or read.process not in world.processes:
             return sample
-        state = sampler.change_state(read.process.kind, world.processes[read.process], read.name, step)
+        state = sampler.change_state(read.process.kind, world.processes[read.process], read.name, step, models)
         changed = World({**world.processes, read.process: state}, world.messages, world.past_leaders)
         return sample._replace(world=changed) if world is sample.world else sample._replace(after=changed)
+
+
+def explore_paths(searches: Sequence[Search], *, is_whole_spec: bool) -> None:
+    """Run the second phase. The searches that still find new paths get equal shares of its budget."""
+    spent = sum(search.cost for search in searches)
+    budget = max(EXTRA_SHARE * spent, SPEC_COST - spent if is_whole_spec else 0)
+    shares = dict.fromkeys(searches, 0)
+    while budget > 0 and (pending := [search for search in searches if not search.is_exhausted]):
+        search = min(pending, key=shares.__getitem__)
+        before = search.cost
+        search.explore()
+        shares[search] += search.cost - before
+        budget -= search.cost - before
