@@ -97,6 +97,9 @@ RUNS = {
     "reduction": TinyRun("", {"ROWS": {"raft": ("raft", "2 nodes, term <= 1")}}),
     "sampling": TinyRun("vote_forgotten", {"NODES": 3, "ENOUGH": math.inf}),
     "simulation": TinyRun("--elections 2 --seconds 1 --runs 1", saves=False),
+    "source_check": TinyRun(
+        "loop_depends_on_order", {"list_builtin_specs": dict, "COMPOUND_SEEDS": ()}, expected_output="1 of 1"
+    ),
     "traces": TinyRun("--steps 100 --runs 1", saves=False),
 }
 

@@ -1,0 +1,75 @@
+"""The planted faults still apply to the front end, and the saved results describe them."""
+
+import pytest
+
+from bench import saved, source_check
+from bench.tables import RESULTS, read_block
+from oneleader.spec.parser import parse
+from oneleader.spec.source import Source
+
+FAULTS = source_check.read_faults()
+
+
+def translate(name):
+    (path,) = source_check.SPECS.rglob(f"{name}.elect")
+    return source_check.translate(parse(Source(name, path.read_text(encoding="utf-8"))))
+
+
+def test_every_replacement_applies_to_the_source():
+    for fault in FAULTS.values():
+        assert all(original != faulty for original, faulty in source_check.edit_sources(fault).values())
+
+
+@pytest.mark.slow
+def test_every_fault_replaces_a_function():
+    for fault in FAULTS.values():
+        with source_check.plant(fault) as replaced:
+            assert replaced
+
+
+def test_outdated_replacement_is_rejected():
+    with pytest.raises(ValueError, match="occurs 0 times"):
+        source_check.edit_sources(source_check.Fault("", (source_check.Edit("order", "no such text", ""),)))
+
+
+@pytest.mark.parametrize(
+    ("fault", "spec"),
+    [
+        ("option_in_conditional", "takeover"),
+        ("temporary_hides_variable", "ballots"),
+        ("nested_read_of_other_process", "peek"),
+        ("nested_read_of_other_process", "fickle"),
+        ("argument_out_of_range", "passed"),
+        ("append_to_full_list", "appended"),
+        ("let_type_too_narrow", "named"),
+        ("loop_depends_on_order", "loop"),
+        ("record_stored_under_two_keys", "two_keys"),
+        ("majority_is_at_most_three", "takeover"),
+        pytest.param("option_in_next", "values", marks=pytest.mark.slow),
+        pytest.param("equality_skips_third_part", "values", marks=pytest.mark.slow),
+    ],
+)
+def test_fault_is_caught_and_then_removed(fault, spec):
+    correct = translate(spec)
+    with source_check.plant(FAULTS[fault]):
+        assert source_check.is_mismatch(translate(spec)[0])
+    assert translate(spec) == correct
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", sorted(source_check.SPECS.glob("*/*.elect")), ids=lambda path: path.stem)
+def test_correct_front_end_raises_no_alarm(path):
+    forms = translate(path.stem)
+    assert forms is None if path.parent.name == "rejected" else not source_check.is_mismatch(forms[0])
+
+
+def test_page_matches_saved_results():
+    outcomes = saved.read(RESULTS / "source_check.json", source_check.Outcome)
+    assert [outcome.name for outcome in outcomes] == list(FAULTS)
+    page = (RESULTS / "source_check.md").read_text(encoding="utf-8")
+    assert read_block(page, source_check.COMMAND) == source_check.format_tables(outcomes, FAULTS)
+
+
+def test_no_spec_with_a_caught_difference_is_called_harmless():
+    for outcome in saved.read(RESULTS / "source_check.json", source_check.Outcome):
+        assert FAULTS[outcome.name].harmless_in.keys().isdisjoint(outcome.caught)
