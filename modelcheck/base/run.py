@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import math
 import os
+import threading
 import time
 from collections.abc import Callable, Hashable
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
-from threading import Event, Thread
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from oneleader.modelcheck.base.signals import intercept_interrupts
@@ -69,7 +69,7 @@ class RunContext:
     """
 
     deadline: float = math.inf
-    cancellation: Event | None = None
+    cancellation: threading.Event | None = None
     jobs: int = os.cpu_count() or 1
     is_on_cluster: bool = False
     cache: ResultCache = NO_CACHE
@@ -150,7 +150,7 @@ class RunContext:
         """
         results: list[T] = []
         errors: list[Exception] = []
-        ended = Event()
+        ended = threading.Event()
 
         def work() -> None:
             try:
@@ -161,7 +161,7 @@ class RunContext:
                 ended.set()
 
         with intercept_interrupts(cancel):
-            Thread(target=work, daemon=True).start()
+            threading.Thread(target=work, daemon=True).start()
             try:
                 while not ended.wait(POLL_INTERVAL_SECONDS):
                     if self.is_cancelled or self.is_expired:
@@ -181,3 +181,11 @@ DEFAULT_RUN = RunContext()
 
 def _restore_limits(seconds_left: float, max_optimization: str) -> RunContext:
     return RunContext(max_optimization=max_optimization).within(seconds_left)
+
+
+def is_only_thread() -> bool:
+    """Return whether no thread of an embedding program makes forking unsafe.
+
+    The searches and the status line use daemon threads, which do not count.
+    """
+    return all(thread.daemon or thread is threading.current_thread() for thread in threading.enumerate())

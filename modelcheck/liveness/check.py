@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 from oneleader.modelcheck.base.outcome import Limits, Status
-from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.base.run import STOP_ERRORS, is_only_thread
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.liveness.checkpoint import checkpoint_graphs
 from oneleader.modelcheck.liveness.early_proofs import try_proofs, try_proofs_in_background
@@ -134,9 +133,7 @@ def can_use_second_process(limits: Limits) -> bool:
 
     With a time limit or checkpoints, the order of the properties determines which of them get a result.
     """
-    others = (thread for thread in threading.enumerate() if thread is not threading.current_thread())
-    is_alone = all(thread.daemon for thread in others)  # The searches and the status line use daemon threads.
-    return limits.threads > 1 and is_alone and not limits.seconds and not limits.run.cache.is_active
+    return limits.threads > 1 and is_only_thread() and not limits.seconds and not limits.run.cache.is_active
 
 
 def _has_open_question(result: RecoversResult) -> bool:

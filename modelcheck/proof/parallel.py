@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager, nullcontext
@@ -12,7 +11,7 @@ from typing import Any, TypeVar
 
 from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import RunContext, is_only_thread
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, always
 
 ItemT = TypeVar("ItemT")
@@ -60,8 +59,7 @@ Step = Callable[[RunContext], Any]
 
 def can_run_ahead(run: RunContext) -> bool:
     """Return whether a second core may be used, and no other thread could hold one of Z3's locks during a fork."""
-    is_alone = all(thread.daemon or thread is threading.current_thread() for thread in threading.enumerate())
-    return run.jobs > 1 and is_alone and not run.cache.is_active and not run.is_on_cluster
+    return run.jobs > 1 and is_only_thread() and not run.cache.is_active and not run.is_on_cluster
 
 
 @contextmanager

@@ -4,16 +4,21 @@ from __future__ import annotations
 
 import hashlib
 import json
+import os
 import re
+import select
+import signal
 import sys
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict, replace
+from typing import NoReturn, TextIO
 
 from oneleader.build_id import build_id
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled, load_entry, store_entry
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext, is_only_thread
+from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.source_check.result import TYPED_FORM, SourceCheck
 from oneleader.spec.protocol import Protocol
 
@@ -51,20 +56,13 @@ def check_source_beside(protocol: Protocol, run: RunContext) -> Iterator[Callabl
         result = check_source(protocol)
         yield lambda: result
         return
-    from concurrent.futures.process import BrokenProcessPool  # These are slow to import, and a later run needs neither.
-
-    from oneleader.modelcheck.base.executor import process_pool
-
-    with ExitStack() as worker:
-        future = worker.enter_context(process_pool(1)).submit(_import_comparison(), protocol)
+    with _start_child(protocol, run.without_deadline()) as read_result:
 
         def wait() -> SourceCheck:
-            if key in _passed:
-                return _passed[key]
-            try:
-                return _remember(key, run.without_deadline().wait(future))
-            except BrokenProcessPool:
-                return check_source(protocol)
+            if key not in _passed and (encoded := read_result()):
+                return _remember(key, _decode(encoded))
+            # Without a result from the child, this finds the difference again and raises it.
+            return _passed.get(key) or check_source(protocol)
 
         try:
             yield wait
@@ -73,6 +71,53 @@ def check_source_beside(protocol: Protocol, run: RunContext) -> Iterator[Callabl
             raise
         if not run.is_cancelled:
             wait()
+
+
+@contextmanager
+def _start_child(protocol: Protocol, run: RunContext) -> Iterator[Callable[[], str]]:
+    """Fork a process for the check, and provide a function that waits for its result, which is empty after a failure.
+
+    A process pool would start a thread, and the engines do not fork their own workers while there is one.
+    """
+    with ExitStack() as cleanup:
+        try:
+            reader, writer = os.pipe()
+            pipe = cleanup.enter_context(open(reader, encoding="utf-8"))  # noqa: PTH123
+            with defer_interrupts(), open(writer, "w", encoding="utf-8") as output:  # noqa: PTH123
+                if (child := os.fork()) == 0:
+                    _run_child(protocol, output)
+                cleanup.callback(_stop_child, child)
+        except OSError:  # The system refuses to fork.
+            pipe = None
+
+        def read_result() -> str:
+            if pipe is None:
+                return ""
+            poller = select.poll()
+            poller.register(pipe)
+            while not poller.poll(1000 * POLL_INTERVAL_SECONDS):
+                run.check()
+            line = pipe.readline()
+            return line if line.endswith("\n") else ""
+
+        yield read_result
+
+
+def _run_child(protocol: Protocol, output: TextIO) -> NoReturn:
+    try:
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        output.write(json.dumps(asdict(_import_comparison()(protocol))) + "\n")
+        output.flush()
+    finally:
+        os._exit(0)
+
+
+def _stop_child(child: int) -> None:
+    with suppress(ChildProcessError):  # An embedding program may have collected it.
+        if os.waitpid(child, os.WNOHANG)[0] == 0:
+            os.kill(child, signal.SIGKILL)
+            os.waitpid(child, 0)
 
 
 def _import_comparison() -> Callable[..., SourceCheck]:
@@ -84,16 +129,18 @@ def _import_comparison() -> Callable[..., SourceCheck]:
 def _may_fork(protocol: Protocol, run: RunContext) -> bool:
     if len(protocol.source.text) < MIN_FORKED_CHARACTERS or run.jobs == 1 or sys.platform != "linux":
         return False
-    from multiprocessing import current_process
-
-    return threading.current_thread() is threading.main_thread() and not current_process().daemon
+    return threading.current_thread() is threading.main_thread() and is_only_thread()
 
 
 def _recall(key: str) -> SourceCheck | None:
     if key not in _passed and is_reuse_enabled() and (stored := load_entry(_name_entry(key))) is not None:
-        result = SourceCheck(**json.loads(stored))
-        _passed[key] = replace(result, one_way_lines=tuple(result.one_way_lines), rewrites=tuple(result.rewrites))
+        _passed[key] = _decode(stored)
     return _passed.get(key)
+
+
+def _decode(text: str) -> SourceCheck:
+    result = SourceCheck(**json.loads(text))
+    return replace(result, one_way_lines=tuple(result.one_way_lines), rewrites=tuple(result.rewrites))
 
 
 def _remember(key: str, result: SourceCheck) -> SourceCheck:

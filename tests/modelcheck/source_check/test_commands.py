@@ -1,11 +1,16 @@
 """No command gives a verdict if the type checker or one of the prover's rewrites has changed a spec's meaning."""
 
 import json
+import os
+import signal
+import threading
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import majorities, rewrite_checks
 from oneleader.modelcheck.proof.counters import lockstep, rewrite
 from oneleader.modelcheck.proof.counters.analysis import find_counters
@@ -103,6 +108,32 @@ def test_cached_result_applies_only_to_the_same_typed_form(spec, monkeypatch):
     break_type_checker(monkeypatch)
     with pytest.raises(SourceMismatchError):
         background.check_source(api.load(spec))
+
+
+@pytest.fixture
+def long_protocol(spec, monkeypatch):
+    monkeypatch.setattr(background, "_passed", {})
+    monkeypatch.setattr(background, "_may_fork", lambda *_: True)
+    return api.load(spec)
+
+
+def test_second_process_starts_no_thread(long_protocol, monkeypatch):
+    """The engines fork their own workers only while there is no other thread."""
+    expected, threads = compare.compare_with_text(long_protocol), set(threading.enumerate())
+    with background.check_source_beside(long_protocol, RunContext()) as wait:
+        monkeypatch.delattr(compare, "compare_with_text")
+        assert set(threading.enumerate()) <= threads
+        assert wait() == expected
+
+
+@pytest.mark.parametrize("failure", ["refused", "killed"])
+def test_check_runs_in_this_process_if_the_second_one_fails(failure, long_protocol, monkeypatch):
+    if failure == "refused":
+        monkeypatch.setattr(os, "fork", Mock(side_effect=BlockingIOError))
+    else:
+        monkeypatch.setattr(background, "_run_child", lambda *_: os.kill(os.getpid(), signal.SIGKILL))
+    with background.check_source_beside(long_protocol, RunContext()) as wait:
+        assert wait() == compare.compare_with_text(long_protocol)
 
 
 # The prover's rewrites ------------------------------------------------------------------------------------------------
