@@ -34,8 +34,9 @@ from oneleader.spec import syntax
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.clocks import with_clocks
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.lint import reads_of_step
 from oneleader.spec.parser import parse
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import PropertyKind, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check_file
 from tests.properties.compound_specs import write_spec
@@ -155,8 +156,8 @@ def _iter_code(code: CodeType) -> Iterator[tuple[str, CodeType]]:
 
 # Measuring -----------------------------------------------------------------------------------------------------------
 
-Forms = tuple[Protocol, Protocol] | None
-"""The typed form of a spec without and with clocks, or None if the front end rejects the spec."""
+Forms = tuple[Protocol, Protocol, object] | None
+"""The typed form without and with clocks and what its step properties watch, or None if the spec is rejected."""
 
 
 class Spec(NamedTuple):
@@ -186,7 +187,8 @@ def translate(file: syntax.File) -> Forms:
         protocol, _ = check_file(file)
     except SpecError:
         return None
-    return protocol, with_clocks(protocol, protocol.faults)
+    watched = [reads_of_step(protocol, claim) for claim in protocol.properties if claim.kind is PropertyKind.STEP]
+    return protocol, with_clocks(protocol, protocol.faults), watched
 
 
 def is_mismatch(protocol: Protocol) -> bool:

@@ -60,7 +60,7 @@ def test_shipped_specs_agree_with_their_text(directory):
         (CLOCKS, "owner != asker: wait", "owner != asker: pass", "on acquire(who) from asker if"),
         (CLOCKS, "reset lease since request", "reset lease", "on granted"),
         (CLOCKS, "elapsed(lease) <= 6", "elapsed(lease) <= 7", "safety awake"),
-        (CLOCKS, "3 * size(s) > 2", "3 * size(s) >= 2", "on timeout expiry"),
+        (CLOCKS, "3 * size(s) > 2", "3 * size(s) >= 2", "define quorum"),
         (CLOCKS, "distinct int", "int", "process client"),
         (CLOCKS, "drift 1 in 10", "drift 1 in 20", "timed:"),
         (CLOCKS, "up to 2", "up to 1", "faults:"),
