@@ -206,6 +206,8 @@ def read_row(row: syntax.CheckRow, names: Names) -> Row:
     founders: syntax.SizePart | None = None
     for part in row.parts:
         if isinstance(part, syntax.SizePart) and _is_founder_count(part, names):
+            if founders is not None:
+                raise names.report("E0209", "`founders` is set twice", part.span, "use one line for each number")
             founders = part
         elif isinstance(part, syntax.SizePart):
             kind = _resolve_counted_kind(part, names)
@@ -268,6 +270,18 @@ def _read_founder_count(part: syntax.SizePart, counts: dict[str, tuple[int, ...]
     if len(part.counts) > 1 or not 1 <= part.counts[0] <= maximum:
         raise names.report(
             "E0505", f"invalid number of founders: {part.counts[-1]}", part.span, f"expected one number, 1 to {maximum}"
+        )
+    # The checker chooses one set of positions for all process types.
+    sizes = {kind_of(variable.type): counts[kind_of(variable.type)] for variable in founders_variables}
+    choosing = [kind for kind, size in sizes.items() if names.ordered[kind] and max(size) > part.counts[0]]
+    others = [min(size) for kind, size in sizes.items() if kind not in choosing]
+    if len(choosing) > 1 or any(size < max(sizes[kind]) for kind in choosing for size in others):
+        raise names.report(
+            "E0320",
+            "the checker cannot try every choice of founders for several process types",
+            part.span,
+            f"`{choosing[0]}` is `ordered`",
+            "let the variables of only one type start as `founders`, or remove this number",
         )
     return part.counts[0]
 

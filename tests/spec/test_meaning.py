@@ -296,3 +296,24 @@ check c: 1 node
 def test_leader_condition_that_reads_nothing_can_be_proved():
     text = "protocol never\nprocess node:\n    d: bool = false\naction a if size(node) == 1: d := true\n"
     assert api.prove(api.parse(f"{text}leader if false with token 1\ncheck c: 1 node\n"), sizes=[3]).exit_status == 0
+
+
+@pytest.mark.parametrize(
+    ("store", "row", "errors"),
+    [
+        ("store", "3 nodes, 3 stores, 1 founders, 2 founders", ["E0209"]),
+        ("store", "3 nodes, 1 store, 1 founders", ["E0320"]),
+        ("store ordered", "2 nodes, 2 stores, 1 founders", ["E0320"]),
+        ("store", "2 nodes, 3 stores, 1 founders", []),
+        ("store ordered", "2 nodes, 2 stores, 2 founders", []),
+    ],
+)
+def test_check_is_rejected_unless_every_choice_of_founders_is_tried(store, row, errors):
+    head = (
+        "protocol founded\nprocess node ordered:\n    durable members: set of node = founders\n"
+        f"process {store}:\n    durable stores: set of store = founders\n"
+    )
+    if errors:
+        assert list_errors(f"check small: {row}", head) == errors
+    else:
+        assert api.parse(f"{head}check small: {row}\n").checks
