@@ -146,6 +146,11 @@ def _add_clock_variables(kind: ir.ProcessKind, clocks: ir.Clocks) -> ir.ProcessK
         paused = (ir.Variable(pause.variable, BOOL, False, False, kind.span),)
         if pause.lasted is not None:
             paused += (ir.Variable(pause.lasted, IntType(0, pause.longest), 0, False, kind.span),)
+    added = {variable.name for variable in (*counts, *paused)}
+    for variable in kind.variables:  # Some liveness checks add clocks to a spec that is not `timed`.
+        if variable.name in added:
+            problem, label = f"`{variable.name}` is reserved in a check with clocks", "a built-in time variable"
+            raise UnsupportedTimingError(Diagnostic("E0209", problem, variable.span, label, "rename this variable"))
     return replace(kind, variables=(*kind.variables, *counts, *paused))
 
 

@@ -182,7 +182,8 @@ def _check_timed_spec(protocol: Protocol) -> tuple[Diagnostic, ...]:
     try:
         with_clocks(protocol, protocol.faults)
     except UnsupportedTimingError as error:
-        return (*problems, error.problem)
+        is_repeated = any(problem.span == error.problem.span for problem in problems)
+        return tuple(problems) if is_repeated else (*problems, error.problem)
     return tuple(problems)
 
 

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import assert_never
 
 from oneleader.spec import protocol as ir
+from oneleader.spec.clock_limits import name_clock_variable
 from oneleader.spec.fairness import ActionClass, FairnessAssumption, Strength
 from oneleader.spec.protocol import Protocol
 
@@ -53,43 +54,54 @@ def replace_fair_actions_with_timers(protocol: Protocol) -> Protocol:
     promised = [handler for handler in protocol.handlers if is_promised(protocol, handler.event)]
     if not promised:
         return protocol
+    timers = _name_timers(protocol, promised)
     idle = ir.CoveragePoint("what is promised is not possible", True)
     return replace(
         protocol,
-        kinds=tuple(_add_timers(kind, promised) for kind in protocol.kinds),
-        handlers=tuple(_rewrite_handlers(protocol, promised, len(protocol.points))),
+        kinds=tuple(_add_timers(kind, timers) for kind in protocol.kinds),
+        handlers=tuple(_rewrite_handlers(protocol, timers, len(protocol.points))),
         points=(*protocol.points, idle),
     )
 
 
-def _get_event_name(handler: ir.Handler) -> str:
-    assert isinstance(handler.event, ir.OnAction | ir.OnInput)
-    return handler.event.name
+_Timers = dict[tuple[str, ir.Event], ir.Timer]
+"""The timer for each fair event of each process type."""
 
 
-def _add_timers(kind: ir.ProcessKind, promised: list[ir.Handler]) -> ir.ProcessKind:
-    added = (
-        ir.Timer(_get_event_name(item), 0, TIMER_MILLISECONDS, item.span) for item in promised if item.kind == kind.name
-    )
-    return replace(kind, timers=(*kind.timers, *added))
+def _name_timers(protocol: Protocol, promised: list[ir.Handler]) -> _Timers:
+    """Name each timer after its event, as saved counterexamples do, with a suffix if that name is in use."""
+    declared = {timer.name for kind in protocol.kinds for timer in kind.timers}
+    variables = {variable.name for kind in protocol.kinds for variable in kind.variables}
+    timers: _Timers = {}
+    for handler in promised:
+        assert isinstance(handler.event, ir.OnAction | ir.OnInput)
+        name = handler.event.name
+        taken = declared | {timer.name for (kind, _), timer in timers.items() if kind == handler.kind}
+        while name in taken or name_clock_variable(name) in variables:
+            name += "_due"
+        timers[handler.kind, handler.event] = ir.Timer(name, 0, TIMER_MILLISECONDS, handler.span)
+    return timers
 
 
-def _rewrite_handlers(protocol: Protocol, promised: list[ir.Handler], idle: int) -> Iterator[ir.Handler]:
-    kinds_with_start = set()
+def _add_timers(kind: ir.ProcessKind, timers: _Timers) -> ir.ProcessKind:
+    return replace(kind, timers=(*kind.timers, *(timer for (owner, _), timer in timers.items() if owner == kind.name)))
+
+
+def _rewrite_handlers(protocol: Protocol, timers: _Timers, idle: int) -> Iterator[ir.Handler]:
+    def list_resets(kind: str) -> tuple[ir.Reset, ...]:
+        return tuple(ir.Reset(timer.name) for (owner, _), timer in timers.items() if owner == kind)
+
     for handler in protocol.handlers:
-        resets = tuple(ir.Reset(_get_event_name(item)) for item in promised if item.kind == handler.kind)
-        if handler.event == ir.OnStart() and resets:
-            kinds_with_start.add(handler.kind)
-            yield replace(handler, body=(*resets, *handler.body))
-        elif handler in promised:
-            name = _get_event_name(handler)
+        key = handler.kind, handler.event
+        if handler.event == ir.OnStart():
+            yield replace(handler, body=(*list_resets(handler.kind), *handler.body))
+        elif key in timers:
+            name = timers[key].name
             yield replace(handler, event=ir.OnTimeout(name), body=(ir.Reset(name), *handler.body))
             if handler.guard is not None:
                 yield ir.Handler(handler.kind, ir.OnTimeout(name), None, (ir.Reset(name),), idle)
         else:
             yield handler
-    for kind in dict.fromkeys(item.kind for item in promised):
-        if kind not in kinds_with_start:
-            yield ir.Handler(
-                kind, ir.OnStart(), None, tuple(ir.Reset(_get_event_name(o)) for o in promised if o.kind == kind), idle
-            )
+    for kind in dict.fromkeys(kind for kind, _ in timers):
+        if not any((handler.kind, handler.event) == (kind, ir.OnStart()) for handler in protocol.handlers):
+            yield ir.Handler(kind, ir.OnStart(), None, list_resets(kind), idle)

@@ -10,7 +10,9 @@ from oneleader.modelcheck.liveness.survivors import find_minimal_quorums, list_q
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.renaming import begin_alike
 from oneleader.modelcheck.semantics.timed import with_time
-from oneleader.spec.protocol import FaultKind, Network, OnInput, Property, Timing
+from oneleader.spec.diagnostics import Diagnostic, SpecError
+from oneleader.spec.protocol import ElapsedTicks, FaultKind, Network, OnInput, Property, Protocol, Timing
+from oneleader.spec.traversal import walk_with_callees
 
 IN_ORDER = Network(loss=True, duplication=False, reordering=False)
 STAYS_FAULTS = frozenset((FaultKind.RESTART, FaultKind.CRASH, FaultKind.DISK_LOSS, FaultKind.DRIFT))
@@ -44,9 +46,18 @@ def iter_protected_quorums(model: Model, claim: Property) -> Iterator[tuple[Name
 
 
 def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *, history: bool = False) -> Model:
-    """Return the timed model in which a `stays` is checked. It keeps the leader history if `history` is true."""
-    assert claim.within is not None
+    """Return the timed model in which a `stays` is checked. It keeps the leader history if `history` is true.
+
+    Raises:
+        SpecError: The property counts ticks of another length than those of this model.
+    """
     written = model.protocol.written or model.protocol
+    if model.protocol.clocks is not None:  # The claim then reads the clock variables of another model.
+        written_claim = next((item for item in written.properties if item.name == claim.name), claim)
+        if model.protocol.clocks.timing.tick != claim.within:
+            _reject_tick_counts(written, written_claim)
+        claim = replace(claim, expression=written_claim.expression)
+    assert claim.within is not None
     timing = replace(written.timing or Timing(claim.within), tick=claim.within, delay=claim.within)
     faults = tuple(fault for fault in model.faults if fault.kind in STAYS_FAULTS)
     protocol = replace(
@@ -67,3 +78,11 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
         given=model.given,
         spared=spared,
     )
+
+
+def _reject_tick_counts(protocol: Protocol, claim: Property) -> None:
+    for node in walk_with_callees(protocol, claim):
+        if isinstance(node, ElapsedTicks):
+            problem = f"`{claim.name}` uses `elapsed`, but is checked with ticks of its `within` time"
+            fix = "make the `within` time equal to the spec's `tick`, or state this as a `safety` property"
+            raise SpecError(protocol.source, (Diagnostic("E0509", problem, node.span, "counts the spec's ticks", fix),))
