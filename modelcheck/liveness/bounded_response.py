@@ -30,6 +30,7 @@ from oneleader.modelcheck.liveness.bounded_response_model import (
     BOUND_INCREMENTS,
     build_bounded_response_model,
     build_display_model,
+    describe_omitted_runs,
 )
 from oneleader.modelcheck.liveness.dead_ends import TraceBuilder
 from oneleader.modelcheck.liveness.fair_actions import list_promised_inputs, withdraw_promises
@@ -116,7 +117,7 @@ def check_bounded_response(
     if model.protocol.timing is not None and model.protocol.timing.delay is None:
         advice = "      (the spec sets no `delay`, so add your message latency to this time)"
         result = replace(result, timing=(*result.timing, advice))
-    return task.finish(result)
+    return task.finish(replace(result, timing=(*result.timing, *describe_omitted_runs(model.protocol))))
 
 
 def _make_result(

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.liveness.fair_actions import replace_fair_actions_with_timers
+from oneleader.modelcheck.liveness.fair_actions import is_promised, replace_fair_actions_with_timers
 from oneleader.modelcheck.liveness.model_preparation import allow_crashes, raise_caps, reads_leader_history
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.timed import with_time
@@ -50,6 +50,31 @@ def find_unsupported_properties(
 def adapt_timing(timing: Timing) -> Timing:
     """Return the timing assumptions for this analysis: no timer is `free`, and the delay defaults to zero."""
     return replace(timing, free=(), delay=timing.delay or 0)
+
+
+def has_stricter_timing(claim: Property) -> bool:
+    """Return whether a property of a timed spec is checked under the assumptions of this module."""
+    is_settling = claim.kind is PropertyKind.STAYS and claim.quorum_of is None
+    return is_settling or (claim.kind is PropertyKind.RECOVERS and claim.within is not None)
+
+
+def list_omitted_causes(protocol: Protocol) -> tuple[str, ...]:
+    """Return what a spec allows but this analysis does not, not even before faults have stopped."""
+    written = protocol.written or protocol
+    if written.timing is None:
+        return ()
+    has_fair_step = any(is_promised(written, handler.event) for handler in written.handlers)
+    return (
+        *(["a slow message"] if written.timing.delay is None and written.messages else []),
+        *(["an early or late `free` timer"] if written.timing.free else []),
+        *(["a late action or input"] if has_fair_step else []),
+    )
+
+
+def describe_omitted_runs(protocol: Protocol) -> tuple[str, ...]:
+    """Return a line of a verdict about `list_omitted_causes`, if there are any."""
+    causes = " or ".join(list_omitted_causes(protocol))
+    return (f"not checked from states that only {causes} can lead to",) if causes else ()
 
 
 def build_timed_protocol(

@@ -31,6 +31,7 @@ from oneleader.modelcheck.liveness.bounded_response_model import (
     BOUND_INCREMENTS,
     build_bounded_response_model,
     build_display_model,
+    describe_omitted_runs,
 )
 from oneleader.modelcheck.liveness.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.fair_scc import BEYOND, Edges, Flags, build_subgraph, compute_components
@@ -65,9 +66,8 @@ def check_stabilization(
         )
 
     increments = BOUND_INCREMENTS[:2] if model.protocol.timed and model.caps.declared else list_bound_increments(model)
-    return task.finish(
-        search_with_rising_bounds(increments, search, lambda last: last.reason is Reason.STEADY_STATE_BEYOND_BOUNDS)
-    )
+    found = search_with_rising_bounds(increments, search, lambda last: last.reason is Reason.STEADY_STATE_BEYOND_BOUNDS)
+    return task.finish(replace(found, timing=(*found.timing, *describe_omitted_runs(model.protocol))))
 
 
 def _check_with_reference(task: LivenessTask[StaysResult], prepared: Model, on_visit: VisitCallback) -> StaysResult:

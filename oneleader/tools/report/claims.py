@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 
+from oneleader.modelcheck.liveness.bounded_response_model import has_stricter_timing, list_omitted_causes
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER
@@ -280,6 +281,9 @@ def _disclaim_liveness(evidence: Evidence) -> Iterator[Statement]:
         yield state("not_claimed.liveness_proof" if held else "not_claimed.liveness", goal=goal, names=held)
     for name, needs in collect_needs(list(evidence.explorations)).items():
         yield state("not_claimed.unaided", name=name, conditions=describe_conditions(needs))
+    timed = quote_names(claim.name for claim in evidence.protocol.properties if has_stricter_timing(claim))
+    if timed and (causes := list_omitted_causes(evidence.protocol)):
+        yield state("not_claimed.untimely", names=timed, causes=causes)
 
 
 def _has_property(exploration: Exploration, name: str) -> bool:
