@@ -26,6 +26,7 @@ from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProp
 from oneleader.tools.report.guarantees import claim_exclusivity, claim_rejoining
 from oneleader.tools.report.model import Claim, ClaimStatus, Statement, state
 from oneleader.tools.report.phrases import (
+    NETWORK_FAULTS,
     covers_partitions,
     describe_bounded_sizes,
     describe_conditions,
@@ -308,6 +309,9 @@ def _disclaim_faults(evidence: Evidence) -> Iterator[Statement]:
         "byzantine": False,
     }
     yield state("not_claimed.faults", faults=tuple(state(f"unmodelled.{key}") for key in modelled if not modelled[key]))
+    proved = (flag for flag in NETWORK_FAULTS if any(getattr(proof.network, flag) for proof in evidence.believed))
+    if wider := tuple(state(f"unmodelled.{flag}") for flag in proved if not modelled[flag]):
+        yield state("not_claimed.wider_proof", faults=wider)
     if rejoins:
         yield state("not_claimed.rejoin")
     yield state("not_claimed.membership")

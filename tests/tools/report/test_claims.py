@@ -232,3 +232,11 @@ def test_guarantees_are_claimed_for_generated_nodes() -> None:
     evidence = Evidence(RAFT, proved=(proved(RAFT, (None,)),), guarantees=tuple(Guarantee))
     sentences = "".join(f"{claim.text}\n" for claim in build_claims(evidence, "1.2.3"))
     assert_golden(Path(__file__).parent / "golden" / "guarantees.txt", sentences.replace(hash_of(RAFT), "HASH"))
+
+
+@pytest.mark.parametrize("is_wider", [False, True])
+def test_proof_for_a_less_reliable_network_is_an_exception_to_the_disclaimer(is_wider: bool) -> None:
+    protocol = replace(RAFT, network=Network(loss=False, duplication=False, reordering=True))
+    proof = proved(RAFT if is_wider else protocol, (None,))
+    kinds = [statement.kind for statement in claims.list_exclusions(Evidence(protocol, (), (proof,)))]
+    assert ("not_claimed.wider_proof" in kinds) is is_wider
