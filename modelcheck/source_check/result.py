@@ -33,13 +33,16 @@ class SourceCheck:
     def describe(self) -> Iterator[str]:
         """Yield sentences that say what was compared."""
         yield (
-            f"The typed form agrees with the text of the spec: {self.declarations} events and properties were compared "
-            f"in {self.states:,} states with up to {self.largest_size} processes of each type."
+            f"The source check found no difference between the spec's text and its translation. It tested "
+            f"{self.declarations} events and properties in {self.states:,} states with up to {self.largest_size} "
+            "processes of each type."
         )
         lines = ", ".join(map(str, dict.fromkeys(self.one_way_lines)))
-        others = f"; the others are on line{'s' * (',' in lines)} {lines}" if lines else ""
         both_ways = self.conditions - len(self.one_way_lines)
-        yield f"Of the {self.conditions} conditions that they reached, {both_ways} were both true and false{others}."
+        yield f"Of the {self.conditions} conditions that they reached, {both_ways} were both true and false."
+        if lines:
+            where = f"line{'s' * (',' in lines)} {lines}"
+            yield f"On {where}, a condition had only one value. That needs no action, but is tested less well."
         if self.rewrites:
             yield f"The prover's rewriting of {' and '.join(self.rewrites)} was compared in the same way."
 
