@@ -6,5 +6,6 @@ core that it sends must also be sent by the matching step. The core's network is
 induction every run of the full spec maps to a run of the core.
 
 `moves` encodes the steps as formulas, and `smt_check` passes them to a solver. `reference` checks the same condition
-on concrete states, and confirms each counterexample before it is reported.
+on concrete states, and confirms each counterexample before it is reported. `inheritance` decides which
+properties mean the same in both specs, and so carry over.
 """

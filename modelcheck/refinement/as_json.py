@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Annotated, Any
 
 from oneleader.modelcheck.refinement.as_text import describe_unmatched_step
-from oneleader.modelcheck.refinement.pair import find_inherited_properties
+from oneleader.modelcheck.refinement.inheritance import find_inherited_properties
 from oneleader.modelcheck.refinement.verdict import Refinement
 from oneleader.modelcheck.render.json_parts import (
     NotDecided,

@@ -7,7 +7,8 @@ from dataclasses import replace
 from typing import assert_never
 
 from oneleader.modelcheck.proof.recovery.claims import DISCLAIMER
-from oneleader.modelcheck.refinement.pair import Pair, find_inherited_properties
+from oneleader.modelcheck.refinement.inheritance import find_inherited_properties
+from oneleader.modelcheck.refinement.pair import Pair
 from oneleader.modelcheck.refinement.reference import UnmatchedStep, embed_process
 from oneleader.modelcheck.refinement.verdict import MAX_SEARCH_STATES, Refinement
 from oneleader.modelcheck.render.labels import describe_property, format_property_list

@@ -1,24 +1,15 @@
-"""The refinement mapping from a spec to its abstract spec (the core), and the properties that it preserves."""
+"""The refinement mapping from a spec to its abstract spec (the core)."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from typing import assert_never
 
-from oneleader.modelcheck.semantics.properties import (
-    FAILURE,
-    LEADER_HOLDS_QUORUM,
-    ONE_LEADER_PER_TOKEN,
-    TOKEN_NEVER_GOES_BACKWARDS,
-)
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.identity import type_form
 from oneleader.spec.immutable import immutable
-from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.show import show
-from oneleader.spec.traversal import walk_nodes
 
 
 class RefinementMappingError(Exception):
@@ -144,55 +135,3 @@ def _is_compatible(actual: types.Type, expected: types.Type) -> bool:
             return actual == expected
         case _:
             assert_never(expected)
-
-
-def find_inherited_properties(pair: Pair) -> tuple[tuple[str, ...], dict[str, str]]:
-    """Return the core's properties that carry over to the full spec, and the reason for each one that does not."""
-    core, preserved, not_preserved = pair.core, [FAILURE], {}
-    if core.leader is not None:
-        preserved += [ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS]
-    claims = [(claim.name, claim.expression, claim.kind, claim.without) for claim in core.properties]
-    if core.leader is not None and core.leader.elected_by is not None:
-        if _expand_quorum_condition(pair.full) in (None, _expand_quorum_condition(core)):
-            claims.append((LEADER_HOLDS_QUORUM, core.leader.elected_by, ir.PropertyKind.SAFETY, frozenset()))
-        else:
-            not_preserved[LEADER_HOLDS_QUORUM] = "the specs define `elected by` or `quorum` differently"
-    for name, expression, kind, without in claims:
-        match kind:
-            case (
-                ir.PropertyKind.REACHABLE | ir.PropertyKind.RECOVERS | ir.PropertyKind.LEADS_TO | ir.PropertyKind.STAYS
-            ):
-                not_preserved[name] = "refinement does not preserve liveness or reachability"
-            case ir.PropertyKind.SAFETY | ir.PropertyKind.INVARIANT | ir.PropertyKind.STEP:
-                if without:
-                    not_preserved[name] = "it assumes that some faults do not occur"
-                elif _refers_to_messages(core, expression):
-                    not_preserved[name] = "it refers to messages in flight"
-                else:
-                    preserved.append(name)
-            case _:
-                assert_never(kind)
-    return tuple(preserved), not_preserved
-
-
-def _expand_quorum_condition(protocol: Protocol) -> tuple[str, ...] | None:
-    """Return the text of everything that `leader_holds_quorum` depends on, or None if it does not apply."""
-    if protocol.leader is None or protocol.leader.elected_by is None:
-        return None
-    expressions = [
-        protocol.leader.elected_by,
-        *(definition.body for definition in protocol.definitions if definition.name == QUORUM),
-    ]
-    for expression in expressions:
-        expressions += [
-            protocol.definition(part.definition).body for part in walk_nodes(expression) if isinstance(part, ir.Apply)
-        ]
-    return tuple(map(show, expressions))
-
-
-def _refers_to_messages(protocol: Protocol, expression: ir.Expression) -> bool:
-    return any(
-        isinstance(part, ir.MessageQuantification)
-        or (isinstance(part, ir.Apply) and _refers_to_messages(protocol, protocol.definition(part.definition).body))
-        for part in walk_nodes(expression)
-    )

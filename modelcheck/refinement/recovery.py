@@ -18,14 +18,14 @@ from oneleader.modelcheck.proof.recovery.goals import prove_goal
 from oneleader.modelcheck.proof.recovery.lemmas import select_inductive
 from oneleader.modelcheck.proof.recovery.schedule import find_unschedulable, list_recovers
 from oneleader.modelcheck.proof.scope import make_untimed_setting
-from oneleader.modelcheck.refinement.pair import Pair, find_inherited_properties
+from oneleader.modelcheck.refinement.inheritance import list_shared_invariants
+from oneleader.modelcheck.refinement.pair import Pair
 from oneleader.modelcheck.refinement.verdict import Recovery
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import IN_EVERY_STATE, Apply, IsArmed, IsUp, Protocol, Read, Self
-from oneleader.spec.show import show
+from oneleader.spec.protocol import Apply, Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.traversal import walk_nodes
+from oneleader.spec.traversal import contains_node
 from oneleader.spec.typecheck import check
 
 TEMPLATE_SPEC = "production_members"
@@ -41,7 +41,8 @@ def prove_recovery(pair: Pair, sizes: Sequence[int], seconds: float, run: RunCon
     if not goals or find_unschedulable(pair.full, pair.full.network):
         return ()
     protocol = _add_stored_clauses(pair.full)
-    inherited = _list_shared_invariants(pair)
+    # A definition can expand to a costly hypothesis, so an invariant that uses one is left to the induction.
+    inherited = [claim.name for claim in list_shared_invariants(pair) if not contains_node(claim.expression, Apply)]
     instances: dict[int | None, tuple[Setting, Sequence[Claim]]] = {}
 
     def instantiate(size: int | None) -> tuple[Setting, Sequence[Claim]]:
@@ -75,29 +76,3 @@ def _add_stored_clauses(protocol: Protocol) -> Protocol:
     with suppress(SpecError):
         return check(Source(protocol.source.name, f"{protocol.source.text}\n\n{clauses}"))[0]
     return protocol
-
-
-def _list_shared_invariants(pair: Pair) -> list[str]:
-    """Return the spec's invariants that have the same text and meaning as an inherited one."""
-    inherited = find_inherited_properties(pair)[0]
-    texts = {
-        show(claim.expression)
-        for claim in pair.core.properties
-        if claim.name in inherited and claim.kind in IN_EVERY_STATE
-    }
-    identically_mapped = {
-        name
-        for (_, name), value in pair.mapping.items()
-        if isinstance(value, Read) and isinstance(value.process, Self) and value.variable == name
-    }
-    return [
-        claim.name
-        for claim in pair.full.properties
-        if claim.kind in IN_EVERY_STATE
-        and show(claim.expression) in texts
-        and not any(
-            isinstance(part, Apply | IsArmed | IsUp)
-            or (isinstance(part, Read) and part.variable not in identically_mapped)
-            for part in walk_nodes(claim.expression)
-        )
-    ]

@@ -6,11 +6,12 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.refinement.pair import Pair, find_inherited_properties
+from oneleader.modelcheck.refinement.inheritance import find_inherited_properties
+from oneleader.modelcheck.refinement.pair import Pair
 from oneleader.modelcheck.refinement.reference import build_model_pair, find_unmatched_step
 from oneleader.modelcheck.refinement.smt_check import SizeResult, check_refinement_at_size
 from oneleader.modelcheck.search.verdict import Answer
-from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS, property_names
+from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.spec.immutable import immutable
 
 MAX_SEARCH_STATES = 3000
@@ -46,9 +47,9 @@ class Refinement:
         """The properties of the refining spec that are neither proved nor follow from those of the abstract spec."""
         proved: set[str] = set()
         if self.answer is Answer.HOLDS:
-            # A declared property can have the same name in both specs and still say something else.
-            inherited = set(find_inherited_properties(self.pair)[0]) & set(STANDARD_TEXTS)
-            proved = inherited | {name for size in self.sizes for name in size.invariants}
+            proved = set(find_inherited_properties(self.pair)[0])
+            invariants = {name for size in self.sizes for name in size.invariants}
+            proved |= {name for name in invariants if all(name in size.invariants for size in self.sizes)}
             proved |= {claim.name for claim in self.recovery if claim.sizes == self.proved}
         return [name for name in property_names(self.pair.full) if name not in proved]
 

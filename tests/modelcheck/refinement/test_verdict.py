@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.refinement.as_text import report
+from oneleader.modelcheck.refinement.inheritance import find_inherited_properties
 from oneleader.modelcheck.refinement.pair import (
     RefinementMappingError,
     build_refinement_mapping,
-    find_inherited_properties,
 )
 from oneleader.modelcheck.refinement.smt_check import check_refinement_at_size
 from oneleader.modelcheck.refinement.verdict import Refinement, check_refinement
