@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
+from oneleader.modelcheck.upgrades.shapes import collect_enum_values, collect_spellings, find_local_parts, find_shapes
 from oneleader.spec import syntax, unparse
+from oneleader.spec.flatten import APPEND, FIRST, LAST
 from oneleader.spec.format import format_declaration
 from oneleader.spec.immutable import immutable
 from oneleader.spec.parser import parse
 from oneleader.spec.pretty import lay_out
 from oneleader.spec.process_inference import infer_process_types
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import Protocol, Variable
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.syntax import Word
-from oneleader.spec.traversal import transform_tree, walk_nodes
-from oneleader.spec.upgrade import IncompatibleSpecsError
+from oneleader.spec.traversal import find_nodes, transform_tree, walk_nodes
+from oneleader.spec.upgrade import IncompatibleSpecsError, Place
 
 Item = syntax.Item
 QUORUM = "quorum"
@@ -31,31 +33,45 @@ class Sides:
     new: tuple[Item, ...]
     renaming: Renaming
     """The renaming that was applied to the old spec."""
+    new_renaming: Renaming
+    """The renaming that was applied to the new spec, which affects only locals."""
 
 
 def rename_apart(old: Protocol, new: Protocol, taken: frozenset[str], prefix: str, *, talk: bool) -> Sides:
     """Rename the declarations of two specs so that they do not conflict.
 
-    `taken` holds additional variable names to avoid, and `prefix` is added to the old spec's conflicting names.
-    `talk` says whether messages with the same name are the same message. Raises IncompatibleSpecsError if the specs
-    cannot be merged.
+    `taken` holds additional names to avoid. `prefix` is added to the old spec's conflicting names, with as many
+    further underscores as make the results new. `talk` says whether messages with the same name are the same message.
+    Raises IncompatibleSpecsError if the specs cannot be merged.
     """
     before, after = (infer_process_types(parse(spec.source)).items for spec in (old, new))
-    apart = _rename_conflicts(before, after, prefix, timed=old.timed)
-    if not talk:
-        known = {message.name for entry in (old, new) for message in entry.messages}
+    # With one prefix for all names, the parts of a renamed variable are spelled like its renamed parts.
+    old_names = collect_spellings(before, old) | {QUORUM}
+    known = old_names | collect_spellings(after, new) | taken
+    while any(prefix + name in known for name in old_names):
+        prefix += "_"
+    values, timers = _find_conflicts(before, after, old, new)
+    apart = Renaming(
+        values={name: prefix + name for name in values},
+        timers={name: prefix + name for name in timers},
+        called={name: prefix + name for name in _find_hidden_list_functions(before, after)},
+        shapes=find_shapes(before, old),
+    )
+    if talk:
+        _require_same_message_fields(old, new)
+    else:
         request_names = [
             item.name.text for item in before if isinstance(item, syntax.HandlerItem) and item.name and _has_name(item)
         ]
         apart = replace(
             apart,
-            messages={entry.name: _make_fresh_name(prefix + entry.name, known) for entry in old.messages},
+            messages={entry.name: prefix + entry.name for entry in old.messages},
             requests={name: prefix + name for name in request_names},
         )
     before = _define_majority(before, after, old)
     if _defines_quorum(before) and not _defines_quorum(after):
         # In the new spec, `quorum` means the built-in majority.
-        apart = replace(apart, called={QUORUM: prefix + QUORUM})
+        apart = replace(apart, called={**apart.called, QUORUM: prefix + QUORUM})
     while True:
         changed = apply_renaming(before, apart)
         new_texts = {_key(item): format_declaration(item) for item in after if _has_name(item)}
@@ -67,19 +83,26 @@ def rename_apart(old: Protocol, new: Protocol, taken: frozenset[str], prefix: st
         if not clashes:
             break
         apart = _extend_renaming(apart, clashes, prefix)
-    variables = {entry.text for item in (*changed, *after) for entry in _iter_variables(item)} | taken
-    local = {name: _make_fresh_name(f"{name}_", variables) for name in variables}
-    changed = apply_renaming(before, replace(apart, local=local))
-    after = apply_renaming(after, Renaming(local=local))
-    changed, after = _merge_enumerations(changed, after)
-    return Sides(changed, after, replace(apart, local=local))
+    new_shapes = find_shapes(after, new)
+    # A local cannot have the name of a variable, and a variable or a value would hide a part of a local.
+    hiding = apart.shapes.globals | new_shapes.globals | taken
+    locals = {entry.text for item in (*changed, *after) for entry in _iter_variables(item)}
+    locals |= {whole for spec in (old, new) for whole, part in find_local_parts(spec) if part in hiding}
+    local = _invent_local_names(locals, known | {prefix + name for name in old_names})
+    apart, own = replace(apart, local=local), Renaming(local=local, shapes=new_shapes)
+    changed, after = _merge_enumerations(apply_renaming(before, apart), apply_renaming(after, own))
+    return Sides(changed, after, apart, own)
 
 
-def _make_fresh_name(name: str, taken: Iterable[str]) -> str:
-    taken = set(taken)
-    while name in taken:
-        name += "_"
-    return name
+def _invent_local_names(names: set[str], known: set[str]) -> dict[str, str]:
+    """Add underscores to each name until neither it nor any part of it can be one of the `known` names."""
+    invented: dict[str, str] = {}
+    for name in sorted(names):
+        fresh = f"{name}_"
+        while any(f"{other}_".startswith(f"{fresh}_") for other in (*known, *invented.values())):
+            fresh += "_"
+        invented[name] = fresh
+    return invented
 
 
 def _iter_variables(item: Item) -> Iterator[Word]:
@@ -87,41 +110,106 @@ def _iter_variables(item: Item) -> Iterator[Word]:
         yield from (member.name for member in item.members if not isinstance(member, syntax.TimerMember))
 
 
-def _rename_conflicts(before: tuple[Item, ...], after: tuple[Item, ...], prefix: str, *, timed: bool) -> Renaming:
-    """Rename the old spec's variables, values and timers that mean something else in the new one.
+def _find_conflicts(
+    before: tuple[Item, ...], after: tuple[Item, ...], old: Protocol, new: Protocol
+) -> tuple[set[str], set[str]]:
+    """Return the old spec's variables and values, and its timers, that mean something else in the new one.
 
-    Raises IncompatibleSpecsError.
+    The variables include the flattened names of their parts. Raises IncompatibleSpecsError.
     """
     members, others = _index_members(before), _index_members(after)
+    parts, other_parts = _index_parts(old), _index_parts(new)
+    owners = {(kind, name): place for place in others for kind, name in _spell(place, other_parts)}
     values: set[str] = set()
-    timers: set[str] = set()
+    timers = _find_retimed_timers(old, new)
     shared_durable: set[str] = set()
-    for (kind, name), member in members.items():
-        other = others.get((kind, name))
-        if other is None:
-            continue
-        if isinstance(member, syntax.TimerMember):
-            # Durations are irrelevant in an untimed spec.
-            differ = timed and _render(unparse.unparse_member(member)) != _render(unparse.unparse_member(other))
-            timers |= {name} if differ or not isinstance(other, syntax.TimerMember) else set()
-        elif _is_shareable(member, other):
-            shared_durable |= {name} if isinstance(member, syntax.VariableMember) and member.durable else set()
-        else:
-            values.add(name)
+    for place, member in members.items():
+        name = member.name.text
+        for other_place in {owners[spelling] for spelling in _spell(place, parts) if spelling in owners}:
+            other = others[other_place]
+            if isinstance(member, syntax.TimerMember):
+                timers |= set() if isinstance(other, syntax.TimerMember) else {name}
+                continue
+            is_kept = all(isinstance(one, syntax.VariableMember) and one.durable for one in (member, other))
+            shared_durable |= {name} if is_kept else set()
+            alike = other_place == place and _have_same_parts(parts.get(place, ()), other_parts.get(place, ()))
+            values |= set() if alike and _is_shareable(member, other) else {name}
     old_variables, new_variables = (
-        {word.text for item in items for word in _iter_variables(item)} for items in (before, after)
+        {
+            name
+            for place, member in declared.items()
+            if not isinstance(member, syntax.TimerMember)
+            for _, name in _spell(place, index)
+        }
+        for declared, index in ((members, parts), (others, other_parts))
     )
-    old_values, new_values = (_collect_enum_values(items) for items in (before, after))
-    values |= old_variables & new_values | old_values & new_variables
+    values |= old_variables & collect_enum_values(after) | collect_enum_values(before) & new_variables
+    # A variable and its parts are renamed together. Another process type may have a variable with one of these names.
+    families = [{name for _, name in _spell(place, parts)} for place in parts]
+    while related := [family for family in families if family & values and family - values]:
+        values = values.union(*related)
     if conflicts := sorted(shared_durable & values):
         raise IncompatibleSpecsError(
             (f"`{conflicts[0]}` means different things in the two specs; rename it in one of them",)
         )
-    known = old_variables | new_variables | old_values | new_values
-    return Renaming(
-        values={name: _make_fresh_name(prefix + name, known) for name in values},
-        timers={name: _make_fresh_name(prefix + name, {name for _, name in (*members, *others)}) for name in timers},
+    return values, timers
+
+
+def _find_retimed_timers(old: Protocol, new: Protocol) -> set[str]:
+    """Return the timers of both specs that differ in their duration or are `free` in only one."""
+    if old.timing is None or new.timing is None:  # Durations are irrelevant in an untimed spec.
+        return set()
+    before, after = (
+        {(kind.name, timer.name): (timer.low, timer.high) for kind in spec.kinds for timer in kind.timers}
+        for spec in (old, new)
     )
+    # `free` applies to the timers of that name in all process types.
+    common = {name for _, name in before} & {name for _, name in after}
+    changed = {place[1] for place, duration in before.items() if after.get(place, duration) != duration}
+    return changed | common & (set(old.timing.free) ^ set(new.timing.free))
+
+
+def _index_parts(protocol: Protocol) -> dict[Place, tuple[Variable, ...]]:
+    """Map each variable that has parts to these parts."""
+    parts: dict[Place, tuple[Variable, ...]] = {}
+    for kind in protocol.kinds:
+        for variable in kind.variables:
+            if variable.whole is not None:
+                parts[kind.name, variable.whole] = (*parts.get((kind.name, variable.whole), ()), variable)
+    return parts
+
+
+def _spell(place: Place, parts: dict[Place, tuple[Variable, ...]]) -> list[Place]:
+    """Return the names that a member of a process type occupies, which are its own and those of its parts."""
+    return [place, *((place[0], part.name) for part in parts.get(place, ()))]
+
+
+def _have_same_parts(parts: tuple[Variable, ...], others: tuple[Variable, ...]) -> bool:
+    """Return whether two variables consist of the same parts, which the name of a record type does not tell."""
+    # `compare_for_upgrade` has compared the types of durable variables.
+    return [part.name for part in parts] == [other.name for other in others] and all(
+        part.durable or part.type == other.type for part, other in zip(parts, others, strict=True)
+    )
+
+
+def _require_same_message_fields(old: Protocol, new: Protocol) -> None:
+    """Raise IncompatibleSpecsError if the specs give different names to a field of a record in a message.
+
+    Fields are sent by position, but the mixed cluster declares each message once and selects its fields by name.
+    """
+    before, after = (
+        {
+            (message.name, position): name.removeprefix(part.of)
+            for message in spec.messages
+            for position, ((name, _), part) in enumerate(zip(message.parameters, message.parts, strict=False))
+            if part is not None
+        }
+        for spec in (old, new)
+    )
+    for place, name in before.items():
+        if after.get(place, name) != name:
+            problem = f"`{place[0]}` carries a record with different fields in the new spec; rename the message there"
+            raise IncompatibleSpecsError((problem,), stop_may_do=len(new.kinds) == 1)
 
 
 def _index_members(items: tuple[Item, ...]) -> dict[tuple[str, str], syntax.Member]:
@@ -152,12 +240,6 @@ def _render(document: Any) -> str:
     return "\n".join(line.code for line in lay_out(document, 0, {}))
 
 
-def _collect_enum_values(items: tuple[Item, ...]) -> set[str]:
-    """Return the values of all enumerations."""
-    enumerations = (part for part in walk_nodes(items) if isinstance(part, syntax.Enumeration | syntax.TypeItem))
-    return {word.text for enumeration in enumerations for word in enumeration.values}
-
-
 # Named declarations --------------------------------------------------------------------------------------------------
 
 
@@ -185,6 +267,22 @@ def _extend_renaming(apart: Renaming, clashes: list[Item], prefix: str) -> Renam
         types={**apart.types, **more["types"]},
         called={**apart.called, **more["called"]},
     )
+
+
+def _find_hidden_list_functions(before: tuple[Item, ...], after: tuple[Item, ...]) -> set[str]:
+    """Return the built-in list functions that only the old spec replaces with definitions of its own.
+
+    Raises IncompatibleSpecsError if the new spec replaces one that the old spec uses.
+    """
+    old, new = (
+        {item.name.text for item in items if isinstance(item, syntax.DefinitionItem)} & {APPEND, FIRST, LAST}
+        for items in (before, after)
+    )
+    if hidden := sorted((new - old) & {call.function.text for call in find_nodes(before, syntax.CallOf)}):
+        raise IncompatibleSpecsError(
+            (f"one spec defines `{hidden[0]}` and the other uses the built-in function; rename the definition",)
+        )
+    return old - new
 
 
 def _define_majority(before: tuple[Item, ...], after: tuple[Item, ...], old: Protocol) -> tuple[Item, ...]:

@@ -8,10 +8,11 @@ because no node restarts then. Messages that were in flight before an upgrade re
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import replace
+from dataclasses import astuple, replace
 
 from oneleader.modelcheck.upgrades.merge_specs import QUORUM, Sides, conjoin, rename_apart
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
+from oneleader.modelcheck.upgrades.shapes import collect_spellings
 from oneleader.modelcheck.upgrades.transitions import (
     ExclusiveVariables,
     Names,
@@ -30,7 +31,7 @@ from oneleader.spec.names import BUILT_IN, RESERVED
 from oneleader.spec.overrides import check_from
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.parser import parse
-from oneleader.spec.protocol import Check, Fault, FaultKind, Network, ProcessKind, Protocol
+from oneleader.spec.protocol import Check, Fault, FaultKind, Network, ProcessKind, Protocol, Timing
 from oneleader.spec.source import NOWHERE, Source
 from oneleader.spec.syntax import Word
 from oneleader.spec.traversal import walk_nodes
@@ -38,6 +39,7 @@ from oneleader.spec.typecheck import check
 from oneleader.spec.upgrade import (
     IncompatibleSpecsError,
     Initializer,
+    Place,
     SpecChange,
     compare_for_upgrade,
     find_unchanged_kinds,
@@ -46,6 +48,7 @@ from oneleader.spec.upgrade import (
 
 Item = syntax.Item
 CHECK = "upgrade"
+CHANNEL = "channel"
 SOMEBODY_CAN_LEAD = "somebody_can_lead"
 
 
@@ -76,6 +79,8 @@ class MixedCluster:
     mode: UpgradeMode
     renaming: Renaming
     """The renaming that was applied to the old spec."""
+    new_renaming: Renaming
+    """The renaming that was applied to the new spec, which affects only locals."""
     lemmas: Protocol | None = None
     """`protocol` with the invariants of both specs, if they have any. These need not hold in a mixed cluster."""
 
@@ -101,9 +106,7 @@ def build_mixed_cluster(old: Protocol, new: Protocol, world: World, mode: Upgrad
             raise IncompatibleSpecsError(("an upgrade consists of restarts; remove `without restart` from --within",))
         if is_founded_anew(cluster.succession) and any(declared.founders is not None for declared in rows):
             raise IncompatibleSpecsError(("all existing nodes become the founders; remove `founders` from --within",))
-    row = world.within or _merge_bounds(
-        sides, protocol, by_old=world.by_old, all_found=is_founded_anew(cluster.succession)
-    )
+    row = world.within or _merge_bounds(sides, cluster.succession, by_old=world.by_old)
     text = format_source(replace(source, text=f"{source.text}\n\ncheck {CHECK}: {row}\n"))
     source = replace(source, text=text)
     return replace(cluster, protocol=_compile(source), lemmas=_add_invariants(source, sides))
@@ -131,11 +134,31 @@ def build_unchecked_cluster(old: Protocol, new: Protocol, begun: tuple[Initializ
 def _build_without_check(old: Protocol, new: Protocol, world: World, mode: UpgradeMode) -> tuple[MixedCluster, Sides]:
     lineage = compare_for_upgrade(old, new, world.begun, talk=mode is not UpgradeMode.STOPPED)
     names = _choose_names(old, new)
-    own = frozenset((names.runs, names.installed, names.absent))
+    own = frozenset(astuple(names))
     sides = rename_apart(old, new, own, f"{names.old}_", talk=mode is not UpgradeMode.STOPPED)
     text = "\n\n".join(_generate_spec(lineage, names, sides, world, mode))
     protocol = _compile(Source(f"{names.old}_to_{names.new}.elect", text))
-    return MixedCluster(lineage, protocol, names, mode, sides.renaming), sides
+    _require_closed(old, sides.old, sides.renaming)
+    _require_closed(new, sides.new, sides.new_renaming)
+    return MixedCluster(lineage, protocol, names, mode, sides.renaming, sides.new_renaming), sides
+
+
+def _require_closed(spec: Protocol, items: tuple[Item, ...], renaming: Renaming) -> None:
+    """Raise IncompatibleSpecsError unless the renamed code of one spec compiles without the other spec.
+
+    In the mixed cluster, a name that the renaming missed would silently refer to the other spec's declaration.
+    """
+    unused = syntax.PropertyItem | syntax.CheckItem | syntax.FairnessItem | syntax.RefinesItem | syntax.TimedItem
+    declarations = [
+        format_declaration(
+            replace(item, confirmed_by=None, until=None) if isinstance(item, syntax.LeaderItem) else item
+        )
+        for item in items
+        if not isinstance(item, unused)
+    ]
+    if spec.timing is not None:
+        declarations.append(f"timed: {replace(spec.timing, free=_rename_free_timers(spec.timing, renaming))}")
+    _compile(Source(f"{spec.name}.elect", "\n\n".join([*declarations, ""])))
 
 
 def _compile(source: Source) -> Protocol:
@@ -148,9 +171,7 @@ def _compile(source: Source) -> Protocol:
 
 
 def _choose_names(old: Protocol, new: Protocol) -> Names:
-    files = [parse(spec.source).items for spec in (old, new)]
-    inner = (item for items in files for item in items if not isinstance(item, syntax.ProtocolItem))
-    taken = {part.text for part in walk_nodes(tuple(inner)) if isinstance(part, Word)} | {*RESERVED, *BUILT_IN}
+    taken = {*RESERVED, *BUILT_IN}.union(*(collect_spellings(parse(spec.source).items, spec) for spec in (old, new)))
 
     def reserve(name: str) -> str:
         while name in taken:
@@ -195,44 +216,46 @@ def _add_restarts(faults: tuple[Fault, ...], kinds: Iterable[ProcessKind], same:
     return (restart, *(fault for fault in faults if fault not in before))
 
 
-def _merge_bounds(sides: Sides, protocol: Protocol, *, by_old: bool, all_found: bool) -> str:
-    """Format the first check of one spec, adding the other's bounds for the variables that only it has.
+def _merge_timing(old: Timing, new: Timing, renaming: Renaming) -> Timing:
+    """Return the new spec's assumptions about time, with the free timers of both specs."""
+    return replace(new, free=tuple(dict.fromkeys((*new.free, *_rename_free_timers(old, renaming)))))
 
-    The number of founders is omitted if `all_found` is true, meaning that all nodes are initial members.
+
+def _rename_free_timers(timing: Timing, renaming: Renaming) -> tuple[str, ...]:
+    return tuple(renaming.timers.get(name, name) for name in timing.free)
+
+
+def _merge_bounds(sides: Sides, change: SpecChange, *, by_old: bool) -> str:
+    """Format the first check of one spec, adding the other's bounds for the variables that it does not bound.
+
+    The number of founders is omitted if all nodes are initial members.
     """
-    new, old = (
-        next((item for item in items if isinstance(item, syntax.CheckItem)), None) for items in (sides.new, sides.old)
-    )
-    first, second = (old, new) if by_old else (new, old)
+    first = next((item for item in (sides.old if by_old else sides.new) if isinstance(item, syntax.CheckItem)), None)
     if first is None:
         raise IncompatibleSpecsError(("the new spec has no check; pass one, such as --within '3 nodes'",))
-    has = {variable.name for kind in protocol.kinds for variable in kind.variables}
-    parts: dict[str, syntax.SizePart | syntax.BoundPart | syntax.ExcludedFaultPart] = {}
-    for item in (first, second):
-        for part in item.rows[0].parts if item is not None else ():
-            name = f"{len(parts)}"
-            if all_found and isinstance(part, syntax.SizePart) and str(part.kind) == FOUNDERS:
-                continue
-            if isinstance(part, syntax.BoundPart):
-                part = _rename_bound(part, sides.renaming if item is old else Renaming())
-                of_kind = part.kind is None or part.kind.text in {kind.name for kind in protocol.kinds}
-                name = part.variable.text if of_kind else f"{part.kind}_{part.variable}"
-            # An upgrade consists of restarts, so `without restart` is dropped.
-            elif item is second or (isinstance(part, syntax.ExcludedFaultPart) and part.fault.text == "restart"):
-                continue
-            if item is first or name in has:
-                parts.setdefault(name, part)
-    whole = syntax.CheckItem(
-        Word(CHECK, NOWHERE), (replace(first.rows[0], parts=tuple(parts.values())),), False, NOWHERE
+    # The type checker has resolved each way to write a bound to a process type and a flattened variable.
+    limits: dict[Place, int] = {}
+    specs = [(change.new, sides.new_renaming), (change.old, sides.renaming)]
+    for spec, renaming in reversed(specs) if by_old else specs:
+        for bound in spec.checks[0].rows[0].bounds if spec.checks else ():
+            limits.setdefault((bound.kind, renaming.values.get(bound.variable, bound.variable)), bound.limit)
+    several = len(change.new.kinds) > 1
+    bounds = (
+        syntax.BoundPart(
+            Word(kind, NOWHERE) if several or name == CHANNEL else None, Word(name, NOWHERE), limit, NOWHERE
+        )
+        for (kind, name), limit in limits.items()
     )
-    return format_declaration(whole).partition(":")[2].strip()
 
+    def is_kept(part: syntax.SizePart | syntax.BoundPart | syntax.ExcludedFaultPart) -> bool:
+        if isinstance(part, syntax.SizePart):
+            return not (is_founded_anew(change) and str(part.kind) == FOUNDERS)
+        if isinstance(part, syntax.BoundPart):
+            return part.kind is None and part.variable.text == CHANNEL
+        return part.fault.text != "restart"  # An upgrade consists of restarts.
 
-def _rename_bound(part: syntax.BoundPart, by: Renaming) -> syntax.BoundPart:
-    """Rename the variable of a bound. In a bound on a field, such as `promised.round <= 2`, that is the first word."""
-    whole = part.kind if part.kind is not None and part.kind.text in by.values else part.variable
-    word = Word(by.values.get(whole.text, whole.text), NOWHERE)
-    return replace(part, kind=word) if whole is part.kind else replace(part, variable=word)
+    row = replace(first.rows[0], parts=(*filter(is_kept, first.rows[0].parts), *bounds))
+    return format_declaration(syntax.CheckItem(Word(CHECK, NOWHERE), (row,), False, NOWHERE)).partition(":")[2].strip()
 
 
 # The text ------------------------------------------------------------------------------------------------------------
@@ -248,15 +271,15 @@ def _generate_spec(lineage: SpecChange, names: Names, sides: Sides, world: World
         UpgradeMode.STOPPED: f"All nodes run {names.old}, then all are stopped, and then all run {names.new}.",
     }
     yield f"# {ways[mode]}\nprotocol {names.old}_to_{names.new}"
-    same = find_unchanged_kinds(old, new) if mode is not UpgradeMode.STOPPED else frozenset[str]()
+    same = _find_shared_kinds(old, new) if mode is not UpgradeMode.STOPPED else frozenset[str]()
     yield from _generate_declarations(names, sides, mode, same)
     network = world.network
     yield f"network: {_network(network, network) if network is not None else _network(old.network, new.network)}"
     allowed = tuple(_intersect_faults(old, new)) if world.faults is None else world.faults
     faults = _add_restarts(allowed, new.kinds, same)
     yield f"faults: {', '.join(map(str, faults)) or 'none'}"
-    if new.timing is not None:
-        yield f"timed: {new.timing}"
+    if old.timing is not None and new.timing is not None:
+        yield f"timed: {_merge_timing(old.timing, new.timing, sides.renaming)}"
     several = len(new.kinds) > 1
     for kind in new.kinds:
         kept = _collect_switch_values(lineage, sides, kind.name)
@@ -276,15 +299,33 @@ def _generate_spec(lineage: SpecChange, names: Names, sides: Sides, world: World
     yield from _generate_properties(names, sides, mode, several, alike=is_alike, spares=spares)
 
 
+def _find_shared_kinds(old: Protocol, new: Protocol) -> frozenset[str]:
+    """Return the process types for which the new spec can stand in for the old one, including in its timers."""
+    before, after = (set(spec.timing.free if spec.timing is not None else ()) for spec in (old, new))
+    unchanged = (old.kind(name) for name in find_unchanged_kinds(old, new))
+    return frozenset(kind.name for kind in unchanged if not (before ^ after) & {timer.name for timer in kind.timers})
+
+
+def _find_declared_names(spec: Protocol, kind: str, places: Iterable[Place]) -> set[str]:
+    """Return the declared names of a process type's variables. `places` lists a map of records by its parts."""
+    wholes = {variable.name: variable.whole for variable in spec.kind(kind).variables}
+    return {wholes.get(name) or name for of, name in places if of == kind}
+
+
 def _collect_switch_values(lineage: SpecChange, sides: Sides, kind: str) -> ExclusiveVariables:
     """Collect the values that a process's version-specific durable variables get when it switches specs."""
     called = sides.renaming.values
-    old = find_initial_values(sides.old, kind, {called.get(name, name) for of, name in lineage.forgotten if of == kind})
-    new = find_initial_values(sides.new, kind, {name for of, name in lineage.begun if of == kind})
+    forgotten = _find_declared_names(lineage.old, kind, lineage.forgotten)
+    old = find_initial_values(sides.old, kind, {called.get(name, name) for name in forgotten})
+    new = find_initial_values(sides.new, kind, _find_declared_names(lineage.new, kind, lineage.begun))
     if is_founded_anew(lineage):  # These have their value from the start, and the old spec never changes them.
         new = {name: value for name, value in new.items() if value != FOUNDERS}
     derived = {begun.name: begun.value for begun in lineage.values}
-    to_old = {name: format_expression(derived[own]) for own in derived if (name := called.get(own, own)) in old}
+    to_old = {
+        called.get(name, name): format_expression(derived[name])
+        for name in derived
+        if (kind, name) in lineage.forgotten
+    }
     to_new = {
         name: format_expression(apply_renaming(derived[name], sides.renaming))
         for name in derived

@@ -18,7 +18,7 @@ from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
-from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
+from oneleader.modelcheck.upgrades.renaming import apply_renaming
 from oneleader.spec import syntax
 from oneleader.spec.format import format_declaration
 from oneleader.spec.immutable import immutable
@@ -51,7 +51,7 @@ def prove_upgrade(cluster: MixedCluster, run: RunContext = DEFAULT_RUN) -> Proof
     clauses: dict[str, str] = {}
     for spec, renaming in (
         (succession.old, cluster.renaming),
-        (succession.new, Renaming(local=cluster.renaming.local)),
+        (succession.new, cluster.new_renaming),
     ):
         run.report(f"proving {spec.name} on its own")
         proof = prove(spec, WANTED, run)

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import field, replace
 from typing import Any, TypeVar
 
+from oneleader.modelcheck.upgrades.shapes import Scope, Shapes, bind_parameters
 from oneleader.spec import syntax
 from oneleader.spec.immutable import immutable
 from oneleader.spec.source import Span
@@ -20,8 +21,8 @@ Names = Mapping[str, str]
 class Renaming:
     """Maps from old names to new ones, by namespace. Process types are never renamed.
 
-    `values` covers variables and enumeration values, `called` definitions and procedures, and `requests` actions and
-    inputs.
+    `values` covers variables, their flattened parts and enumeration values, `called` definitions and procedures, and
+    `requests` actions and inputs. The parts of a local follow the local. `shapes` describes the spec to be renamed.
     """
 
     values: Names = field(default_factory=dict)
@@ -31,11 +32,12 @@ class Renaming:
     requests: Names = field(default_factory=dict)
     messages: Names = field(default_factory=dict)
     local: Names = field(default_factory=dict)
+    shapes: Shapes = field(default_factory=Shapes)
 
 
 def apply_renaming(part: Part, by: Renaming) -> Part:
     """Apply a renaming to a syntax node or a tuple of nodes."""
-    result: Part = _Renamer(by).rename(part, frozenset(), frozenset())
+    result: Part = _Renamer(by).rename(part, {})
     return result
 
 
@@ -43,40 +45,46 @@ def _rename(word: Word, names: Names) -> Word:
     return Word(names.get(word.text, word.text), word.span)
 
 
-def _collect_names(words: Iterable[Word | syntax.Parameter]) -> frozenset[str]:
-    return frozenset(element.text if isinstance(element, Word) else element.name.text for element in words)
-
-
 @immutable
 class _Renamer:
     by: Renaming
 
-    def rename(self, part: Any, bound: frozenset[str], processes: frozenset[str]) -> Any:
-        """Rename a subtree. `bound` holds the local names in scope, and `processes` those that range over processes."""
+    def rename(self, part: Any, scope: Scope) -> Any:
+        """Rename a subtree. `scope` holds the locals that are bound around it, under their original names."""
+        shapes = self.by.shapes
         if isinstance(part, tuple):
             children = []
             for element in part:
-                children.append(self.rename(element, bound, processes))
-                if isinstance(element, syntax.LetStatement | syntax.ChooseStatement):
-                    bound |= {element.name.text}
+                children.append(self.rename(element, scope))
+                if isinstance(element, syntax.LetStatement):
+                    scope = {**scope, element.name.text: shapes.infer(element.value, scope)}
+                elif isinstance(element, syntax.ChooseStatement):
+                    scope = {**scope, element.name.text: None}
             return tuple(children)
         names = field_names(type(part))
         if names is None or isinstance(part, Span | Word):
             return part
-        here, over = _find_bindings(part)
-        bound, processes = bound | here | over, (processes - here) | over
-        parts = {name: self.rename(getattr(part, name), bound, processes) for name in names}
-        return self._rename_node(replace(part, **parts), bound, processes)
+        inner = {**scope, **_find_bindings(part, shapes)}
+        # The variable of a quantifier or a loop is not bound in its domain.
+        parts = {name: self.rename(getattr(part, name), scope if name == "domain" else inner) for name in names}
+        return self._rename_node(replace(part, **parts), part, scope)
 
-    def _rename_node(self, part: Any, bound: frozenset[str], processes: frozenset[str]) -> Any:
+    def _rename_node(self, part: Any, original: Any, scope: Scope) -> Any:
+        """Rename the words of one node. The children of `part` are already renamed, and those of `original` are not."""
         by = self.by
         match part:
+            case syntax.NameOf(word) if (whole := by.shapes.find_local_whole(word.text, scope)) is not None:
+                return replace(part, word=Word(by.local.get(whole, whole) + word.text.removeprefix(whole), word.span))
             case syntax.NameOf(word):
-                return replace(part, word=_rename(word, by.local if word.text in bound else by.values))
+                return replace(part, word=_rename(word, by.local if word.text in scope else by.values))
+            case syntax.CallOf(Word("armed" | "elapsed")) | syntax.FieldOf(_, Word("armed" | "elapsed"), (_,)):
+                (timer,) = original.arguments
+                return replace(part, arguments=(replace(timer, word=_rename(timer.word, by.timers)),))
             case syntax.CallOf(function):
                 return replace(part, function=_rename(function, by.called))
             case syntax.FieldOf(_, name, None):
-                return replace(part, name=_rename(name, by.values)) if _is_process(part, by, processes) else part
+                is_record = by.shapes.has_parts(original.object, scope)
+                return part if is_record else replace(part, name=_rename(name, by.values))
             case syntax.FieldOf(_, name):
                 return replace(part, name=_rename(name, by.called))
             case syntax.SetFilter(variable) | syntax.ForStatement(variable):
@@ -155,34 +163,25 @@ class _Renamer:
         )
 
 
-def _find_bindings(part: Any) -> tuple[frozenset[str], frozenset[str]]:
-    """Return the local names that a node binds: ordinary ones, and those for processes whose variables can be read."""
-    nothing: frozenset[str] = frozenset()
+def _find_bindings(part: Any, shapes: Shapes) -> Scope:
+    """Return the locals that a node binds."""
     match part:
-        case syntax.SetFilter(variable):
-            return nothing, frozenset({variable.text})
+        case syntax.SetFilter(variable) | syntax.ForStatement(variable):
+            return {variable.text: None}
         case syntax.QuantifiedOver(_, variables):
-            return nothing, _collect_names(variables)
-        case syntax.MessagesOver(_, _, names, sender, receiver, later):
-            return _collect_names((*names, *(later[2] if later is not None else ()))), _collect_names(
-                (sender, receiver)
-            )
+            return {word.text: None for word in variables}
+        case syntax.MessagesOver(_, message, names, sender, receiver, later):
+            second = shapes.bind_arguments(later[1], later[2]) if later is not None else {}
+            return {**shapes.bind_arguments(message, names), sender.text: None, receiver.text: None, **second}
         case syntax.LeadersOver(_, process, token):
-            return _collect_names((token,)), _collect_names((process,))
-        case syntax.ForStatement(variable):
-            return frozenset({variable.text}), nothing
-        case syntax.HandlerItem(parameters=parameters, sender=sender):
-            return _collect_names((*parameters, *((sender,) if sender is not None else ()))), nothing
+            return {process.text: None, token.text: None}
+        case syntax.HandlerItem(name=Word() as name, parameters=parameters, sender=sender):
+            return {
+                **shapes.bind_arguments(name, (one for one in parameters if isinstance(one, Word))),
+                **bind_parameters(one for one in parameters if isinstance(one, syntax.Parameter)),
+                **({sender.text: None} if sender is not None else {}),
+            }
         case syntax.ProcedureItem(_, parameters) | syntax.DefinitionItem(_, parameters):
-            return _collect_names(parameters), nothing
+            return bind_parameters(parameters)
         case _:
-            return nothing, nothing
-
-
-def _is_process(part: syntax.FieldOf, by: Renaming, processes: frozenset[str]) -> bool:
-    """Return whether a field access reads a process's variable, not a record's field. Its object is already renamed."""
-    if isinstance(part.object, syntax.SelfLiteral):
-        return True
-    return isinstance(part.object, syntax.NameOf) and part.object.word.text in {
-        by.local.get(element, element) for element in processes
-    }
+            return {}

@@ -12,6 +12,7 @@ from oneleader.spec.format import format_declaration
 from oneleader.spec.immutable import immutable
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.syntax import Word
+from oneleader.spec.upgrade import IncompatibleSpecsError
 
 Lines = list[str]
 
@@ -85,8 +86,16 @@ def name_switch_action(kind: str, *, several: bool) -> str:
 def build_switch_handlers(
     names: Names, sides: Sides, mode: UpgradeMode, kind: str, at: str, kept: ExclusiveVariables
 ) -> Iterator[str]:
-    """Yield the handlers that start a process of type `kind` and switch its spec."""
+    """Yield the handlers that start a process of type `kind` and switch its spec.
+
+    Raises IncompatibleSpecsError.
+    """
     suffix = f"_{kind}" if at else ""
+    # An action can be declared only once, so the added ones must not have the name of a spec's action or input.
+    handlers = (item for item in (*sides.old, *sides.new) if isinstance(item, syntax.HandlerItem))
+    requests = {str(handler.name) for handler in handlers if handler.event in ("action", "input")}
+    while any(f"{verb}{suffix}" in requests for verb in ("install", "stop_all", "start_all")):
+        suffix += "_"
     starts = [_format_start(items, kind) for items in (sides.old, sides.new)]
     resets = [f"{name} := {value}" for name, value in _iter_volatile(sides, kind)]
     resets += [f"stop {timer}" for timer in _iter_timers(sides, kind)]
@@ -104,13 +113,15 @@ def build_switch_handlers(
                 f"on start{at}:", [*body, f"{names.runs} := {names.installed}", *_branch_on_spec(names, starts)]
             )
         case UpgradeMode.FREELY:
+            if (action := name_switch_action(kind, several=bool(at))) in requests:
+                raise IncompatibleSpecsError(
+                    (f"`{action}` is the name of the action that switches specs; rename yours",)
+                )
             switches = [
                 [*to_new, f"{names.runs} := {names.new}", *resets, *starts[1]],
                 [*to_old, f"{names.runs} := {names.old}", *resets, *starts[0]],
             ]
-            yield _format_block(
-                f"action {name_switch_action(kind, several=bool(at))}{at}:", _branch_on_spec(names, switches)
-            )
+            yield _format_block(f"action {action}{at}:", _branch_on_spec(names, switches))
             yield _format_block(f"on start{at}:", _branch_on_spec(names, starts))
         case UpgradeMode.STOPPED:
             yield (
