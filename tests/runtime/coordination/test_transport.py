@@ -84,7 +84,8 @@ def test_lease_deadline_counts_from_request_time(tmp_path: Path) -> None:
         async with asyncio.timeout(SECONDS):
             async with open_node(settings(tmp_path, 1), PROCESS, service=Slow(lock)) as node:
                 await leading(node)
-                assert node.replica.leads_until() - time.monotonic() <= 0.25 - 0.15
+                # This clock can meet the limit exactly, so rounding errors must not decide.
+                assert round(node.replica.leads_until() - time.monotonic(), 6) <= 0.1
 
     run_on_idle_clock(main())
 
