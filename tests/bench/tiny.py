@@ -100,6 +100,7 @@ RUNS = {
     "source_check": TinyRun(
         "loop_depends_on_order", {"list_builtin_specs": dict, "COMPOUND_SEEDS": ()}, expected_output="1 of 1"
     ),
+    "source_check_cost": TinyRun("--runs 1", {"SPECS": ("raft",)}, saves=False),
     "traces": TinyRun("--steps 100 --runs 1", saves=False),
 }
 
