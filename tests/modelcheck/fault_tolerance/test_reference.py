@@ -82,18 +82,18 @@ def test_half_quorum_elects_on_both_sides_of_partition() -> None:
 @pytest.mark.slow
 def test_lock_service_spec_survives_while_service_is_reachable() -> None:
     found = answers("protocols/lock_service", "2 clients, 1 lock_service, 1 storage, last_token <= 1, channel <= 1")
-    surviving = {scenario for scenario, (answer, _) in found.items() if answer is S}
-    assert surviving == {
-        "no process down",
-        "1 client down",
-        "1 storage down",
-        "1 client, 1 storage down",
-        "2 clients, 1 lock_service | 1 storage",
-        "1 client, 1 lock_service, 1 storage | 1 client",
-        "1 client, 1 lock_service | 1 client, 1 storage",
-        "1 client, 1 lock_service | 1 client | 1 storage",
+    # A lone client that holds the lock gets a new token only if the application calls `give_up`.
+    assert {scenario: answer for scenario, (answer, _) in found.items() if answer is not D} == {
+        "no process down": S,
+        "1 client down": K,
+        "1 storage down": S,
+        "1 client, 1 storage down": K,
+        "2 clients, 1 lock_service | 1 storage": S,
+        "1 client, 1 lock_service, 1 storage | 1 client": K,
+        "1 client, 1 lock_service | 1 client, 1 storage": K,
+        "1 client, 1 lock_service | 1 client | 1 storage": K,
     }
-    assert {answer for answer, _ in found.values()} == {S, D}
+    assert {answer for answer, _ in found.values()} == {S, K, D}
 
 
 def test_ring_elects_once_and_tolerates_no_failure() -> None:
