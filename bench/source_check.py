@@ -1,4 +1,4 @@
-"""Plant faults in the front end, and count those that the source check catches.
+"""Mutate the front end, and count the mutants that the source check catches.
 
     python -m bench.source_check [FAULT ...] [--effort 1] [--save FILE] [--document]
 
@@ -92,7 +92,7 @@ class Outcome(msgspec.Struct, frozen=True):
     is_caught: bool
 
 
-# Planting a fault ----------------------------------------------------------------------------------------------------
+# Building a mutant ---------------------------------------------------------------------------------------------------
 
 
 def read_faults() -> dict[str, Fault]:
@@ -116,7 +116,7 @@ def edit_sources(fault: Fault) -> dict[str, tuple[str, str]]:
 
 
 @contextmanager
-def plant(fault: Fault) -> Iterator[set[CodeType]]:
+def mutate_front_end(fault: Fault) -> Iterator[set[CodeType]]:
     """Replace the code of the functions that a fault changes, and yield their original code.
 
     Unlike a reload, this also affects the modules that have already imported these functions.
@@ -201,7 +201,7 @@ def is_mismatch(protocol: Protocol) -> bool:
 
 def measure(name: str, fault: Fault, specs: Mapping[str, Spec]) -> Outcome:
     """Run the source check on the specs whose typed form a fault changes."""
-    with plant(fault) as replaced:
+    with mutate_front_end(fault) as replaced:
         forms = {key: translate(spec.file) for key, spec in specs.items() if not replaced.isdisjoint(spec.executed)}
         changed = {spec: form[0] for spec, form in forms.items() if form is not None and form != specs[spec].forms}
         # Each spec has its own rank, so that a new test spec replaces at most one member of the sample.
@@ -250,7 +250,7 @@ def format_tables(outcomes: Sequence[Outcome], faults: Mapping[str, Fault]) -> s
 def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] = print) -> int:
     """Run the benchmark or load saved results, and print the tables."""
     parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("faults", nargs="*", metavar="FAULT", help="the faults to plant; default: all")
+    parser.add_argument("faults", nargs="*", metavar="FAULT", help="the faults to test; default: all")
     parser.add_argument("--effort", type=int, default=1, help="a factor for the search's limits; default: %(default)s")
     parser.add_argument("--save", type=Path, metavar="FILE", help="save the results as JSON")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="show saved results without measuring")

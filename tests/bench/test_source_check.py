@@ -1,4 +1,4 @@
-"""The planted faults still apply to the front end, and the saved results describe them."""
+"""Every mutant of the front end can still be built, and the saved results describe these mutants."""
 
 import pytest
 
@@ -23,7 +23,7 @@ def test_every_replacement_applies_to_the_source():
 @pytest.mark.slow
 def test_every_fault_replaces_a_function():
     for fault in FAULTS.values():
-        with source_check.plant(fault) as replaced:
+        with source_check.mutate_front_end(fault) as replaced:
             assert replaced
 
 
@@ -51,7 +51,7 @@ def test_outdated_replacement_is_rejected():
 )
 def test_fault_is_caught_and_then_removed(fault, spec):
     correct = translate(spec)
-    with source_check.plant(FAULTS[fault]):
+    with source_check.mutate_front_end(FAULTS[fault]):
         assert source_check.is_mismatch(translate(spec)[0])
     assert translate(spec) == correct
 
