@@ -82,8 +82,8 @@ def _start_child(protocol: Protocol, run: RunContext) -> Iterator[Callable[[], s
     with ExitStack() as cleanup:
         try:
             reader, writer = os.pipe()
-            pipe = cleanup.enter_context(open(reader, encoding="utf-8"))  # noqa: PTH123
-            with defer_interrupts(), open(writer, "w", encoding="utf-8") as output:  # noqa: PTH123
+            pipe = cleanup.enter_context(os.fdopen(reader, encoding="utf-8"))
+            with defer_interrupts(), os.fdopen(writer, "w", encoding="utf-8") as output:
                 if (child := os.fork()) == 0:
                     _run_child(protocol, output)
                 cleanup.callback(_stop_child, child)
