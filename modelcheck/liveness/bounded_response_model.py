@@ -41,8 +41,8 @@ def find_unsupported_properties(
     else:
         return
     for claim in claims:
-        is_settling = claim.kind is PropertyKind.STAYS and claim.quorum_of is None and protocol.timing is not None
-        if is_settling or (claim.kind is PropertyKind.RECOVERS and claim.within is not None):
+        if protocol.timing is not None and has_stricter_timing(claim):
+            is_settling = claim.kind is PropertyKind.STAYS
             problem = "when the system reaches a steady state" if is_settling else f"how long `{claim.name}` can take"
             yield Diagnostic("E0509", f"cannot determine {problem}", claim.span, reason, fix)
 
