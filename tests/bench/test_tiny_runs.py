@@ -15,6 +15,7 @@ from oneleader import __version__
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.overrides import check_from
 from oneleader.spec.typecheck import load
+from tests.bench.test_regressions import needs_clone
 from tests.bench.tiny import RUNS, SAVED
 from tests.compiler import needs_compiler
 from tests.paths import PYTHONPATH, ROOT
@@ -34,6 +35,7 @@ REQUIREMENTS = {
     "many_elections": [needs_linux],
     "peers": [pytest.mark.external("spin")],
     "recorder": [needs_linux],
+    "regressions": [needs_clone],
 }
 
 

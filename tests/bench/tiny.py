@@ -95,6 +95,7 @@ RUNS = {
     "published": TinyRun("--part 0.0001 --jobs 1 --plots {directory}"),
     "recorder": TinyRun("--runs 1 --seconds 0.2 --steps 100", has_goals=True),
     "reduction": TinyRun("", {"ROWS": {"raft": ("raft", "2 nodes, term <= 1")}}),
+    "regressions": TinyRun("murphi_drops_conjuncts", expected_output="test_murphi_text.py"),
     "sampling": TinyRun("vote_forgotten", {"NODES": 3, "ENOUGH": math.inf}),
     "simulation": TinyRun("--elections 2 --seconds 1 --runs 1", saves=False),
     "source_check": TinyRun(
