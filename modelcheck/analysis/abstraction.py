@@ -16,6 +16,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.dead_variables import clock_variables
+from oneleader.modelcheck.analysis.property_visibility import find_watched
 from oneleader.modelcheck.analysis.reductions import steps_commute
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE, list_checked_properties
@@ -79,6 +80,7 @@ def _find_irrelevant_messages(protocol: ir.Protocol, observed: Collection[str]) 
         others = tuple(handler for handler in protocol.handlers if not _receives(handler, candidates))
         roots = (protocol.properties, protocol.leader, find_local_quorum(protocol), others)
         read = find_reads(protocol, tuple(root for root in roots if root is not None))
+        read |= find_watched(protocol, protocol.properties)
         relevant = {
             name
             for name in candidates

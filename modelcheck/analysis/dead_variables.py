@@ -18,6 +18,7 @@ from itertools import product
 from typing import assert_never
 
 from oneleader.modelcheck.analysis.budget import DEFAULT_BUDGET_STEPS, Budget
+from oneleader.modelcheck.analysis.property_visibility import find_watched
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
 from oneleader.spec.clocks import hidden_variables
@@ -25,7 +26,7 @@ from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import find_nodes, iter_subexpressions, list_bodies, list_operands, walk_with_callees
+from oneleader.spec.traversal import find_nodes, find_reads, iter_subexpressions, list_bodies, list_operands
 from oneleader.spec.types import BoolType, EnumType, Value
 
 Values = frozenset[Value]
@@ -177,15 +178,14 @@ def _is_always_armed(model: Model, kind: ir.ProcessKind, timer: str, effort: Bud
 
 
 def _find_observed(protocol: Protocol) -> set[tuple[str, str]]:
-    """Return the variables that properties, the `leader` clause and a per-process quorum definition read."""
+    """Return what properties, the `leader` clause and a per-process quorum definition read or watch."""
     roots: list[object] = [*protocol.properties]
     if protocol.leader is not None:
         roots.append(protocol.leader)
     # It decides whether a leader has a quorum, and which processes may fail.
     if (own := find_local_quorum(protocol)) is not None:
         roots.append(own.body)
-    nodes = walk_with_callees(protocol, tuple(roots))
-    return {(getattr(node.process.type, "kind", ""), node.variable) for node in nodes if isinstance(node, ir.Read)}
+    return find_reads(protocol, tuple(roots)) | find_watched(protocol, protocol.properties)
 
 
 # Steps ---------------------------------------------------------------------------------------------------------------

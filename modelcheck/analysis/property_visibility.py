@@ -5,13 +5,14 @@ Partial-order reduction uses this to limit the combinations of local states on w
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import islice
 
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lint import reads_of_step
 from oneleader.spec.own_quorum import is_own_quorum
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_nodes, find_reads, walk_nodes
@@ -27,7 +28,7 @@ class ReadSet:
 
     The property is evaluated for each process of type `about`, or once if that is None. A violation or witness involves
     that process and `named` more, such as `a` and `b` in `safety forall a, b in node: ...`. `own` is everything that
-    the property reads, and `others` is what it may read of the remaining processes.
+    the property reads or watches, and `others` is what it may read of the remaining processes.
 
     Messages and the leadership history are not listed. Only state properties read them, and invisible steps do not
     change them.
@@ -44,13 +45,23 @@ class ReadSet:
         return self.about is not None and not self.others and not self.named
 
 
+def find_watched(protocol: Protocol, claims: Iterable[ir.Property]) -> Places:
+    """Return the places whose change makes one of the step properties among `claims` apply to a step.
+
+    They include the parts of a record, a list or a map that the property does not read, so no reduction may hide those.
+    """
+    steps = (claim for claim in claims if claim.kind is ir.PropertyKind.STEP)
+    return frozenset(place for claim in steps for place in reads_of_step(protocol, claim))
+
+
 def compute_read_set(protocol: Protocol, checked: CheckedProperty) -> ReadSet:
     if checked.declared is not None:
         expression = checked.declared.expression
         named = frozenset(
             islice(_iter_witness_variables(expression, is_wanted=not checked.is_violation), MAX_NAMED_PROCESSES)
         )
-        return _compute_sight(protocol, checked.declared.about, (expression,), named)
+        sight = _compute_sight(protocol, checked.declared.about, (expression,), named)
+        return replace(sight, own=sight.own | find_watched(protocol, (checked.declared,)))
     leader = protocol.leader
     if leader is None or checked.name not in (TOKEN_NEVER_GOES_BACKWARDS, LEADER_HOLDS_QUORUM):
         return ReadSet(None, frozenset(), frozenset())
