@@ -27,6 +27,7 @@ from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lint import reads_of_step
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.parser import parse
 from oneleader.spec.protocol import NO_ERRORS_SUFFIX, Local, PropertyKind, Protocol
@@ -151,8 +152,10 @@ def is_about(original: Protocol, spec: Protocol | None) -> bool:
     )
 
 
-def _strip_presentation(spec: Protocol) -> Protocol:
-    return replace(spec, source=Source("", ""), description="", checks=())
+def _strip_presentation(spec: Protocol) -> tuple[object, ...]:
+    # Protocols are equal however their variables are grouped into records, but that decides what a `step` watches.
+    watched = [reads_of_step(spec, claim) for claim in spec.properties if claim.kind is PropertyKind.STEP]
+    return replace(spec, source=Source("", ""), description="", checks=()), watched
 
 
 def _describe_difference(original: Protocol, spec: Protocol | None) -> str:

@@ -454,3 +454,11 @@ def test_other_build_certificate_with_bad_obligation_is_rejected(certificate, te
     path.unlink() if text is None else path.write_text(text)
     changed(certificate, mark_as_another_build)
     assert rechecked(certificate).wrong
+
+
+def test_certificate_is_not_about_a_spec_whose_step_property_watches_more() -> None:
+    text = "protocol a\n{}\naction go: p_y := 1\nstep x_grows: next(p_x) > p_x\n"
+    apart = "process node:\n    p_x: int 0..1 = 0\n    p_y: int 0..1 = 0"
+    together = "type pair = (x: int 0..1, y: int 0..1)\nprocess node:\n    p: pair = (0, 0)"
+    proved, violated = (check(Source("a.elect", text.format(variables)))[0] for variables in (apart, together))
+    assert not is_about(proved, violated)
