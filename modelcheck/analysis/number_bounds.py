@@ -3,6 +3,10 @@
 A check bounds some variables, as in `term <= 3`. The other bounds are a fixpoint over all assignments and sends, which
 widens each variable, parameter and message argument until nothing changes. Anything that keeps growing is reported as
 an error that asks the user for a bound.
+
+A bound applies to the result of a step. A handler can therefore raise a variable above its bound, copy or send that
+value, and lower the variable again. Such handlers are also analysed statement by statement, because a derived bound
+that is too low would drop a step that the check's own bounds allow.
 """
 
 from __future__ import annotations
@@ -27,6 +31,10 @@ Each round propagates a value through at least one assignment or send.
 """
 UNBOUNDED_THRESHOLD = 1 << 4096
 """A value this large also counts as unbounded, because products can double the number of digits in each round."""
+
+Trace = list[tuple[ir.Statement, frozenset[str], frozenset[str]]]
+"""The statements of a handler and its procedures in order, each with the bounded variables that may still be lowered
+before and after it."""
 
 
 @dataclass
@@ -68,9 +76,12 @@ def compute_caps(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bo
     if unbounded := tuple(_bound_given_constants(ranges)):
         raise SpecError(protocol.source, unbounded)
     rounds_left = MAX_ROUNDS + len(ranges.variables) + len(protocol.messages)
+    traces = [(handler.kind, _trace_handler(handler, ranges)) for handler in protocol.handlers]
     while rounds_left:
         ranges.grown.clear()
         _widen_once(ranges)
+        for kind_name, trace in traces:
+            _widen_trace(trace, kind_name, ranges)
         if not ranges.grown:
             break
         rounds_left = rounds_left - 1 if ranges.largest < UNBOUNDED_THRESHOLD else 0
@@ -181,15 +192,74 @@ def _widen_statements(statements: tuple[ir.Statement, ...], kind: str, ranges: _
                     if find_numeric_type(parameter.type) is not None:
                         _widen_local(parameter, _interval_in(argument, kind, ranges), ranges)
             case ir.Send() | ir.Broadcast():
-                for position, argument in enumerate(statement.arguments):
-                    slot = statement.message, position
-                    if (number_type := find_numeric_type(_argument_type(ranges.protocol, slot))) is not None:
-                        interval = _clip_to_type(_interval_in(argument, kind, ranges), number_type)
-                        _widen(ranges.arguments, slot, interval, ranges)
+                _widen_arguments(statement, _IntervalScope(kind, ranges))
             case ir.Reset() | ir.Stop() | ir.Pass() | ir.Assert() | ir.Unreachable() | ir.Wait() | ir.Choose():
                 pass
             case _:
                 assert_never(statement)
+
+
+def _widen_arguments(send: ir.Send | ir.Broadcast, scope: _IntervalScope) -> None:
+    ranges = scope.ranges
+    for position, argument in enumerate(send.arguments):
+        slot = send.message, position
+        if (number_type := find_numeric_type(_argument_type(ranges.protocol, slot))) is not None:
+            _widen(ranges.arguments, slot, _clip_to_type(interval_of(argument, scope), number_type), ranges)
+
+
+def _trace_handler(handler: ir.Handler, ranges: _Ranges) -> Trace:
+    """Return the trace of a handler, or an empty one if no variable can exceed its bound only during the handler."""
+    backwards: Trace = []
+
+    def visit(statements: tuple[ir.Statement, ...], lowered: frozenset[str]) -> frozenset[str]:
+        for statement in reversed(statements):
+            after = lowered
+            if isinstance(statement, ir.If):
+                lowered = after.union(*(visit(arm.body, after) for arm in reversed(statement.arms)))
+            elif isinstance(statement, ir.For):  # An iteration reads only the map entries that it writes itself.
+                lowered = visit(statement.body, after)
+            elif isinstance(statement, ir.Call):
+                after = lowered = visit(ranges.protocol.procedure(statement.procedure).body, after)
+            elif isinstance(statement, ir.Assign) and (handler.kind, statement.variable) in ranges.limits:
+                lowered |= set() if _is_increment(statement) else {statement.variable}
+            backwards.append((statement, lowered, after))
+        return lowered
+
+    visit(handler.body, frozenset())
+    is_needed = any(isinstance(item, ir.Assign) and item.variable in after for item, _, after in backwards)
+    return backwards[::-1] if is_needed else []
+
+
+def _is_increment(statement: ir.Assign) -> bool:
+    match statement.value:
+        case ir.Arithmetic(ir.Operator.PLUS, ir.Read(_, variable), ir.Constant(amount)):
+            return variable == statement.variable and amount >= 0
+        case _:
+            return False
+
+
+def _widen_trace(trace: Trace, kind: str, ranges: _Ranges) -> None:
+    """Widen the places that can receive a value from a variable while it is above its bound."""
+    bound: dict[int, Interval] = {}
+    held: dict[str, Interval] = {}
+    for statement, lowered, lowered_after in trace:
+        # A variable that is not lowered again is within its bound, or else the step is skipped.
+        scope = _IntervalScope(kind, ranges, bound, {name: held[name] for name in held.keys() & lowered})
+        if isinstance(statement, ir.Assign) and (place := (kind, statement.variable)) in ranges.variables:
+            if find_numeric_type(statement.value.type) is not None:
+                interval = interval_of(statement.value, scope)
+                if statement.variable in lowered_after:
+                    held[statement.variable] = hull(held.get(statement.variable, ranges.variables[place]), interval)
+                _widen_variable(place, interval, ranges)
+        elif isinstance(statement, ir.Let) and find_numeric_type(statement.value.type) is not None:
+            bound[statement.local.identity] = interval_of(statement.value, scope)
+        elif isinstance(statement, ir.Call):
+            parameters = ranges.protocol.procedure(statement.procedure).parameters
+            for parameter, argument in zip(parameters, statement.arguments, strict=True):
+                if (number_type := find_numeric_type(parameter.type)) is not None:
+                    bound[parameter.identity] = _clip_to_type(interval_of(argument, scope), number_type)
+        elif isinstance(statement, ir.Send | ir.Broadcast):
+            _widen_arguments(statement, scope)
 
 
 def _widen_variable(place: tuple[str, str], interval: Interval, ranges: _Ranges) -> None:
@@ -220,6 +290,8 @@ class _IntervalScope:
     ranges: _Ranges
     arguments: dict[int, Interval] = field(default_factory=dict)
     """The intervals of the arguments of definitions. Like `let` bindings, they can exceed their types."""
+    held: dict[str, Interval] = field(default_factory=dict)
+    """The intervals of the variables that may be above their bounds in the middle of a handler."""
 
     def local(self, local: ir.Local) -> Interval:
         if local.identity in self.arguments:
@@ -229,6 +301,8 @@ class _IntervalScope:
         return _apply_declared_range(self.ranges.locals.get(local.identity, ZERO_INTERVAL), local.type)
 
     def variable(self, read: ir.Read) -> Interval:
+        if read.variable in self.held:
+            return self.held[read.variable]
         return self.ranges.variables.get((getattr(read.process.type, "kind", self.kind), read.variable), ZERO_INTERVAL)
 
     def call_interval(self, definition: ir.Apply) -> Interval:

@@ -50,3 +50,36 @@ check a: 1 node
 """
     protocol = check(Source("p.elect", text))[0]
     assert compute_caps(protocol, (1,), ()).variables["node", "t"] == highest
+
+
+WRAPS = """protocol wraps
+process node:
+    count: nat = 0
+    copy: nat = 0
+message note(n: nat)
+procedure wrap():
+    if count > 2: count := 0
+procedure keep(n: nat):
+    copy := n
+action go:
+    count := count + 1
+    BODY
+"""
+
+
+@pytest.mark.parametrize(
+    ("body", "copy", "argument"),
+    [
+        ("copy := count; wrap()", 3, 0),
+        ("broadcast note(count); count := 0", 0, 3),
+        ("let old = count; count := 0; copy := old", 3, 0),
+        ("keep(count); count := count - 1", 3, 0),
+        ("count := count + 1; copy := count; wrap()", 4, 0),
+        ("wrap(); copy := count", 2, 0),
+        ("copy := count; count := count + 1", 2, 0),
+    ],
+)
+def test_caps_cover_values_that_exceed_a_bound_only_during_a_step(body: str, copy: int, argument: int) -> None:
+    caps = model_of(WRAPS.replace("BODY", body.replace("; ", "\n    ")), 2, limits={"node.count": 2}).caps
+    assert caps.variables == {("node", "count"): 2, ("node", "copy"): copy}
+    assert caps.arguments == {("note", 0): argument}
