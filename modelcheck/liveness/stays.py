@@ -39,7 +39,7 @@ from oneleader.modelcheck.liveness.phases import FAULT_STEPS, Phase
 from oneleader.modelcheck.liveness.pipeline import LivenessTask
 from oneleader.modelcheck.liveness.reference_recovers import VisitCallback
 from oneleader.modelcheck.liveness.results import Reason, StaysResult
-from oneleader.modelcheck.liveness.stays_model import build_stays_model, iter_protected_quorums
+from oneleader.modelcheck.liveness.stays_model import build_stays_model, describe_free_timers, iter_protected_quorums
 from oneleader.modelcheck.liveness.violations import describe_lost_condition
 from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
@@ -78,7 +78,7 @@ def check_stays(
         combined = _combine(combined, task.search(prepared, _check_natively, _check_with_reference, spared=spared))
         if combined.stopped is not None or combined.is_violated:
             break
-    return task.finish(combined)
+    return task.finish(replace(combined, timing=describe_free_timers(model)))
 
 
 def _combine(first: StaysResult, second: StaysResult) -> StaysResult:

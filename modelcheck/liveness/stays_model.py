@@ -58,7 +58,8 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
             _reject_tick_counts(written, written_claim)
         claim = replace(claim, expression=written_claim.expression)
     assert claim.within is not None
-    timing = replace(written.timing or Timing(claim.within), tick=claim.within, delay=claim.within)
+    # A free timer could fire in any state, and so hide the steady states in which it is always reset in time.
+    timing = replace(written.timing or Timing(claim.within), tick=claim.within, delay=claim.within, free=())
     faults = tuple(fault for fault in model.faults if fault.kind in STAYS_FAULTS)
     protocol = replace(
         written,
@@ -78,6 +79,12 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
         given=model.given,
         spared=spared,
     )
+
+
+def describe_free_timers(model: Model) -> tuple[str, ...]:
+    """Return a line of a verdict for each timer that the spec declares `free`, because this model does not."""
+    timing = model.protocol.timing
+    return tuple(f"the `free` timer `{name}` follows its declared duration" for name in (timing.free if timing else ()))
 
 
 def _reject_tick_counts(protocol: Protocol, claim: Property) -> None:

@@ -248,3 +248,17 @@ def test_invalid_stays_declaration_is_rejected(written: str, code: str, message:
     with pytest.raises(SpecError) as problem:
         check(Source("p.elect", text))
     assert [(one.code, one.message) for one in problem.value.diagnostics] == [(code, message)]
+
+
+@pytest.mark.usefixtures("quickly_compiled")
+@needs_compiler
+def test_free_timer_follows_its_duration() -> None:
+    """If `trial` could fire at any time, the follower would have retired in every steady state."""
+    text = beats("true").replace("if not leads:", "if not leads and not retired:")
+    text = text.replace("    timer beat", "    retired: bool = false\n    timer trial: 60 ms\n    timer beat")
+    text = text.replace("    stop beat\n", "    stop beat\n    reset trial\n")
+    text += "on timeout trial if not leads: retired := true\nnetwork: loss\ntimed: tick 10 ms, free trial\n"
+    of = model(text + ALONE, "2 nodes")
+    found = check_stays(of, claim_of(of, "a_heard_leader"), Limits())
+    assert found.reason is Reason.BECOMES_FALSE
+    assert found.timing == ("the `free` timer `trial` follows its declared duration",)
