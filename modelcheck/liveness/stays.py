@@ -78,7 +78,7 @@ def check_stays(
         combined = _combine(combined, task.search(prepared, _check_natively, _check_with_reference, spared=spared))
         if combined.stopped is not None or combined.is_violated:
             break
-    return task.finish(replace(combined, timing=describe_free_timers(model)))
+    return task.finish(replace(combined, timing=(*combined.timing, *describe_free_timers(model))))
 
 
 def _combine(first: StaysResult, second: StaysResult) -> StaysResult:

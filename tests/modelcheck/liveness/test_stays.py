@@ -261,4 +261,8 @@ def test_free_timer_follows_its_duration() -> None:
     of = model(text + ALONE, "2 nodes")
     found = check_stays(of, claim_of(of, "a_heard_leader"), Limits())
     assert found.reason is Reason.BECOMES_FALSE
-    assert found.timing == ("the `free` timer `trial` follows its declared duration",)
+    assert found.timing == (
+        "time advances in ticks of 10 ms; clocks do not drift; a message takes at most 10 ms",
+        "in real time, the timer `trial` expires after 60 ms, `beat` after 10 ms, `patience` after 30 ms to 40 ms",
+        "the `free` timer `trial` follows its declared duration",
+    )
