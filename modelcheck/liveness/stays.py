@@ -62,6 +62,8 @@ FIRST_VIOLATION_SEARCH_STATES = 50_000
 MANY_PROCESSES = 4
 """With this many processes, the graph usually has hundreds of thousands of states."""
 
+NOTHING_TO_CHECK = (Reason.NO_QUORUM, Reason.NO_STEADY_STATE)
+
 # The search ----------------------------------------------------------------------------------------------------------
 
 
@@ -83,13 +85,13 @@ def check_stays(
 
 def _combine(first: StaysResult, second: StaysResult) -> StaysResult:
     """Combine the results for two choices of spared processes. The property must hold for each that has a verdict."""
-    if second.stopped is not None or second.is_violated or first.holds is None:
+    if second.stopped is not None or second.is_violated:
         return second
-    if second.holds is None:
-        return first
+    has_only_first = first.reason not in NOTHING_TO_CHECK and second.reason in NOTHING_TO_CHECK
+    # A choice may lack a steady state only because of a bound, so its bounds count too.
     bounds = tuple(sorted({*first.bounds, *second.bounds}))
     return replace(
-        second,
+        first if has_only_first else second,
         steady_states=first.steady_states + second.steady_states,
         states=first.states + second.states,
         bounds=bounds,

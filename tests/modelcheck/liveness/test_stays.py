@@ -266,3 +266,43 @@ def test_free_timer_follows_its_duration() -> None:
         "in real time, the timer `trial` expires after 60 ms, `beat` after 10 ms, `patience` after 30 ms to 40 ms",
         "the `free` timer `trial` follows its declared duration",
     )
+
+
+HANDS_OVER = """\
+protocol hands_over
+process node ordered:
+    decided: bool = false
+    leads: bool = false
+    n: nat = 0
+    timer beat: 10 ms
+    timer patience: 15 ms
+message take_over()
+message hi()
+define decides(): not decided and (forall m in node: self END m)
+action keep if decides():
+    decided := true
+    leads := true
+action hand_over if decides():
+    decided := true
+    broadcast take_over()
+on take_over() from other:
+    leads := true
+    reset beat
+    reset patience
+on timeout beat:
+    send hi() to self
+    reset beat
+on hi() from other:
+    reset patience
+on timeout patience:
+    n := n + 1
+stays kept with a quorum within 5 ms: leads
+"""
+"""One node has a steady state as the leader. The other reaches a bound if it leads and a message is slow."""
+
+
+@pytest.mark.parametrize("end", ["<=", ">="])
+def test_bound_of_a_choice_without_steady_state_is_reported(end: str) -> None:
+    of = model(HANDS_OVER.replace("END", end) + ALONE, "2 nodes, n <= 0")
+    found = check_stays(of, claim_of(of, "kept"), Limits(), native=False)
+    assert (found.reason, found.bounds) == (Reason.STAYS_TRUE, ("n <= 0",))
