@@ -86,12 +86,28 @@ def find_steady_states(
     return steady, bounds
 
 
+def has_flapping_steady_state(model: Model, claim: Property, on_visit: VisitCallback = ignore_progress) -> bool:
+    """Return whether timely steps lead to a steady state in which the condition keeps changing for some process."""
+    reached, cut = explore_from([get_initial_state(model)], partial(iter_timely_steps, model), on_visit)
+    for part in iter_bottom_components(reached):
+        if part & cut:
+            continue
+        state = next(iter(part))
+        following, blocked = explore_from([state], partial(iter_stable_steps, model, phase=Phase.CALM), on_visit)
+        if not blocked and len(find_ancestors(following, {state})) == len(following):
+            for subject in filter(None, list_subjects(model, claim)):
+                if len({is_true(model, claim, subject, item) for item in following}) > 1:
+                    return True
+    return False
+
+
 class StaysOutcome(NamedTuple):
     """The outcome of checking a `stays` property with a quorum."""
 
     is_established: bool
     can_end: bool
     blocking_bounds: set[str]
+    can_flap: bool
 
 
 def check_stays_with_quorum(model: Model, claim: Property, on_visit: VisitCallback = ignore_progress) -> StaysOutcome:
@@ -99,7 +115,7 @@ def check_stays_with_quorum(model: Model, claim: Property, on_visit: VisitCallba
 
     Returns:
         Whether the condition holds in some steady state, whether faults of the other processes can then make it false,
-            and the bounds that blocked steps.
+            the bounds that blocked steps, and whether it would hold except that it flaps in another steady state.
     """
     subject = model.spared[0]
     seeds, bounds = find_steady_states(model, claim, subject, on_visit)
@@ -109,7 +125,9 @@ def check_stays_with_quorum(model: Model, claim: Property, on_visit: VisitCallba
 
     successors, cut = explore_from(list(seeds), list_steps, on_visit)
     bounds |= find_blocking_bounds(cut, list_steps)
-    return StaysOutcome(bool(seeds), any(not is_true(model, claim, subject, item) for item in successors), bounds)
+    can_end = any(not is_true(model, claim, subject, item) for item in successors)
+    can_flap = bool(seeds) and not can_end and has_flapping_steady_state(model, claim, on_visit)
+    return StaysOutcome(bool(seeds), can_end, bounds, can_flap)
 
 
 # Without a quorum ----------------------------------------------------------------------------------------------------

@@ -3,7 +3,8 @@
 The check starts from the *steady states* in which the condition is true throughout. These are the bottom SCCs of the
 fault-free graph, where every step that is still possible recurs. From there, messages may be lost on every link except
 those between the process and its quorum, and the other processes may crash as the spec's faults allow. This covers a
-single link that is broken in one or both directions, and a node that rejoins.
+single link that is broken in one or both directions, and a node that rejoins. The property cannot hold if the condition
+flaps in another steady state, but rounding to ticks can cause that, so the result is then unknown.
 
 The model is timed, since a timer could otherwise fire while its process is still receiving messages. One tick is the
 maximum message delay. Links are FIFO, like connections, regardless of the spec's network. No inputs occur, because the
@@ -29,7 +30,7 @@ from oneleader.modelcheck.liveness import reference_stays as reference
 from oneleader.modelcheck.liveness.arrays import copy_edges, evaluate_goal
 from oneleader.modelcheck.liveness.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.fair_scc import compute_components
-from oneleader.modelcheck.liveness.model_preparation import get_initial_state
+from oneleader.modelcheck.liveness.model_preparation import get_initial_state, list_subjects
 from oneleader.modelcheck.liveness.packed_graph import (
     CompiledModel,
     Graph,
@@ -101,15 +102,21 @@ def _combine(first: StaysResult, second: StaysResult) -> StaysResult:
 def _check_with_reference(task: LivenessTask[StaysResult], prepared: Model, on_visit: VisitCallback) -> StaysResult:
     (timed_claim,) = prepared.protocol.properties
     outcome = reference.check_stays_with_quorum(prepared, timed_claim, on_visit)
-    reason = Reason.BECOMES_FALSE if outcome.can_end else Reason.STAYS_TRUE
-    bounds = tuple(sorted(outcome.blocking_bounds))
-    return replace(task.blank, reason=reason if outcome.is_established else Reason.NO_STEADY_STATE, bounds=bounds)
+    reason = Reason.BECOMES_FALSE if outcome.can_end else _classify(outcome.is_established, outcome.can_flap)
+    return replace(task.blank, reason=reason, bounds=tuple(sorted(outcome.blocking_bounds)))
+
+
+def _classify(has_seeds: bool, can_flap: bool) -> Reason:
+    """Return the reason for a search that has found no violation."""
+    if not has_seeds:
+        return Reason.NO_STEADY_STATE
+    return Reason.FLAPS_WITHOUT_FAULTS if can_flap else Reason.STAYS_TRUE
 
 
 def _check_natively(task: LivenessTask[StaysResult], compiled: CompiledModel, limits: Limits) -> StaysResult:
     (timed_claim,) = compiled.model.protocol.properties
     with open_graph(compiled, limits, symmetric=False, rebasing=False) as graph:
-        seed_paths, seed_bounds = _SeedFinder(compiled, timed_claim, limits).add_seeds(graph)
+        seed_paths, seed_bounds, can_flap = _SeedFinder(compiled, timed_claim, limits).add_seeds(graph)
         result = replace(task.blank, steady_states=len(graph))
         pause, is_complete = FIRST_VIOLATION_SEARCH_STATES, not result.steady_states
         while not is_complete:
@@ -118,7 +125,7 @@ def _check_natively(task: LivenessTask[StaysResult], compiled: CompiledModel, li
             if len(violating):
                 trace = _build_trace(task.model, compiled, seed_paths, graph, int(violating[0]))
                 return replace(result, reason=Reason.BECOMES_FALSE, states=len(graph), trace=trace)
-        reason = Reason.STAYS_TRUE if result.steady_states else Reason.NO_STEADY_STATE
+        reason = _classify(result.steady_states > 0, can_flap)
         return replace(result, reason=reason, states=len(graph), bounds=tuple(sorted(graph.bounds | seed_bounds)))
 
 
@@ -130,9 +137,14 @@ class _SeedFinder:
     claim: Property
     limits: Limits
 
-    def add_seeds(self, faulty_graph: Graph) -> tuple[list[list[Successor]], frozenset[str]]:
-        """Add the seeds to an empty graph. Return the path to each of them, and the bounds that blocked steps."""
+    def add_seeds(self, faulty_graph: Graph) -> tuple[list[list[Successor]], frozenset[str], bool]:
+        """Add the seeds to an empty graph.
+
+        Returns:
+            The path to each seed, the bounds that blocked steps, and whether the condition flaps in a steady state.
+        """
         paths: list[list[Successor]] = []
+        can_flap = False
         explorer, prepared = self.compiled.explorer, self.compiled.model
         start = get_initial_state(prepared)
         # Symmetry needs every process to be an initial member. A state need not record who those were, so its
@@ -147,6 +159,7 @@ class _SeedFinder:
                 taken = _follow_path(prepared, start, path[1:], calm)
                 state = taken[-1].state if taken else start
                 assert state is not None
+                can_flap = can_flap or self._is_flapping(explorer.encode(state))
                 for permutation in self._list_permutations(state):
                     candidate = explorer.encode(permute_state(prepared, state, permutation))
                     if faulty_graph.find(faulty_graph.canonicalise(candidate)) is not None:
@@ -156,7 +169,7 @@ class _SeedFinder:
                     if is_steady:
                         faulty_graph.add(candidate)
                         paths.append([permute_successor(prepared, step, permutation) for step in taken])
-            return paths, bounds
+            return paths, bounds, can_flap
 
     def _list_permutations(self, state: State) -> Iterator[dict[str, tuple[int, ...]]]:
         """Yield the permutations that make the condition true of the first spared process.
@@ -189,8 +202,21 @@ class _SeedFinder:
             graph.explore(Phase.CALM)
             if not evaluate_goal(graph, 0, self.compiled.model.spared[0].number).all():
                 return False, frozenset()
-            component_count, _, _ = compute_components(copy_edges(graph), np.ones(len(graph), np.bool_))
-            return component_count == 1 and not graph.bounds, graph.bounds
+            return _is_one_closed_component(graph), graph.bounds
+
+    def _is_flapping(self, words: tuple[int, ...]) -> bool:
+        """Return whether a state is steady, and the condition keeps changing for some process."""
+        with open_graph(self.compiled, self.limits, symmetric=False, rebasing=False) as graph:
+            graph.add(words)
+            graph.explore(Phase.CALM)
+            subjects = range(len(list_subjects(self.compiled.model, self.claim)))
+            values = (evaluate_goal(graph, 0, subject) for subject in subjects)
+            return any(is_true.any() and not is_true.all() for is_true in values) and _is_one_closed_component(graph)
+
+
+def _is_one_closed_component(graph: Graph) -> bool:
+    component_count, _, _ = compute_components(copy_edges(graph), np.ones(len(graph), np.bool_))
+    return component_count == 1 and not graph.bounds
 
 
 def _find_bottom_states(calm: Graph) -> list[int]:

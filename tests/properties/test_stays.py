@@ -70,7 +70,8 @@ def test_native_stays_check_matches_reference(found: Explored) -> None:
         assert native.engine == "native"
         asked_at_all, ends = any(one[0] for one in expected), any(one[1] for one in expected)
         event(f"asked: {asked_at_all}, ends: {ends}")
-        assert native.holds is (None if not asked_at_all else not ends)
+        is_unknown = not asked_at_all or (not ends and any(one.can_flap for one in expected))
+        assert native.holds is (None if is_unknown else not ends)
         if native.trace is not None:
             assert is_behaviour(native.trace)
             claim = native.trace.model.protocol.properties[0]

@@ -306,3 +306,30 @@ def test_bound_of_a_choice_without_steady_state_is_reported(end: str) -> None:
     of = model(HANDS_OVER.replace("END", end) + ALONE, "2 nodes, n <= 0")
     found = check_stays(of, claim_of(of, "kept"), Limits(), native=False)
     assert (found.reason, found.bounds) == (Reason.STAYS_TRUE, ("n <= 0",))
+
+
+TWO_WAYS = """\
+protocol two_ways
+process node:
+    decided: bool = false
+    leads: bool = false
+    timer beat: 10 ms
+action settle if not decided:
+    decided := true
+    leads := true
+action alternate if not decided:
+    decided := true
+    reset beat
+on timeout beat:
+    leads := not leads
+    reset beat
+stays kept with a quorum within 10 ms: leads
+"""
+
+
+@pytest.mark.usefixtures("quickly_compiled")
+@engines
+def test_stable_steady_state_does_not_hide_one_that_flaps(native: bool) -> None:
+    of = model(TWO_WAYS, "1 node")
+    found = check_stays(of, claim_of(of, "kept"), Limits(), native=native)
+    assert (found.holds, found.reason) == (None, Reason.FLAPS_WITHOUT_FAULTS)
