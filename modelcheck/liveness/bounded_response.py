@@ -7,7 +7,8 @@ goal is false. See `modelcheck/native/bounded_response.c`.
 
 Symmetry and the other reductions merge only bisimilar states and preserve ticks, so merged states have the same
 worst-case time. A run that exceeds a bound counts up to that point. The time beyond the bound of a variable could be
-longer, so it is unknown. A full link delays nothing, because the messages on it are delivered first.
+longer, so it is unknown. A full link makes its messages arrive earlier than they must, which can shorten the worst case
+too. An action that sends can fill any link, so the result is not unknown then. If it is positive, it names that bound.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ from oneleader.modelcheck.liveness.bounded_response_model import (
 )
 from oneleader.modelcheck.liveness.dead_ends import TraceBuilder
 from oneleader.modelcheck.liveness.fair_actions import list_promised_inputs, withdraw_promises
-from oneleader.modelcheck.liveness.model_preparation import get_initial_state
+from oneleader.modelcheck.liveness.model_preparation import get_initial_state, is_channel_bound
 from oneleader.modelcheck.liveness.needs import Aids, Attempt, find_needs
 from oneleader.modelcheck.liveness.packed_graph import (
     CompiledModel,
@@ -143,7 +144,7 @@ def _make_result(
         failing_states=delay.failing_states,
         blocked_states=delay.blocked_states,
         timelocked_states=delay.timelocked_states,
-        bounds=tuple(sorted(delay.bounds)),
+        bounds=tuple(sorted(bound for bound in delay.bounds if reason.holds or not is_channel_bound(bound))),
     )
 
 

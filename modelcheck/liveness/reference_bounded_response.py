@@ -28,21 +28,17 @@ FORCED_STEPS = frozenset((StepKind.DELIVER, StepKind.TIMEOUT))
 """The kinds of step that are forced by time, and need no fairness assumption."""
 
 
-def iter_fault_free_steps(model: Model, state: State) -> Iterator[tuple[State | None, StepKind]]:
+def iter_fault_free_steps(model: Model, state: State) -> Iterator[tuple[State | None, StepKind, str | None]]:
     """Yield the fault-free successors of a state with their step kinds, including a tick that changes nothing.
 
-    The successor is None if the step exceeds the bound of a variable. A step that would overfill a link is omitted,
-    because it waits until a message on that link has been delivered.
+    The third item is the bound that the step exceeds, if any.
     """
     clocks = model.protocol.clocks
     assert clocks is not None
     if advance_clocks(model, state, clocks) == state:
-        yield state, StepKind.TICK
+        yield state, StepKind.TICK, None
     for successor in iter_stable_steps(model, state, Phase.LEFT):
-        if successor.beyond is None:
-            yield successor.state, successor.step.kind
-        elif not is_channel_bound(successor.beyond):
-            yield None, successor.step.kind
+        yield successor.state, successor.step.kind, successor.beyond
 
 
 @immutable
@@ -55,8 +51,9 @@ class WorstCaseDelay:
         waiting_states: The number of start states in which the goal does not hold yet.
         states: The number of states explored.
         failing_states: The number of start states from which the goal may never hold.
-        blocked_states: The number of other start states from which a run first hits one of `bounds`, or no run
-            reaches the goal.
+        blocked_states: The number of other start states from which a run first hits the bound of a variable, or no
+            run reaches the goal.
+        bounds: The bounds that blocked steps, including those of links.
         timelocked_states: The number of start states from which a timelock can occur before the goal.
     """
 
@@ -95,12 +92,12 @@ def compute_worst_case_delay(
         if holds(model, claim, claim.expression, state):
             goals.add(state)
             continue
-        for after, kind in iter_fault_free_steps(model, state):
-            if after is None:
-                cut.add(state)
-                beyond = (item.beyond for item in iter_stable_steps(model, state, Phase.LEFT))
-                bounds |= {name for name in beyond if name is not None and not is_channel_bound(name)}
-            else:
+        for after, kind, bound in iter_fault_free_steps(model, state):
+            if bound is not None:
+                bounds.add(bound)
+                if not is_channel_bound(bound):  # Otherwise the step waits until the link has delivered a message.
+                    cut.add(state)
+            elif after is not None:
                 (ticks if kind is StepKind.TICK else successors)[state].append(after)
                 if kind in FORCED_STEPS:
                     owed[state].append(after)

@@ -29,7 +29,7 @@ struct late {
 struct lateness {
     uint64_t open, never, cut; /* start states where the goal is false; may never hold; is undecided */
     uint64_t held; /* start states that can reach a timelock */
-    uint64_t bounds; /* mask of the relevant bounds that blocked a step */
+    uint64_t bounds; /* mask of the bounds that blocked a step */
     uint32_t worst, ticks, first_cut;
 };
 
@@ -55,7 +55,8 @@ API const uint32_t *late_to(const struct late *l) { return l->to; }
 API const uint32_t *late_ticks(const struct late *l) { return l->ticks; }
 API const uint32_t *late_part(const struct late *l) { return l->part; }
 
-/* Build the graph of all states that are reachable before the goal holds. The bounds in `harmless` are ignored. */
+/* Build the graph of all states that are reachable before the goal holds. The bounds in `harmless` are recorded,
+ * but leave no state undecided. */
 static int late_expand(struct late *l, int phase, uint64_t harmless, uint64_t *bounds)
 {
     struct graph *g = l->graph;
@@ -72,8 +73,8 @@ static int late_expand(struct late *l, int phase, uint64_t harmless, uint64_t *b
         if (!expand_state(g, source, phase) ||
             !reserve(g, &l->to, &l->to_room, l->count + g->lister->listed_count, sizeof *l->to))
             return 0;
-        const uint64_t passed = g->lister->workers[0]->bounds & ~harmless;
-        if (passed)
+        const uint64_t passed = g->lister->workers[0]->bounds;
+        if (passed & ~harmless)
             g->flags[number] |= BEYOND;
         *bounds |= passed;
         for (uint64_t i = 0; i < g->lister->listed_count; i++) {

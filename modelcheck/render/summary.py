@@ -243,7 +243,10 @@ def _list_measurements(columns: dict[Column, list[Exploration]]) -> Iterator[str
                 by_name.setdefault(result.claim.name, []).append(result)
         for name, results in by_name.items():
             if all(result.holds for result in results):
-                yield f"{name}, {column.sizes}: {max(results, key=lambda result: result.latest or 0).describe()}"
+                slowest = max(results, key=lambda result: result.latest or 0)
+                bounds = sorted({bound for result in results for bound in result.bounds})
+                caveat = f"; runs beyond {join_words(bounds)} may take longer" if bounds else ""
+                yield f"{name}, {column.sizes}: {slowest.describe()}{caveat}"
 
 
 def _list_notes(columns: dict[Column, list[Exploration]], answer: Answer) -> Iterator[str]:

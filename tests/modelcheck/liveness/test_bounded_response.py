@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from oneleader.modelcheck.base.outcome import Limits
@@ -26,6 +28,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import changed, claim_of, model, recovered
+from tests.support.commands import run_cli
 
 LOCK = """\
 protocol lock
@@ -270,3 +273,42 @@ def test_reason_marks_latency_as_lower_bound_if_search_was_cut() -> None:
     longer = claim.within + 1_000
     assert " or more" in BoundedResponseResult(claim, Reason.TOO_LATE, latest=longer, blocked_states=1).describe()
     assert " or more" not in BoundedResponseResult(claim, Reason.TOO_LATE, latest=longer).describe()
+
+
+PINGS = """\
+protocol pings
+process source:
+    timer beat: 1 s
+process sink:
+    heard: bool = false
+message ping() from source to sink
+on start at source:
+    broadcast ping()
+    reset beat
+on timeout beat:
+    broadcast ping()
+    reset beat
+on ping() from sender:
+    heard := true
+network: reliable
+timed: tick 1 s, delay 5 s
+recovers is_heard within 4 s: exists n in sink: n.heard
+check quick: 1 source, 1 sink
+"""
+"""The first ping may take 5 s, but the later ones fill the link before that."""
+
+
+@pytest.mark.usefixtures("quickly_compiled")
+@engines
+def test_full_link_that_shortens_the_worst_case_is_reported(native: bool) -> None:
+    results = []
+    for capacity in (2, 6):
+        of = model(PINGS, f"1 source, 1 sink, channel <= {capacity}")
+        results.append(check_bounded_response(of, claim_of(of, "is_heard"), Limits(), native=native))
+    assert [(result.latest, result.bounds) for result in results] == [(3000, ("channel <= 3",)), (5000, ())]
+
+
+def test_summary_qualifies_a_worst_case_with_a_full_link(tmp_path: Path) -> None:
+    (tmp_path / "pings.elect").write_text(PINGS)
+    output = run_cli("check", tmp_path / "pings.elect", "--engine", "python").stdout
+    assert "within 3 s; runs beyond channel <= 3 may take longer" in " ".join(output.split())
