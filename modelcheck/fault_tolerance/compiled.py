@@ -7,11 +7,9 @@ class, so a scenario is checked under every renaming of its processes.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from functools import partial
-from itertools import combinations, product
 from typing import NamedTuple
 
 import numpy as np
@@ -19,7 +17,13 @@ from numpy.typing import NDArray
 
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
-from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, check_with_needs
+from oneleader.modelcheck.fault_tolerance.scenarios import (
+    Answer,
+    Scenario,
+    ScenarioResult,
+    check_with_needs,
+    permute_sides,
+)
 from oneleader.modelcheck.liveness.elections import CUT, ELECTS, IN_OFFICE, Elections, explore_elections
 from oneleader.modelcheck.liveness.needs import NO_AIDS, Aids
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
@@ -201,26 +205,3 @@ class NativeEngine:
             reason = f"from {kept:,} {of_all} no new election was found, but those states already have a leader"
             return _ScenarioResult(Answer.KEEPS, winners, reason)
         return _ScenarioResult(Answer.SURVIVES, winners, f"a leader can be elected from each {of_all}")
-
-
-def permute_sides(
-    protocol: Protocol, everyone: Sequence[tuple[Name, ...]], sides: Sequence[Side]
-) -> Iterator[tuple[Side, ...]]:
-    """Yield every renaming of `sides` that permutes processes within their type. Ordered types are not permuted."""
-    by_kind = []
-    for kind, names in zip(protocol.kinds, everyone, strict=True):
-        own = [frozenset(name for name in side if name.kind == kind.name) for side in sides]
-        by_kind.append([tuple(own)] if kind.ordered else list(_choose_groups(names, [len(group) for group in own])))
-    for chosen in product(*by_kind):
-        yield tuple(frozenset().union(*parts) for parts in zip(*chosen, strict=True))
-
-
-def _choose_groups(names: Sequence[Name], counts: Sequence[int]) -> Iterator[tuple[Side, ...]]:
-    """Yield every way to choose disjoint groups of the sizes `counts` from `names`."""
-    if not counts:
-        yield ()
-        return
-    for group in combinations(names, counts[0]):
-        rest = [name for name in names if name not in group]
-        for others in _choose_groups(rest, counts[1:]):
-            yield (frozenset(group), *others)

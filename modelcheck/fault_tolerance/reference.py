@@ -24,6 +24,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     ScenarioResult,
     check_with_needs,
     describe_group,
+    permute_sides,
 )
 from oneleader.modelcheck.liveness.model_preparation import remove_inputs
 from oneleader.modelcheck.liveness.needs import NO_AIDS, Aids
@@ -39,10 +40,13 @@ from oneleader.modelcheck.semantics.reference import (
     process_at_first,
     take_initial_step,
 )
+from oneleader.modelcheck.semantics.renaming import are_all_founders
 from oneleader.spec.protocol import Protocol, Row
 
 GOING_ON = {StepKind.DELIVER, StepKind.TIMEOUT, StepKind.ACTION, StepKind.INPUT, StepKind.RECOVER}
 """The kinds of steps that can occur within a side. All others are faults, or would heal a permanent fault."""
+
+WORST_FIRST = (Answer.DOES_NOT, Answer.UNKNOWN, Answer.KEEPS, Answer.SURVIVES)
 
 
 class RestrictedState(NamedTuple):
@@ -92,7 +96,7 @@ class ReferenceEngine:
     _reachable: dict[tuple[int, ...], list[State]] = field(default_factory=dict)
     _spent: dict[tuple[int, ...], float] = field(default_factory=dict)
     _looked_at: Counter[tuple[tuple[int, ...], bool]] = field(default_factory=Counter)
-    _never_electing: dict[tuple[tuple[int, ...], str, Aids], bool] = field(default_factory=dict)
+    _never_electing: dict[tuple[tuple[int, ...], str | frozenset[Name], Aids], bool] = field(default_factory=dict)
 
     def __call__(self, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
         """Check one scenario; see `modelcheck.fault_tolerance.scenarios.Survives`."""
@@ -110,7 +114,7 @@ class ReferenceEngine:
             return self.clock() > deadline or self._is_over_step_limit(budget)
 
         try:
-            result = self._check_scenario(sizes, scenario, expired, withheld)
+            result = self._check_renamings(sizes, scenario, expired, withheld)
         except BudgetExceededError:
             step_limit_reason = f"the limit of {self.most:,} steps was reached"
             result = _ScenarioResult(
@@ -131,6 +135,23 @@ class ReferenceEngine:
         if sizes not in self._models:
             self._models[sizes] = build_scenario_model(self.protocol, self.row, sizes, self.given)
         return self._models[sizes]
+
+    def _check_renamings(
+        self, sizes: tuple[int, ...], scenario: Scenario, expired: Callable[[], bool], withheld: Aids
+    ) -> _ScenarioResult:
+        """Return the worst result of the scenarios that `scenario` stands for. Raises BudgetExceededError."""
+        model = self.build_model(sizes)
+        if not _has_joining_processes(model):
+            return self._check_scenario(sizes, scenario, expired, withheld)
+        everyone = frozenset(name for names in model.names for name in names)
+        results = []
+        for sides in permute_sides(model.protocol, model.names, scenario.sides):
+            results.append(self._check_scenario(sizes, Scenario(everyone.difference(*sides), sides), expired, withheld))
+            if results[-1].answer is Answer.DOES_NOT:
+                break
+        worst = min(results, key=lambda result: WORST_FIRST.index(result.answer))
+        winners = (side for side in worst.winning_sides if all(side in result.winning_sides for result in results))
+        return worst._replace(winning_sides=tuple(winners))
 
     def _check_scenario(
         self, sizes: tuple[int, ...], scenario: Scenario, expired: Callable[[], bool], withheld: Aids
@@ -202,7 +223,8 @@ class ReferenceEngine:
         """Call `never_elects` on the initial state. It is slow for large clusters, so symmetric sides share a
         result.
         """
-        key = (model.sizes, describe_group(self.protocol, side), withheld)
+        group = side if _has_joining_processes(model) else describe_group(self.protocol, side)
+        key = (model.sizes, group, withheld)
         if key not in self._never_electing:
             self._never_electing[key] = never_elects(remove_inputs(model, withheld), side, first.state)
         return self._never_electing[key]
@@ -238,6 +260,11 @@ class ReferenceEngine:
         model = self._further(sizes)
         named = [f"{variable} <= {limit}" for (_, variable), limit in model.caps.declared.items()]
         return ", ".join(named if model.network.is_growing_set else [*named, f"channel <= {model.channel}"])
+
+
+def _has_joining_processes(model: Model) -> bool:
+    """Return whether some processes are not founders, so that it matters which processes of a type fail."""
+    return not all(are_all_founders(model, kind) for kind in model.kinds)
 
 
 # Imposing a scenario -------------------------------------------------------------------------------------------------

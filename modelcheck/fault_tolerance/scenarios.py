@@ -42,7 +42,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum
-from itertools import product
+from itertools import combinations, product
 
 from oneleader.modelcheck.liveness.needs import NO_AIDS, Aids, Attempt, Need, find_needs, list_inputs
 from oneleader.modelcheck.semantics.model import Name
@@ -219,6 +219,29 @@ def _build_scenario(classes: Sequence[tuple[Name, ...]], sides: tuple[Counts, ..
         groups.append(frozenset(group))
     down = frozenset(name for names, start in zip(classes, taken, strict=True) for name in names[start:])
     return Scenario(down, tuple(groups))
+
+
+def permute_sides(
+    protocol: Protocol, everyone: Sequence[tuple[Name, ...]], sides: Sequence[frozenset[Name]]
+) -> Iterator[tuple[frozenset[Name], ...]]:
+    """Yield every renaming of `sides` that permutes processes within their type. Ordered types are not permuted."""
+    by_kind = []
+    for kind, names in zip(protocol.kinds, everyone, strict=True):
+        own = [frozenset(name for name in side if name.kind == kind.name) for side in sides]
+        by_kind.append([tuple(own)] if kind.ordered else list(_choose_groups(names, [len(group) for group in own])))
+    for chosen in product(*by_kind):
+        yield tuple(frozenset().union(*parts) for parts in zip(*chosen, strict=True))
+
+
+def _choose_groups(names: Sequence[Name], counts: Sequence[int]) -> Iterator[tuple[frozenset[Name], ...]]:
+    """Yield every way to choose disjoint groups of the sizes `counts` from `names`."""
+    if not counts:
+        yield ()
+        return
+    for group in combinations(names, counts[0]):
+        rest = [name for name in names if name not in group]
+        for others in _choose_groups(rest, counts[1:]):
+            yield (frozenset(group), *others)
 
 
 # In words ------------------------------------------------------------------------------------------------------------

@@ -7,13 +7,14 @@ from itertools import pairwise
 
 import pytest
 
-from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine, permute_sides
+from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     Answer,
     describe_scenario,
     iter_crash_scenarios,
     iter_partition_scenarios,
+    permute_sides,
 )
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.overrides import parse_faults

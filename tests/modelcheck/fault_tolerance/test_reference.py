@@ -292,3 +292,24 @@ def test_scenario_states_are_closed_under_successors() -> None:
             for state in states:
                 for after in search._following(impose_scenario(model, state, side)):
                     assert isinstance(after, ElectionOutcome) or after.state in all_imposed
+
+
+ONLY_FOUNDERS_LEAD = """\
+protocol only_founders_lead
+process node:
+    durable members: set of node = founders
+    durable term: nat = 0
+    leads: bool = false
+action stand if self in members:
+    term := term + 1
+    leads := true
+leader if leads with token term
+faults: crash
+"""
+
+
+def test_crash_of_a_founder_is_checked_too() -> None:
+    protocol, _ = check(Source("p.elect", ONLY_FOUNDERS_LEAD))
+    engine = ReferenceEngine(protocol, check_from("2 nodes, 1 founders, term <= 1", protocol, "test").rows[0])
+    answers = [engine(protocol, (2,), scenario).answer for scenario in iter_crash_scenarios(protocol, (2,))]
+    assert answers == [Answer.SURVIVES, Answer.DOES_NOT, Answer.DOES_NOT]
