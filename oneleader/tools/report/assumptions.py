@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from oneleader.modelcheck.liveness.fair_actions import is_promised
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.spec.environment import FAULTS, LOSSES, ProcessStep, is_covered
-from oneleader.spec.protocol import FaultKind, Protocol
+from oneleader.spec.protocol import FaultKind, PropertyKind, Protocol
 from oneleader.spec.show import show
 from oneleader.spec.time_assumptions import describe_timing
 from oneleader.tools.report.evidence import Evidence
@@ -110,6 +110,9 @@ def _describe_timing(protocol: Protocol) -> Iterator[Statement]:
     if clocks is not None:
         drifts = any(fault.kind is FaultKind.DRIFT for fault in protocol.faults)
         yield from map(state_timing, describe_timing(clocks, drifts=drifts))
+    stays = (claim for claim in protocol.properties if claim.kind is PropertyKind.STAYS and claim.quorum_of)
+    if protocol.timing.free and (names := quote_names(claim.name for claim in stays)):
+        yield state("assumption.free_timers_in_stays", names=names, timers=quote_names(protocol.timing.free))
 
 
 def state_timing(line: str) -> Statement:

@@ -3,8 +3,10 @@
 import pytest
 
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
+from oneleader.spec.source import Source
+from oneleader.spec.typecheck import check, load
 from oneleader.tools.report.assumptions import list_assumptions
+from oneleader.tools.report.wording import load_wording
 
 
 @pytest.mark.parametrize(("name", "affects_deadlines"), [("raft", False), ("hosted_lock", True)])
@@ -12,3 +14,28 @@ def test_fairness_of_timed_actions_is_disclosed_for_deadlines(name, affects_dead
     protocol, _ = load(list_builtin_specs()[name])
     (fairness,) = (fact for fact in list_assumptions(protocol) if fact.about.kind == "topic.fairness")
     assert (fairness.text.kind == "assumption.timed_fairness") is affects_deadlines
+
+
+FREE = """protocol free_timer
+process node:
+    done: bool = false
+    timer retry: 3 s
+on start:
+    reset retry
+on timeout retry:
+    done := true
+network: loss
+timed: tick 1 s, free retry
+"""
+
+
+def test_duration_of_a_free_timer_is_disclosed_for_stays_with_a_quorum():
+    without, with_stays = (
+        list_assumptions(check(Source("p.elect", FREE + claim))[0])
+        for claim in ("", "stays kept with a quorum within 1 s: done\n")
+    )
+    added = [load_wording().format(fact.text) for fact in with_stays if fact.about.kind == "topic.time"][-1]
+    assert added == "For `kept`, each `free` timer (`retry`) follows its declared duration instead."
+    # A report of an earlier release has no such statement, and must still verify.
+    earlier = [fact for fact in load_wording(2).restrict(with_stays) if fact.about.kind == "topic.time"]
+    assert earlier == [fact for fact in without if fact.about.kind == "topic.time"]
