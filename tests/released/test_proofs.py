@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
-from oneleader.tools.report.verify import ASSET, parse_report
+from oneleader.tools.report.verify import ASSET, TOTAL_SECONDS, parse_report
 from tests.modelcheck.proof.certificate.write_support import changed
 from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
@@ -125,6 +125,15 @@ def test_edited_released_report_is_rejected(old, new, tmp_path):
     html = read_report("vote_forgotten")
     assert old in html
     assert check_report(html.replace(old, new), tmp_path)[0] == 1
+
+
+@pytest.mark.parametrize(("tenths", "expected_status"), [(1, 0), (2, 1)])
+def test_total_of_the_timings_may_be_rounded_the_other_way(tenths, expected_status, tmp_path):
+    html, count = TOTAL_SECONDS.subn(
+        lambda total: f"{float(total[0]) + tenths / 10:.1f}", read_report("vote_forgotten")
+    )
+    assert count == 1
+    assert check_report(html, tmp_path)[0] == expected_status
 
 
 def add_to_the_version(report):

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from oneleader.modelcheck.base.rounding import adopt_rounding
 from oneleader.modelcheck.base.system_files import is_left_over
 from oneleader.modelcheck.proof.certificate import legacy_v2, legacy_v4
 from oneleader.modelcheck.proof.certificate.counters import rebuild_spec
@@ -37,6 +39,8 @@ from oneleader.spec.text_file import TextDecodeError, read_text
 from oneleader.spec.traversal import map_children
 from oneleader.spec.typecheck import check
 
+TOTAL_SECONDS = re.compile(r"(?<=\| )[0-9]{1,9}\.[0-9]{2}(?= \|$)", re.MULTILINE)
+"""The last cell in a row of the report's table of obligations."""
 REQUIRED_FILES = ("spec.elect", "proof.elect", "report.md")
 """The files that every certificate has, in addition to its manifest and its obligations."""
 
@@ -66,7 +70,8 @@ def verify_report(folder: Path, claimed: CertificateContents) -> Iterator[str]:
     """Check that the report matches the manifest."""
     render = legacy_v2.report_of if claimed.manifest.is_legacy else render_report
     try:
-        if read_text(folder / "report.md") != render(claimed.text):
+        stored = read_text(folder / "report.md")
+        if stored != adopt_rounding(render(claimed.text), stored, TOTAL_SECONDS):
             yield "report.md does not match the manifest"
     except (OSError, TextDecodeError):
         yield "report.md cannot be compared with the manifest"

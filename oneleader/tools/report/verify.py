@@ -21,6 +21,7 @@ from typing import Any
 import msgspec
 
 from oneleader.build_id import is_this_build
+from oneleader.modelcheck.base.rounding import adopt_rounding
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report import earlier_formulas
@@ -33,6 +34,8 @@ from oneleader.tools.report.wording import Wording, WordingError, load_wording
 DATA = re.compile(r'<script type="application/json" id="(report|measured|wording)">([^<]*)</script>')
 REPORT_DATA = re.compile(r'(?<=<script type="application/json" id="report">)[^<]*')
 CERTIFICATE = re.compile(r'<a download="[^"]*" href="data:application/x-xz;base64,([A-Za-z0-9+/=]*)">')
+TOTAL_SECONDS = re.compile(r'(?<=</b><span class="soft">)[0-9]{1,9}\.[0-9](?= s )')
+"""The sum of the timings, in the heading of their section."""
 ASSET = re.compile(
     r'(?:(?<=<style>\n)|(?<=<script type="module">\n)|(?<= id="wording">)).*?(?=</style>|</script>)', re.DOTALL
 )
@@ -233,6 +236,7 @@ def _hash_assets(html: str) -> str:
 
 def _find_edits(received: str, rendered: str) -> Iterator[str]:
     """Yield the lines in which a received page differs from the rendering of its own data."""
+    rendered = adopt_rounding(rendered, received, TOTAL_SECONDS)
     for number, (got, want) in enumerate(zip_longest(received.split("\n"), rendered.split("\n"), fillvalue=""), 1):
         if got != want:
             at = next((n for n, (a, b) in enumerate(zip(got, want, strict=False)) if a != b), 0)

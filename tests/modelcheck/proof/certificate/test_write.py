@@ -16,7 +16,12 @@ from oneleader.modelcheck.proof.certificate.consistency import is_about, verify_
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.certificate.recheck import recheck
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options
-from oneleader.modelcheck.proof.certificate.write import MANIFEST, replace_directory_atomically, save_certificate
+from oneleader.modelcheck.proof.certificate.write import (
+    MANIFEST,
+    digest,
+    replace_directory_atomically,
+    save_certificate,
+)
 from oneleader.modelcheck.proof.inferred_clauses import INFERRED_HEADING
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.source_check.background import check_source
@@ -79,6 +84,21 @@ def test_recheck_detects_modified_file(certificate: Path, name: str) -> None:
     path = certificate / name
     path.write_text(path.read_text().replace("vote", "veto", 1) + "\n")
     assert any(name in one and "hash" in one for one in rechecked(certificate).wrong)
+
+
+@pytest.mark.parametrize(("total", "holds"), [("0.14", True), ("0.15", True), ("0.17", False), ("15", False)])
+def test_total_seconds_may_be_rounded_as_by_another_python(certificate: Path, total: str, holds: bool) -> None:
+    def set_seconds(manifest: dict[str, Any]) -> None:
+        for number, obligation in enumerate(manifest["sizes"][0]["obligations"]):
+            obligation["seconds"] = 0.0 if number else 0.145
+
+    changed(certificate, set_seconds)
+    report = certificate / "report.md"
+    report.write_text(report.read_text().replace("| 0.14 |\n", f"| {total} |\n", 1))
+    assert f"| {total} |\n" in report.read_text()
+    files = {"report.md": digest(report.read_bytes())}
+    changed(certificate, lambda manifest: manifest["files"].update(files), sealed=False)
+    assert list(rechecked(certificate).wrong) == ([] if holds else ["report.md does not match the manifest"])
 
 
 def through_windows(certificate: Path) -> None:
