@@ -260,7 +260,8 @@ class SQLiteTokens:
         await asyncio.to_thread(self._advance, resource, token)
 
     def _advance(self, resource: str, token: int) -> None:
-        with contextlib.closing(sqlite3.connect(self._path, self._busy_seconds, isolation_level=None)) as connection:
+        connection = sqlite3.connect(self._path, timeout=self._busy_seconds, isolation_level=None)
+        with contextlib.closing(connection):
             connection.execute("PRAGMA synchronous = EXTRA")
             connection.execute("PRAGMA fullfsync = ON")
             if _read_token_if_any(connection, resource) != token:
