@@ -10,8 +10,6 @@ from importlib import import_module
 from pathlib import Path
 from types import ModuleType, UnionType
 
-import pytest
-
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, LIVENESS_KINDS, PropertyKind
 from tests.paths import ROOT
 
@@ -118,7 +116,6 @@ def unfinished(text: str, module: ModuleType, among: frozenset[type]) -> Iterato
     yield from walk(ast.parse(text), module.__name__.removeprefix("oneleader."))
 
 
-@pytest.mark.slow
 def test_every_match_on_union_or_enum_is_exhaustive() -> None:
     among = sums()
     found = {one for name, path in modules() for one in unfinished(path.read_text("utf-8"), import_module(name), among)}

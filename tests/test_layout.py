@@ -42,7 +42,6 @@ def test_every_source_directory_is_a_package():
     assert [directory for directory in directories if not (directory / "__init__.py").exists()] == []
 
 
-@pytest.mark.slow_except("modelcheck/semantics/model.py-oneleader.modelcheck.search.checks")
 @pytest.mark.parametrize(
     ("importer", "imported"),
     [

@@ -47,12 +47,10 @@ def test_public_name_is_documented(name):
         assert re.search(rf"`{name}\((.*?)\)`", REFERENCE)[1].replace("*, ", "").split(", ") == parameters
 
 
-@pytest.mark.slow
 def test_reference_example_runs():
     exec(python_example("reference/python-api.md"), {})
 
 
-@pytest.mark.slow
 def test_pytest_example_passes(tmp_path):
     (tmp_path / "specs").mkdir()
     shutil.copy(list_builtin_specs()["raft"], tmp_path / "specs" / "election.elect")
@@ -61,7 +59,6 @@ def test_pytest_example_passes(tmp_path):
     assert "2 passed" in run.stdout, run.stdout
 
 
-@pytest.mark.slow_for("prove")
 @pytest.mark.parametrize(
     ("call", "command"),
     [
@@ -101,7 +98,6 @@ def test_ctrl_c_propagates(monkeypatch):
         api.check(api.load(ELDEST))
 
 
-@pytest.mark.slow
 def test_certificate_round_trip(tmp_path):
     eldest = api.load(ELDEST)
     proof = api.prove(eldest, sizes=[2])
@@ -119,7 +115,6 @@ def test_violated_spec_has_no_certificate(tmp_path):
         result.write_certificate(tmp_path / "certificate")
 
 
-@pytest.mark.slow
 def test_compare_returns_each_size():
     result = api.compare(api.load("raft"), nodes=[2], bounds="term <= 1", trials=2, samples=2, jobs=1)
     assert result.answer == "complete"

@@ -41,7 +41,6 @@ def test_obstacle_is_the_reason_that_the_generator_gives(tmp_path):
     assert str(refusal.value).endswith(find_generation_obstacle(protocol))
 
 
-@pytest.mark.slow
 def test_proof_and_certificate_omit_the_guarantees(tmp_path):
     status, output = answer("prove", str(CHOOSER), "--sizes", "3", "--json", "--out", str(tmp_path / "proof"))
     assert status == 0
@@ -52,7 +51,6 @@ def test_proof_and_certificate_omit_the_guarantees(tmp_path):
     assert_golden(GOLDEN / "prove_without_node.txt", "".join([*lines[gaps : gaps + 4], lines[-1]]))
 
 
-@pytest.mark.slow
 def test_report_claims_only_what_holds_for_the_spec(tmp_path):
     assert answer("report", str(CHOOSER), "--out", str(tmp_path / "report.html"))[0] == 0
     html = (tmp_path / "report.html").read_text(encoding="utf-8")
@@ -63,14 +61,12 @@ def test_report_claims_only_what_holds_for_the_spec(tmp_path):
     assert check_report(html, tmp_path)[0] == 0
 
 
-@pytest.mark.slow
 def test_released_report_that_claims_a_guarantee_without_a_node_is_rejected(tmp_path):
     status, output = check_report(read_report("chooser", V0_3_0), tmp_path)
     assert status == 1
     assert_golden(GOLDEN / "report_without_node.txt", output)
 
 
-@pytest.mark.slow
 def test_released_certificate_holds_without_its_guarantee(tmp_path):
     folder = unpack(parse_report(read_report("chooser", V0_3_0)).certificate, tmp_path)
     assert json.loads((folder / "manifest.json").read_text(encoding="utf-8"))["guarantees"]

@@ -21,7 +21,6 @@ def threads():
         yield pool
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_time_limit_and_cancellation_affect_only_their_own_call(threads):
     raft, cancel, all_started = api.load("raft"), Event(), Barrier(3)
@@ -40,7 +39,6 @@ def test_time_limit_and_cancellation_affect_only_their_own_call(threads):
     assert isinstance(cancelled.exception(), api.CancelledError)
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_simultaneous_checks_give_the_results_of_a_single_one(threads):
     def count_states(_):
@@ -66,7 +64,6 @@ def test_compiler_is_stopped_outside_the_main_thread(ending, threads, tmp_path, 
         compiler.assert_stopped(pipe)
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")
 def test_cancelled_proof_ends_its_workers_while_another_proof_finishes(threads):
     cancel, children = Event(), set(active_children())

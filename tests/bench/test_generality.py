@@ -11,7 +11,6 @@ from bench.tables import RESULTS, read_block
 from oneleader import api
 
 
-@pytest.mark.slow_except("add_refusal")
 @pytest.mark.parametrize("rewrite", REWRITES, ids=lambda rewrite: rewrite.__name__)
 def test_rewrite_changes_some_election_and_keeps_all_valid(rewrite):
     originals = {election: load_election(election) for election in ELECTIONS}

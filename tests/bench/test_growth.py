@@ -50,7 +50,6 @@ def test_tables_mark_unfinished_searches() -> None:
     assert [cell.strip() for cell in row.split("|")[1:-1]] == ["2", "", "552", "> 9,000", "-", "", ""]
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("cc") is None, reason="there is no C compiler")
 def test_measure_starts_with_smallest_instances() -> None:
     points = measure(seconds=60, threads=1, memory=1 << 30)
@@ -61,7 +60,6 @@ def test_measure_starts_with_smallest_instances() -> None:
     ]
 
 
-@pytest.mark.slow
 def test_plot_is_deterministic(tmp_path: Path) -> None:
     for name in ("one.svg", "two.svg"):
         plot([FOUND, CUT], tmp_path / name)

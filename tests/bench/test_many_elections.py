@@ -62,7 +62,6 @@ def test_timers_that_keep_no_stable_leader_are_rejected(capsys: pytest.CaptureFi
     assert "every leader is replaced" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="needs addresses in 127.0.0.0/8, and /proc")
 def test_three_processes_hold_elections(tmp_path: Path) -> None:
     file = tmp_path / "saved.json"

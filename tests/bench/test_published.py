@@ -38,7 +38,6 @@ def test_tasks_add_up_to_trial_count() -> None:
     assert sum(task.count for task in split_into_tasks(line, 0.001)) == 1
 
 
-@pytest.mark.slow
 def test_saved_results_are_rendered_and_plotted(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     result = Result(tuple(0.1 + 0.001 * number for number in range(400)), (1,) * 300 + (2,) * 100, 0)
     found = [summarize_curve(one.name, line.name, [result]) for one in EXPERIMENTS for line in one.lines]

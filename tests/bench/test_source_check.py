@@ -20,7 +20,6 @@ def test_every_replacement_applies_to_the_source():
         assert all(original != faulty for original, faulty in source_check.edit_sources(fault).values())
 
 
-@pytest.mark.slow
 def test_every_fault_replaces_a_function():
     for fault in FAULTS.values():
         with source_check.mutate_front_end(fault) as replaced:
@@ -45,8 +44,8 @@ def test_outdated_replacement_is_rejected():
         ("loop_depends_on_order", "loop"),
         ("record_stored_under_two_keys", "two_keys"),
         ("majority_is_at_most_three", "takeover"),
-        pytest.param("option_in_next", "values", marks=pytest.mark.slow),
-        pytest.param("equality_skips_third_part", "values", marks=pytest.mark.slow),
+        ("option_in_next", "values"),
+        ("equality_skips_third_part", "values"),
     ],
 )
 def test_fault_is_caught_and_then_removed(fault, spec):
@@ -56,7 +55,6 @@ def test_fault_is_caught_and_then_removed(fault, spec):
     assert translate(spec) == correct
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", sorted(source_check.SPECS.glob("*/*.elect")), ids=lambda path: path.stem)
 def test_correct_front_end_raises_no_alarm(path):
     forms = translate(path.stem)

@@ -42,7 +42,6 @@ def test_split_rate_is_zero_without_latency_and_one_at_high_latency() -> None:
     assert closed_form(Cluster(5, 4, 0.15, 0.25, 0.1)) == pytest.approx(1.0)
 
 
-@pytest.mark.slow_except("2 of 3 up, 150-200 ms, 10 ms one way")
 @pytest.mark.parametrize("cluster", [CHAINS[1], CHAINS[4], CHAINS[6]], ids=chain_name)
 def test_simulation_agrees_with_markov_chain(cluster: Cluster) -> None:
     chain = solve_chain(cluster)

@@ -24,7 +24,6 @@ COMMANDS = sorted(path.stem for path in (ROOT / "bench").glob("*.py") if "__main
 SUBPROCESSES = {"search": "explorer", "proof_parts": "proofs", "lease_service": "lease_failover"}
 """Modules that are not benchmarks, each with a benchmark that runs it as a child process."""
 BENCHMARKS = [name for name in COMMANDS if name not in (*SUBPROCESSES, "readme")]  # `readme` measures nothing
-FAST = {"intervals", "kept", "lateness", "lease_ratio", "simulation", "traces"}
 TIMEOUT_SECONDS = 600
 
 needs_linux = pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
@@ -68,14 +67,10 @@ def test_every_benchmark_has_a_tiny_run() -> None:
     assert set(SUBPROCESSES.values()) <= set(RUNS)
 
 
-@pytest.mark.slow_except("lateness")
 @needs_compiler
 @pytest.mark.parametrize(
     "name",
-    [
-        pytest.param(name, marks=[*REQUIREMENTS.get(name, ()), *(() if name in FAST else (pytest.mark.slow,))])
-        for name in BENCHMARKS
-    ],
+    [pytest.param(name, marks=REQUIREMENTS.get(name, ())) for name in BENCHMARKS],
 )
 def test_benchmark_runs_at_a_tiny_size(name: str, tmp_path: Path) -> None:
     if name == "broken_links" and not can_break_links():

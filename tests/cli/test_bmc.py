@@ -24,7 +24,6 @@ CLEAN, VIOLATED, BAD_INPUT, UNKNOWN = 0, 1, 2, 3
 run = partial(run_cli, cwd=ROOT)
 
 
-@pytest.mark.slow
 def test_bmc_clean_result_states_its_depth_bound() -> None:
     done = run("bmc", RAFT, "--depth", "3")
     assert done.returncode == CLEAN
@@ -36,7 +35,6 @@ def test_bmc_clean_result_states_its_depth_bound() -> None:
     assert done.stderr == ""
 
 
-@pytest.mark.slow
 def test_bmc_prints_and_saves_shortest_counterexample(tmp_path: Path) -> None:
     saved = tmp_path / "trace.json"
     done = run("bmc", BROKEN, "--trace", str(saved))
@@ -48,7 +46,6 @@ def test_bmc_prints_and_saves_shortest_counterexample(tmp_path: Path) -> None:
     assert "one_leader_per_token is false after step 2" in replayed.stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", ["json", "svg"])
 def test_bmc_supports_other_output_formats(form: str) -> None:
     done = run("bmc", BROKEN, "--format", form)
@@ -57,7 +54,6 @@ def test_bmc_supports_other_output_formats(form: str) -> None:
     assert "no bound on terms" not in done.stdout
 
 
-@pytest.mark.slow
 def test_bmc_json_includes_counterexample() -> None:
     done = run("bmc", BROKEN, "--json")
     found = json.loads(done.stdout)
@@ -65,7 +61,6 @@ def test_bmc_json_includes_counterexample() -> None:
     assert (found["answer"], found["clean_steps"], len(found["counterexample"]["steps"])) == ("violated", 1, 2)
 
 
-@pytest.mark.slow
 def test_bmc_applies_size_network_fault_and_property_options() -> None:
     done = run(
         "bmc", RAFT, "--within", "2, 4 nodes", "--depth", "2", "--network", "reliable", "--faults", "crash up to 1",
@@ -97,14 +92,12 @@ def test_bmc_rejects_invalid_options(arguments: tuple[str, ...], said: str) -> N
     assert done.stdout == ""
 
 
-@pytest.mark.slow
 def test_bmc_failed_induction_is_unknown() -> None:
     done = run("bmc", RAFT, "--depth", "0", "--induction")
     assert done.returncode == UNKNOWN
     assert "no violation within 0 steps, and no proof by k-induction up to k = 1" in done.stdout
 
 
-@pytest.mark.slow
 def test_bmc_time_limit_gives_unknown() -> None:
     done = run("bmc", RAFT, "--depth", "100", "--time", "1")
     assert done.returncode == UNKNOWN
@@ -113,7 +106,6 @@ def test_bmc_time_limit_gives_unknown() -> None:
     )
 
 
-@pytest.mark.slow
 def test_bmc_without_z3_prints_install_hint(tmp_path: Path) -> None:
     (tmp_path / "z3.py").write_text("raise ImportError('there is none')\n", encoding="utf-8")
     done = run_cli_process("bmc", RAFT, cwd=ROOT, env={"PYTHONPATH": f"{tmp_path}{os.pathsep}{PYTHONPATH}"})
@@ -121,7 +113,6 @@ def test_bmc_without_z3_prints_install_hint(tmp_path: Path) -> None:
     assert "pip install ." in done.stderr
 
 
-@pytest.mark.slow
 def test_bmc_exits_cleanly_on_interrupt() -> None:
     running = subprocess.Popen(
         cli_command("bmc", RAFT, "--depth", "100", "--progress"),

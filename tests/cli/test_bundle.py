@@ -45,7 +45,6 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder / MADE
 
 
-@pytest.mark.slow
 def test_bundle_is_reproducible(wheel: Path, tmp_path: Path) -> None:
     copied = tmp_path / "elsewhere" / "raft.elect"
     copied.parent.mkdir()
@@ -55,7 +54,6 @@ def test_bundle_is_reproducible(wheel: Path, tmp_path: Path) -> None:
     assert (tmp_path / MADE).read_bytes() == wheel.read_bytes()
 
 
-@pytest.mark.slow
 def test_wheel_metadata_names_the_spec(wheel: Path) -> None:
     sha256 = hashlib.sha256((ROOT / RAFT).read_bytes()).hexdigest()
     with zipfile.ZipFile(wheel) as archive:
@@ -81,7 +79,6 @@ def test_wheel_dependencies_match_runtime() -> None:
         assert project["optional-dependencies"][extra] == [EXTRAS[extra]]
 
 
-@pytest.mark.slow
 def test_default_version_includes_spec_hash(tmp_path: Path) -> None:
     sha256 = hashlib.sha256((ROOT / "spec/protocols/lock_service.elect").read_bytes()).hexdigest()
     done = bundle("spec/protocols/lock_service.elect", "--out", str(tmp_path), "--quiet", "--name", "our.Locks")
@@ -118,7 +115,6 @@ def test_bundle_rejects_invalid_names(arguments: tuple[str, ...], told: str, tmp
     assert not any(tmp_path.iterdir())
 
 
-@pytest.mark.slow
 def test_bundle_rejects_invalid_output_directory(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     for out in ("file", "no/folder"):
@@ -178,7 +174,6 @@ def test_installed_wheel_cluster_fails_over_after_leader_kill(installed: Path, t
         assert cluster.stop() == [0, 0, 0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [None, "raft-election"])
 def test_upgrade_wheel_reports_a_changed_name(name: str | None, tmp_path: Path) -> None:
     options = ("--upgrades", "raft", "--within", "2 nodes, term <= 1", *(("--name", name) if name else ()))

@@ -62,7 +62,6 @@ def left(pid: int, folder: Path) -> list[str]:
     return [*folders, *(line for line in commands if str(folder) in line)]
 
 
-@pytest.mark.slow_for("2")
 @pytest.mark.parametrize("seed", [1, 2])
 def test_chaos_run_has_no_split_brain(tmp_path: Path, seed: int) -> None:
     disks = "limits" if sys.platform == "linux" else "sound"
@@ -92,7 +91,6 @@ def test_only_a_pause_excuses_an_overlap(first_log, explained, problem_count):
     assert (count, len(problems)) == (explained, problem_count)
 
 
-@pytest.mark.slow
 def test_chaos_with_lost_disks_has_no_split_brain(tmp_path):
     world = asyncio.run(suffer(Request(tmp_path, 12.0, 3, nodes=5, network="proxy", disks="sound", loses_disks=True)))
     assert judged(world).problems == []
@@ -111,7 +109,6 @@ def test_chaos_with_namespaces_and_full_disks_has_no_split_brain(tmp_path: Path)
     assert left(os.getpid(), tmp_path) == []
 
 
-@pytest.mark.slow
 def test_chaos_with_membership_and_spec_changes_has_no_split_brain(tmp_path: Path) -> None:
     disks = "limits" if sys.platform == "linux" else "sound"
     request = Request(tmp_path, 40.0, 1, nodes=5, network="proxy", disks=disks, members=True)
@@ -122,7 +119,6 @@ def test_chaos_with_membership_and_spec_changes_has_no_split_brain(tmp_path: Pat
     assert world.faults["node restarted with the other spec"] > 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mistake", ["forget_the_vote", "send_before_store", "go_on_after_a_failed_store"])
 def test_chaos_detects_injected_runtime_bug(tmp_path: Path, mistake: str) -> None:
     """By the very checks that a run without one passes."""

@@ -33,7 +33,6 @@ def forgetful(tmp_path: Path) -> str:
 # Verdicts -------------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 def test_check_reports_holds_within_bounds() -> None:
     done = run(RAFT, "--check", "quick", "--verbose")
     assert done.returncode == HOLDS
@@ -42,7 +41,6 @@ def test_check_reports_holds_within_bounds() -> None:
     assert done.stderr == ""
 
 
-@pytest.mark.slow
 def test_random_walks_report_unknown_or_violation(forgetful: str) -> None:
     asked = "--within", "3 nodes, term <= 2", "--sample"
     done = run(RAFT, *asked, "--walks", "70", "--verbose")
@@ -69,7 +67,6 @@ def test_search_resumes_from_checkpoint(tmp_path: Path) -> None:
     assert not (tmp_path / "kept").exists()
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_reduced_search_resumes_from_checkpoint(tmp_path: Path) -> None:
     asked = RAFT, "--within", "5 nodes, term <= 3", "-p", "one_leader_per_token", "--reduce-after", "5", "--json"
@@ -81,7 +78,6 @@ def test_reduced_search_resumes_from_checkpoint(tmp_path: Path) -> None:
     assert "partial order" in done["reductions"]
 
 
-@pytest.mark.slow
 def test_check_with_other_options_preserves_checkpoint(tmp_path: Path) -> None:
     asked = RAFT, "-p", "one_leader_per_token", "--resume", str(tmp_path / "kept"), "--within"
     assert run(*asked, "3 nodes, term <= 2", "--depth", "6").returncode == UNKNOWN
@@ -90,7 +86,6 @@ def test_check_with_other_options_preserves_checkpoint(tmp_path: Path) -> None:
     assert not (tmp_path / "kept").exists()
 
 
-@pytest.mark.slow
 def test_check_reports_violation(forgetful: str) -> None:
     done = run(forgetful, "--check", "quick", "--verbose")
     assert done.returncode == VIOLATED
@@ -98,14 +93,12 @@ def test_check_reports_violation(forgetful: str) -> None:
     assert "violated after " in done.stdout
 
 
-@pytest.mark.slow
 def test_unreached_reachable_property_fails_check() -> None:
     done = run(RAFT, "--within", "3 nodes, term <= 1")
     assert done.returncode == VIOLATED
     assert "a_second_term_is_led is never reached" in done.stdout
 
 
-@pytest.mark.slow
 def test_output_to_a_file_has_no_colour_and_no_progress(forgetful: str) -> None:
     for spec in (RAFT, forgetful):
         done = run(spec, "--check", "quick")
@@ -113,7 +106,6 @@ def test_output_to_a_file_has_no_colour_and_no_progress(forgetful: str) -> None:
         assert "\r" not in done.stdout + done.stderr
 
 
-@pytest.mark.slow
 def test_json_verdict_matches_exit_status(forgetful: str) -> None:
     for spec, status, answer in ((RAFT, HOLDS, "holds within bounds"), (forgetful, VIOLATED, "violated")):
         done = run(spec, "--check", "quick", "--json")
@@ -122,7 +114,6 @@ def test_json_verdict_matches_exit_status(forgetful: str) -> None:
         assert (verdict["answer"], verdict["exit_status"]) == (answer, status)
 
 
-@pytest.mark.slow
 def test_engines_agree(forgetful: str) -> None:
     found = []
     for engine in ("native", "python") if shutil.which("cc") else ("python",):
@@ -161,7 +152,6 @@ def test_spec_error_is_reported_with_location(tmp_path: Path) -> None:
     assert "^^^" in done.stderr
 
 
-@pytest.mark.slow
 def test_check_rejects_non_spec_files(tmp_path: Path) -> None:
     binary = tmp_path / "binary.elect"
     binary.write_bytes(b"protocol \xff\xfe\x00")
@@ -182,7 +172,6 @@ def test_check_rejects_non_spec_files(tmp_path: Path) -> None:
         assert str(file) in done.stderr
 
 
-@pytest.mark.slow_for("arguments6---depth: expected 0 or more")
 @pytest.mark.parametrize(
     ("arguments", "complaint"),
     [
@@ -214,7 +203,6 @@ def test_check_rejects_invalid_options(arguments: tuple[str, ...], complaint: st
     assert complaint in done.stderr
 
 
-@pytest.mark.slow_for("--faults-crash up to many---faults:1:13-^^^^-expected")
 @pytest.mark.parametrize(
     ("option", "words", "place", "carets", "help_text"),
     [
@@ -233,7 +221,6 @@ def test_unknown_word_in_option_is_underlined(option: str, words: str, place: st
     assert help_text in done.stderr
 
 
-@pytest.mark.slow
 def test_empty_option_error_shows_example() -> None:
     done = run(RAFT, "--within", "")
     assert (done.returncode, done.stdout) == (BAD_INPUT, "")
@@ -249,7 +236,6 @@ def test_check_rejects_unbounded_variable() -> None:
 # Limits ---------------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("limit", "reason"),
     [
@@ -276,7 +262,6 @@ def test_small_memory_limit_without_unit_warns(amount: str, is_doubted: bool) ->
     assert done.returncode == UNKNOWN
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_liveness_checkpoint_resumes_and_reports_its_size(tmp_path: Path) -> None:
     asked = RAFT, "--within", "5 nodes, term <= 2", "-p", "there_is_a_leader", "--resume", str(tmp_path / "kept")
@@ -291,7 +276,6 @@ def test_liveness_checkpoint_resumes_and_reports_its_size(tmp_path: Path) -> Non
 # Interruptions --------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", [pytest.param("native", marks=needs_compiler), "python"])
 def test_ctrl_c_gives_the_partial_verdict(engine: str) -> None:
     asked = cli_command("check", RAFT, "--within", LARGE, "--engine", engine, "--progress")
@@ -308,7 +292,6 @@ def test_ctrl_c_gives_the_partial_verdict(engine: str) -> None:
     assert b"Traceback" not in told
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_repeated_ctrl_c_prints_no_traceback() -> None:
     asked = cli_command("check", RAFT, "--within", LARGE, "--progress")
@@ -325,7 +308,6 @@ def test_repeated_ctrl_c_prints_no_traceback() -> None:
     assert b"Traceback" not in told
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", [(), ("--json",)])
 def test_broken_pipe_does_not_change_exit_status(form: tuple[str, ...]) -> None:
     with subprocess.Popen(
@@ -343,7 +325,6 @@ def test_broken_pipe_does_not_change_exit_status(form: tuple[str, ...]) -> None:
     assert told == b""
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="there is no /dev/full")
 def test_full_stdout_device_exits_with_2() -> None:
     with Path("/dev/full").open("w") as full:
@@ -361,14 +342,12 @@ def test_full_stdout_device_exits_with_2() -> None:
     assert done.stderr == "oneleader: standard output: No space left on device\n"
 
 
-@pytest.mark.slow
 def test_check_runs_in_any_directory_and_writes_nothing(tmp_path: Path) -> None:
     done = run(str(ROOT / RAFT), "--check", "quick", cwd=tmp_path)
     assert done.returncode == HOLDS
     assert list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.slow
 def test_property_option_rejects_inapplicable_property(tmp_path: Path) -> None:
     """Else the verdict would be that it holds."""
     spec = tmp_path / "spec.elect"
@@ -387,7 +366,6 @@ def test_property_option_rejects_inapplicable_property(tmp_path: Path) -> None:
 SPLIT = "eventually calm, weak delivery, weak timeout"
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_liveness_counterexample_is_shown_saved_and_replayed(tmp_path: Path) -> None:
     saved = tmp_path / "split.json"
@@ -402,7 +380,6 @@ def test_liveness_counterexample_is_shown_saved_and_replayed(tmp_path: Path) -> 
     assert "there_is_a_leader is violated: the goal can be postponed forever" in replayed.stdout
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_raft_liveness_holds_with_timers_apart() -> None:
     done = run(RAFT, "--within", "3 nodes, term <= 2", "--fairness", f"{SPLIT} election, timers apart", "--json")
@@ -413,7 +390,6 @@ def test_raft_liveness_holds_with_timers_apart() -> None:
     assert (leads_to["holds"], leads_to["rebased"]) == (True, ["term"])
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_liveness_is_violated_without_fairness() -> None:
     done = run(RAFT, "--within", "3 nodes, term <= 2", "--fairness", "none", "--property", "there_is_a_leader")
@@ -423,7 +399,6 @@ def test_liveness_is_violated_without_fairness() -> None:
     assert "the spec has no fairness assumption, so no step is ever required to happen" in done.stdout
 
 
-@pytest.mark.slow_for("weak delivery of votes-did you mean `vote`?")
 @pytest.mark.parametrize(
     ("words", "said"),
     [

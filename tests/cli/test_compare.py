@@ -38,7 +38,6 @@ def run_here(*arguments: str) -> tuple[int, str]:
     return done.returncode, done.stdout
 
 
-@pytest.mark.slow
 def test_compare_writes_table_plot_and_csv(tmp_path: Path) -> None:
     picture, lines_of_sizes = tmp_path / "sizes.svg", tmp_path / "sizes.csv"
     done = run(RAFT, *SEARCH, "--verbose", "--plot", str(picture), "--csv", str(lines_of_sizes))
@@ -60,7 +59,6 @@ def test_compare_writes_table_plot_and_csv(tmp_path: Path) -> None:
     assert three["partitions_survived_shapes"] == "[2] | 1"
 
 
-@pytest.mark.slow
 def test_compare_json_is_independent_of_job_count() -> None:
     def told(status: int, printed: str) -> Any:
         found = json.loads(printed)
@@ -90,7 +88,6 @@ def without_times(found: Any) -> Any:
     return [without_times(one) for one in found] if isinstance(found, list) else found
 
 
-@pytest.mark.slow
 def test_compare_reports_violated_spec() -> None:
     few = ("--bounds", "term <= 1", "--trials", "20", "--samples", "200", "--time", "100")
     status, printed = run_here(HALF, "--nodes", "4", "--verbose", *few)
@@ -100,7 +97,6 @@ def test_compare_reports_violated_spec() -> None:
     assert "VIOLATED" in printed
 
 
-@pytest.mark.slow
 def test_compare_time_limit_exits_with_3() -> None:
     status, printed = run_here(
         RAFT, "--nodes", "5", "--trials", "20", "--samples", "200", "--time", "0.2", "--no-prove", "-v"
@@ -109,7 +105,6 @@ def test_compare_time_limit_exits_with_3() -> None:
     assert "Unknown: the time limit of 0.2 s was reached." in printed
 
 
-@pytest.mark.slow
 def test_compare_reports_that_ring_never_reelects() -> None:
     status, printed = run_here(RING, "--nodes", "3", "--trials", "3", "--time", "100")
     assert status == 0
@@ -119,7 +114,6 @@ def test_compare_reports_that_ring_never_reelects() -> None:
     assert "never" in printed
 
 
-@pytest.mark.slow
 def test_compare_prove_option_proves_each_size() -> None:
     done = run(RAFT, *SMALL, "--json", "--prove")
     assert [one["proof"]["status"] for one in json.loads(done.stdout)["sizes"]] == ["proved", "proved"]
@@ -189,7 +183,6 @@ def test_compare_rejects_spec_without_check_or_leader(tmp_path: Path) -> None:
     assert "has no `leader` declaration" in done.stderr
 
 
-@pytest.mark.slow
 def test_ctrl_c_stops_compare_and_its_workers() -> None:
     process = subprocess.Popen(
         cli_command("compare", RAFT, "--trials", "1000000", "--progress", "--jobs", "2", "--json", "--no-prove"),

@@ -94,7 +94,6 @@ def test_tolerance_does_not_depend_on_messages_of_crashed_nodes():
     assert (size["crashes"]["survived"], crashes["node3",]) == (0, "does not")
 
 
-@pytest.mark.slow
 def test_default_spec_is_proved_for_all_sizes():
     done = run_cli("compare", "--json", "--trials", "20")
     result = json.loads(done.stdout)
@@ -106,7 +105,6 @@ def test_default_spec_is_proved_for_all_sizes():
     ]
 
 
-@pytest.mark.slow_except("--zones 3", "--zones 2,0,1")
 @pytest.mark.parametrize(
     "arguments",
     [

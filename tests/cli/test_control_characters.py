@@ -46,7 +46,6 @@ def run(directory: Path, *arguments: str, terminal: bool = False) -> tuple[int, 
     return process.returncode, output.decode()
 
 
-@pytest.mark.slow_except("show-holds-0-pipe")
 @pytest.mark.parametrize("terminal", [True, False], ids=["terminal", "pipe"])
 @pytest.mark.parametrize(
     ("command", "outcome", "status"), [("check", "violated", 1), ("check", "fails", 1), ("show", "holds", 0)]
@@ -81,7 +80,6 @@ def test_lean_export_has_no_control_characters(tmp_path: Path) -> None:
     assert not set((tmp_path / "odd.lean").read_text(encoding="utf-8")) & set(CONTROLS)
 
 
-@pytest.mark.slow
 def test_saved_trace_can_be_turned_into_a_page(tmp_path: Path) -> None:
     (tmp_path / NAME).write_text(write_spec("violated"), encoding="utf-8")
     assert run(tmp_path, "check", NAME, "--trace", "trace.json")[0] == 1
@@ -93,7 +91,6 @@ def test_saved_trace_can_be_turned_into_a_page(tmp_path: Path) -> None:
     assert json.loads(data[1])["text"] == write_spec("violated")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("arguments", ["demo raft --seconds 1", "compare raft --nodes 2 --trials 2 --samples 10"])
 def test_styled_commands_still_send_their_escape_sequences(arguments: str, tmp_path: Path) -> None:
     _, output = run(tmp_path, *arguments.split(), terminal=True)

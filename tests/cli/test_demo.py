@@ -53,7 +53,6 @@ def left(folder: Path) -> list[str]:
     return cwds
 
 
-@pytest.mark.slow
 def test_demo_runs_script_to_completion(tmp_path: Path) -> None:
     script = "kill leader; wait; restart all; wait; pause leader; wait; resume all; cut leader; wait; heal all"
     done = run(tmp_path, "--script", script)
@@ -69,7 +68,6 @@ def test_demo_runs_script_to_completion(tmp_path: Path) -> None:
     assert left(tmp_path) == []
 
 
-@pytest.mark.slow
 def test_demo_supports_several_process_types(tmp_path: Path) -> None:
     script = "wait; kill storage1; restart client1; restart 5; wait"
     done = run(tmp_path, "spec/protocols/lock_service.elect", "--script", script)
@@ -80,7 +78,6 @@ def test_demo_supports_several_process_types(tmp_path: Path) -> None:
     assert left(tmp_path) == []
 
 
-@pytest.mark.slow
 def test_demo_triggers_actions_needed_to_elect(tmp_path: Path) -> None:
     done = run(tmp_path, "spec/protocols/ring.elect", "--script", "wait")
     assert done.returncode == 0
@@ -88,7 +85,6 @@ def test_demo_triggers_actions_needed_to_elect(tmp_path: Path) -> None:
     assert LEADS.search(done.stdout)
 
 
-@pytest.mark.slow
 def test_demo_reports_script_timeout(tmp_path: Path) -> None:
     done = run(tmp_path, "--seconds", "0.5", "--script", "kill all; wait")
     assert done.returncode == 1
@@ -97,7 +93,6 @@ def test_demo_reports_script_timeout(tmp_path: Path) -> None:
     assert left(tmp_path) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sign", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_demo_cleans_up_when_stopped(sign: signal.Signals, tmp_path: Path) -> None:
     process = subprocess.Popen(
@@ -117,7 +112,6 @@ def test_demo_cleans_up_when_stopped(sign: signal.Signals, tmp_path: Path) -> No
     assert left(tmp_path) == []
 
 
-@pytest.mark.slow_except("arguments6-nowhere.elect")
 @pytest.mark.parametrize(
     ("arguments", "told"),
     [

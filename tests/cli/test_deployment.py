@@ -29,7 +29,6 @@ def names(folder: Path) -> set[str]:
     return {path.name for path in folder.iterdir()}
 
 
-@pytest.mark.slow
 def test_wheel_and_deployment_can_share_directory(tmp_path: Path) -> None:
     out = tmp_path / "dist"
     arguments = ("--out", str(out), "--version", "1.0", "--with-deployment", str(out))
@@ -38,7 +37,6 @@ def test_wheel_and_deployment_can_share_directory(tmp_path: Path) -> None:
     assert names(out) == FILES | {"raft_election-1.0-py3-none-any.whl"}
 
 
-@pytest.mark.slow
 def test_deployment_does_not_overwrite_user_files(tmp_path: Path) -> None:
     mine = tmp_path / "deploy" / "Dockerfile"
     mine.parent.mkdir()
@@ -50,7 +48,6 @@ def test_deployment_does_not_overwrite_user_files(tmp_path: Path) -> None:
     assert (names(mine.parent), mine.read_text(encoding="utf-8")) == ({"Dockerfile"}, "mine\n")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("folder", ["raft", "raft/deploy", "no/folder"])
 def test_invalid_deployment_directory_is_rejected(folder: str, tmp_path: Path) -> None:
     done = run("generate", "--out", str(tmp_path / "raft"), "--with-deployment", str(tmp_path / folder))
@@ -59,7 +56,6 @@ def test_invalid_deployment_directory_is_rejected(folder: str, tmp_path: Path) -
     assert names(tmp_path) == set()
 
 
-@pytest.mark.slow
 def test_generate_writes_deployment_files(tmp_path: Path) -> None:
     done = run("generate", "--out", str(tmp_path / "raft"), "--with-deployment", str(tmp_path / "deploy"))
     assert (done.returncode, done.stderr) == (0, "")

@@ -30,7 +30,6 @@ def changed(tmp_path: Path) -> Path:
     return file
 
 
-@pytest.mark.slow
 def test_diff_prints_distinguishing_trace(changed: Path) -> None:
     done = run("diff", "raft", str(changed), "--within", "3 nodes, term <= 2")
     assert done.returncode == DIFFERENT, done.stderr
@@ -39,7 +38,6 @@ def test_diff_prints_distinguishing_trace(changed: Path) -> None:
     assert "raft behaves the same until step" in done.stdout
 
 
-@pytest.mark.slow
 def test_diff_treats_renamed_spec_as_equivalent(tmp_path: Path) -> None:
     text = RAFT.read_text(encoding="utf-8").replace("answered", "heard_from")
     (tmp_path / "renamed.elect").write_text(text, encoding="utf-8")
@@ -52,7 +50,6 @@ def test_diff_treats_renamed_spec_as_equivalent(tmp_path: Path) -> None:
         assert (compared[one]["complete"], compared[one]["run"]) == (True, None)
 
 
-@pytest.mark.slow
 def test_diff_json_matches_schema(changed: Path) -> None:
     done = run("diff", "raft", str(changed), "--within", "3 nodes, term <= 2", "--observe", "all", "--json")
     found = valid("diff", done.stdout)
@@ -61,7 +58,6 @@ def test_diff_json_matches_schema(changed: Path) -> None:
     assert compared["only_new"]["run"]["instead"]
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize(
     ("arguments", "says"),
     [
@@ -79,7 +75,6 @@ def test_diff_rejects_invalid_input(arguments: tuple[str, ...], says: str) -> No
     assert done.stdout == ""
 
 
-@pytest.mark.slow
 def test_diff_time_limit_gives_unknown() -> None:
     done = run("diff", "production", "production", "--time", "0.001")
     assert done.returncode == UNKNOWN

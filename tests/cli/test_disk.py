@@ -22,7 +22,6 @@ SOME = (RAFT, "--within", "4 nodes, term <= 3", "-p", "one_leader_per_token")
 """46,066 states."""
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_search_spills_to_disk_at_memory_limit(tmp_path: Path) -> None:
     without = run(*SOME, "--memory", "500K")
@@ -35,7 +34,6 @@ def test_search_spills_to_disk_at_memory_limit(tmp_path: Path) -> None:
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_disk_search_finds_same_counterexample(tmp_path: Path) -> None:
     done = run("vote_forgotten", "--memory", "1K", "--disk", str(tmp_path), "--json")
@@ -43,7 +41,6 @@ def test_disk_search_finds_same_counterexample(tmp_path: Path) -> None:
     assert unmeasured(done.stdout) == unmeasured(run("vote_forgotten", "--json").stdout)
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_liveness_does_not_spill_to_disk(tmp_path: Path) -> None:
     done = run(RAFT, "--within", "4 nodes, term <= 3", "--memory", "500K", "--disk", str(tmp_path), "--verbose")
@@ -52,7 +49,6 @@ def test_liveness_does_not_spill_to_disk(tmp_path: Path) -> None:
     assert ["standard", "one_leader_per_token", "holds", "within", "bounds"] in map(str.split, done.stdout.splitlines())
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_disk_search_resumes_from_checkpoint(tmp_path: Path) -> None:
     asked = (*SOME, "--memory", "500K", "--disk", str(tmp_path), "--resume", str(tmp_path / "kept"), "--json")
@@ -63,7 +59,6 @@ def test_disk_search_resumes_from_checkpoint(tmp_path: Path) -> None:
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.slow
 @needs_compiler
 @pytest.mark.parametrize("end", ["Ctrl-C", "kill", "full"])
 def test_disk_files_are_removed_on_interrupt_or_full_disk(tmp_path: Path, end: str) -> None:
@@ -99,7 +94,6 @@ def test_invalid_disk_options_are_rejected(options: tuple[str, ...], said: str) 
     assert said in done.stderr
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_disk_search_restarts_from_scratch_on_in_memory_checkpoint(tmp_path: Path) -> None:
     kept = (*SOME, "--memory", "500K", "--resume", str(tmp_path / "kept"))

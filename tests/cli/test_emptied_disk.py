@@ -37,7 +37,6 @@ def answered(cluster: Nodes) -> bool | None:
     return any(2 * one["received"].get("heartbeat_ack", 0) > one["sent"].get("heartbeat", 0) for one in said) or None
 
 
-@pytest.mark.slow
 def test_wiped_node_is_alive_but_not_ready_until_it_has_rejoined(tmp_path: Path) -> None:
     with nodes(COMMAND, tmp_path) as cluster:
         leader, token = eventually(cluster.leader, "a leader")

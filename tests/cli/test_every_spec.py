@@ -61,8 +61,6 @@ def test_every_command_is_covered():
     assert {line.split()[0] for line in COMMAND_LINES} | WITHOUT_A_SPEC | WITH_A_CLUSTER == set(app.commands)
 
 
-@pytest.mark.sampled(15)
-@pytest.mark.slow
 @pytest.mark.usefixtures("quickly_compiled")
 @pytest.mark.parametrize("name", list_builtin_specs())
 def test_command_gives_a_verdict_or_a_clear_refusal(name, tmp_path, monkeypatch):

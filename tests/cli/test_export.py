@@ -19,7 +19,6 @@ NOTHING = "protocol p\nprocess node:\n    b: bool = false\naction a:\n    b := n
 run = partial(run_cli, "export", cwd=ROOT)
 
 
-@pytest.mark.slow
 def test_inductive_export_adds_files_to_plain_export(tmp_path: Path) -> None:
     plain = run(DUEL, "--to", "tla", "--out", str(tmp_path / "plain"))
     found = run(DUEL, "--to", "tla", "--inductive", "--out", str(tmp_path / "both"))
@@ -71,7 +70,6 @@ def test_inductive_export_rejects_spec_without_properties(tmp_path: Path) -> Non
     assert "no invariant to check" in done.stderr
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("to", ["murphi", "tla"])
 def test_export_omits_property_that_excludes_an_enabled_fault(to: str) -> None:
     done = run("spec/protocols/lease.elect", "--to", to)
@@ -87,7 +85,6 @@ def test_export_omits_property_that_excludes_an_enabled_fault(to: str) -> None:
     assert "one_believes" in other.stdout
 
 
-@pytest.mark.slow
 def test_timed_option_overrides_timing_and_needs_timed_spec() -> None:
     done = run(
         "spec/protocols/lease.elect", "--to", "murphi", "--faults", "drift", "--timed", "lease 30 s, drift 1 in 2"

@@ -1,4 +1,4 @@
-"""`oneleader fence postgres-proxy` between psql and a real server, which has to be installed (slow)."""
+"""`oneleader fence postgres-proxy` between psql and a real server, which has to be installed."""
 
 from __future__ import annotations
 

@@ -30,7 +30,6 @@ def files(folder: Path) -> set[str]:
     return {path.relative_to(folder).as_posix() for path in folder.rglob("*.py")}
 
 
-@pytest.mark.slow
 def test_generated_package_is_standalone(tmp_path: Path) -> None:
     out = tmp_path / "elected"
     done = run(RAFT, "--out", str(out))
@@ -63,7 +62,6 @@ def test_generated_package_is_standalone(tmp_path: Path) -> None:
     assert ran.stdout.split("\n")[:3] == ["candidate [1, 2]", "[]", "['elected']"]
 
 
-@pytest.mark.slow
 def test_generate_replaces_existing_package(tmp_path: Path) -> None:
     out = tmp_path / "elected"
     assert run(RAFT, "--out", str(out), "--quiet").returncode == DONE
@@ -75,7 +73,6 @@ def test_generate_replaces_existing_package(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["elected"]
 
 
-@pytest.mark.slow
 def test_generate_replaces_package_with_long_spec_description(tmp_path: Path) -> None:
     spec = tmp_path / "small.elect"
     said = "word " * 200
@@ -86,7 +83,6 @@ def test_generate_replaces_package_with_long_spec_description(tmp_path: Path) ->
         assert run(str(spec), "--out", str(tmp_path / "elected")).returncode == DONE
 
 
-@pytest.mark.slow
 def test_generate_tolerates_leftover_backup_directory(tmp_path: Path) -> None:
     """A run that was killed may leave one behind."""
     out = tmp_path / "elected"
@@ -96,7 +92,6 @@ def test_generate_tolerates_leftover_backup_directory(tmp_path: Path) -> None:
     assert run(RAFT, "--out", str(out), "--quiet").returncode == DONE
 
 
-@pytest.mark.slow
 def test_generate_accepts_empty_directory(tmp_path: Path) -> None:
     out = tmp_path / "elected"
     out.mkdir()
@@ -104,7 +99,6 @@ def test_generate_accepts_empty_directory(tmp_path: Path) -> None:
     assert files(out) == FILES
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("spec", ["raft", "production"])
 def test_runtime_from_omits_vendored_runtime(tmp_path: Path, spec: str) -> None:
     out = tmp_path / "elected"
@@ -130,7 +124,6 @@ def test_generate_rejects_invalid_package_name(name: str, said: str, tmp_path: P
     assert list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.slow
 def test_generate_treats_directory_with_only_ds_store_as_empty(tmp_path: Path) -> None:
     out = tmp_path / "elected"
     out.mkdir()
@@ -147,7 +140,6 @@ def test_generate_replaces_package_with_old_header(tmp_path: Path) -> None:
     assert "Generated from raft.elect by Oneleader" in (out / "messages.py").read_text(encoding="utf-8")
 
 
-@pytest.mark.slow
 def test_generate_rejects_directory_with_user_files(tmp_path: Path) -> None:
     out = tmp_path / "elected"
     out.mkdir()
@@ -160,7 +152,6 @@ def test_generate_rejects_directory_with_user_files(tmp_path: Path) -> None:
     assert {path.name for path in out.iterdir()} == {"notes.txt", "messages.py"}
 
 
-@pytest.mark.slow
 def test_generate_rejects_file_as_output_directory(tmp_path: Path) -> None:
     out = tmp_path / "elected"
     out.write_text("mine", encoding="utf-8")
@@ -181,7 +172,6 @@ def test_generate_into_read_only_directory_leaves_nothing(tmp_path: Path) -> Non
     assert list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.slow
 def test_generate_reports_unsupported_construct(tmp_path: Path) -> None:
     spec = tmp_path / "twice.elect"
     spec.write_text(
@@ -223,7 +213,6 @@ def test_old_package_is_restored_when_replacement_fails(tmp_path: Path, monkeypa
     assert (out / "messages.py").read_text(encoding="utf-8") == "# by Oneleader\n"
 
 
-@pytest.mark.slow_except("bundle")
 @pytest.mark.parametrize("command", ["generate", "bundle", "simulate", "demo"])
 def test_generate_without_jinja2_prints_install_hint(command: str, tmp_path: Path) -> None:
     (tmp_path / "jinja2.py").write_text('raise ModuleNotFoundError("No module named \'jinja2\'", name="jinja2")\n')
@@ -237,7 +226,6 @@ def test_generate_without_jinja2_prints_install_hint(command: str, tmp_path: Pat
     assert not (tmp_path / "made").exists()
 
 
-@pytest.mark.slow
 def test_spec_that_misses_an_obligation_is_generated_without_the_guarantee(tmp_path: Path) -> None:
     text = (ROOT / "spec" / "protocols" / "raft.elect").read_text(encoding="utf-8")
     (tmp_path / "mine.elect").write_text(text.replace(" if t >= term:", ":"), encoding="utf-8")

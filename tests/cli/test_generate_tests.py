@@ -20,7 +20,6 @@ from tests.support.commands import Result, run_cli, run_cli_process
 
 RAFT = "spec/protocols/raft.elect"
 OTHERS = sorted(path.stem for path in ROOT.glob("spec/protocols/*.elect") if path.stem != "raft")
-LONG = ("prevote",)
 FILES = {"conftest.py", "steps.ndjson", *(f"test_elected_{of}.py" for of in ("steps", "values", "runs"))}
 DONE, BAD_INPUT = 0, 2
 PASSED, FAILED, MISUSED = 0, 1, 4
@@ -75,7 +74,6 @@ def change(folder: Path, before: str, after: str) -> None:
     path.write_text(text.replace(before, after), encoding="utf-8")
 
 
-@pytest.mark.slow
 def test_generated_tests_pass_for_raft(raft: Path) -> None:
     assert names(raft / "tests") >= FILES
     ran = pytest_on(raft / "tests")
@@ -83,9 +81,7 @@ def test_generated_tests_pass_for_raft(raft: Path) -> None:
     assert "passed" in ran.stdout
 
 
-@pytest.mark.sampled(8)
-@pytest.mark.slow_except("production_members")
-@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name in LONG)) for name in OTHERS])
+@pytest.mark.parametrize("name", OTHERS)
 def test_generated_tests_pass_for_each_protocol(name: str, tmp_path: Path) -> None:
     spec = f"spec/protocols/{name}.elect"
     done = generate("--out", str(tmp_path / "elected"), "--with-tests", str(tmp_path / "tests"), spec=spec)
@@ -96,7 +92,6 @@ def test_generated_tests_pass_for_each_protocol(name: str, tmp_path: Path) -> No
     assert ran.returncode == PASSED, ran.stdout
 
 
-@pytest.mark.slow
 def test_generated_tests_import_only_allowed_modules(raft: Path) -> None:
     allowed = {"msgspec", "pytest", "hypothesis", "elected", *sys.stdlib_module_names}
     for path in (raft / "tests").glob("*.py"):
@@ -107,7 +102,6 @@ def test_generated_tests_import_only_allowed_modules(raft: Path) -> None:
                 assert (node.module or "").split(".")[0] in allowed
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "before", "after", "said"),
     [
@@ -129,7 +123,6 @@ def test_generated_tests_detect_mutated_package(copy: Path, file: str, before: s
     assert said in ran.stdout
 
 
-@pytest.mark.slow
 def test_generated_tests_report_missing_package(copy: Path) -> None:
     (copy / "elected").rename(copy / "elsewhere")
     ran = pytest_on(copy / "tests")
@@ -139,14 +132,12 @@ def test_generated_tests_report_missing_package(copy: Path) -> None:
     assert "Traceback" not in ran.stderr
 
 
-@pytest.mark.slow
 def test_generated_tests_fall_back_to_installed_package(copy: Path) -> None:
     (copy / "site").mkdir()
     (copy / "elected").rename(copy / "site/elected")
     assert pytest_on(copy / "tests", "-k", "steps").returncode == PASSED
 
 
-@pytest.mark.slow
 def test_generated_tests_detect_spec_hash_mismatch(copy: Path) -> None:
     path = copy / "elected/messages.py"
     path.write_text(path.read_text(encoding="utf-8").replace('SPEC_SHA256 = "', 'SPEC_SHA256 = "0'), encoding="utf-8")
@@ -155,7 +146,6 @@ def test_generated_tests_detect_spec_hash_mismatch(copy: Path) -> None:
     assert "generate the package and its tests again together" in ran.stdout
 
 
-@pytest.mark.slow
 def test_generated_tests_work_with_external_runtime_and_other_directory(tmp_path: Path) -> None:
     out, folder = tmp_path / "lib/elected", tmp_path / "a/tests"
     out.parent.mkdir()
@@ -171,7 +161,6 @@ def test_generated_tests_work_with_external_runtime_and_other_directory(tmp_path
     assert ran.returncode == PASSED, ran.stdout + ran.stderr
 
 
-@pytest.mark.slow
 def test_with_tests_does_not_overwrite_user_files(tmp_path: Path) -> None:
     mine = tmp_path / "tests/conftest.py"
     mine.parent.mkdir()
@@ -183,7 +172,6 @@ def test_with_tests_does_not_overwrite_user_files(tmp_path: Path) -> None:
     assert (names(mine.parent), mine.read_text(encoding="utf-8")) == ({"conftest.py"}, "mine = True\n")
 
 
-@pytest.mark.slow
 def test_regenerating_replaces_generated_tests_and_keeps_user_files(raft: Path, copy: Path) -> None:
     folder = copy / "tests"
     (folder / "test_mine.py").write_text("", encoding="utf-8")
@@ -213,7 +201,6 @@ def test_with_tests_rejects_invalid_directory(out: str, folder: str, said: str, 
     assert names(tmp_path) == set()
 
 
-@pytest.mark.slow
 def test_with_tests_rejects_spec_without_check(tmp_path: Path) -> None:
     spec = tmp_path / "p.elect"
     spec.write_text("protocol p\nprocess node:\n    b: bool = false\non start:\n    b := true\n", encoding="utf-8")

@@ -23,7 +23,6 @@ def write_spec(directory: Path, old: str, new: str) -> str:
     return str(path)
 
 
-@pytest.mark.slow
 def test_compare_evaluates_each_crash_with_given_values(tmp_path: Path) -> None:
     guard = "on timeout election if role != leader"
     spec = write_spec(tmp_path, guard, f"on timeout election if not may_lead:\n    reset election\n\n{guard}")
@@ -37,7 +36,6 @@ def test_compare_evaluates_each_crash_with_given_values(tmp_path: Path) -> None:
     assert size["availability"]["least"] == pytest.approx(0.99 * (1 - 0.01**2))
 
 
-@pytest.mark.slow
 def test_simulate_finds_and_replays_violation_that_depends_on_values(tmp_path: Path) -> None:
     spec = write_spec(tmp_path, "on start: ", "on start:  ")
     with Path(spec).open("a", encoding="utf-8") as file:
@@ -53,7 +51,6 @@ def test_simulate_finds_and_replays_violation_that_depends_on_values(tmp_path: P
     assert run_cli("replay", spec, trace).returncode == 0
 
 
-@pytest.mark.slow
 def test_tune_reports_default_values() -> None:
     setting = ("--start", "50 ms", "--spread", "50 ms", "--heartbeat", "20 ms")
     done = run_cli("tune", "priority", "--loss", "0", "--pauses", "none", *setting, "--json")

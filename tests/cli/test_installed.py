@@ -177,7 +177,6 @@ def test_plain_install_includes_dependencies_of_all_commands(world: World) -> No
         world.run("-m", "oneleader", command, *arguments)
 
 
-@pytest.mark.slow
 def test_sdist_has_no_duplicate_files(tmp_path: Path) -> None:
     with tarfile.open(built("sdist", tmp_path / "built")) as archive:
         names = [Path(name).name for name in archive.getnames()]

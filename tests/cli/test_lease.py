@@ -19,7 +19,6 @@ SERVERS = ("etcd", "zookeeper", "redis")
 PAUSES = 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "system", [pytest.param(name, marks=pytest.mark.external(name)) if name in SERVERS else name for name in SETTINGS]
 )

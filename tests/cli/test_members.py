@@ -21,8 +21,6 @@ from tests.paths import PYTHONPATH, ROOT
 from tests.support.commands import run_cli
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.slow
-
 SPEC = list_builtin_specs()["production_members"]
 
 

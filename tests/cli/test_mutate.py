@@ -26,7 +26,6 @@ def spec(tmp_path: Path) -> Path:
     return file
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_mutate_lists_survivors_first_with_traces(spec: Path) -> None:
     done = run_cli("mutate", str(spec), "--check", "quick")
@@ -39,7 +38,6 @@ def test_mutate_lists_survivors_first_with_traces(spec: Path) -> None:
     assert "  one_leader_per_token " in rest
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_mutate_json_has_result_for_each_mutant(spec: Path) -> None:
     done = run_cli("mutate", str(spec), "--json", "--within", "2 nodes", "--jobs", "2")
@@ -52,7 +50,6 @@ def test_mutate_json_has_result_for_each_mutant(spec: Path) -> None:
     assert {one["result"] for one in mistakes} == {"noticed", "not noticed", "no difference"}
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_mutate_time_limit_gives_unknown(spec: Path) -> None:
     done = run_cli("mutate", str(spec), "--time", "0.01")
@@ -60,7 +57,6 @@ def test_mutate_time_limit_gives_unknown(spec: Path) -> None:
     assert "time ran out" in done.stdout  # before any mutant was generated or checked
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize(
     ("arguments", "description"),
     [
@@ -78,7 +74,6 @@ def test_mutate_rejects_invalid_options(arguments: tuple[str, ...], description:
     assert done.stdout == ""
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_ctrl_c_stops_mutate_with_partial_results(spec: Path, tmp_path: Path) -> None:
     cache = tmp_path / "cache"

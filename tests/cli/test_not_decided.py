@@ -78,7 +78,6 @@ def test_total_time_stops_every_check_and_reports_each(spec, monkeypatch):
         assert "time limit" in verdict["reason"]
 
 
-@pytest.mark.slow
 def test_total_time_stops_a_native_search():
     status, output = answer("check raft --within '9 nodes, term <= 9' --total-time 3 --json")
     assert (status, json.loads(output)["answer"]) == (3, "unknown")

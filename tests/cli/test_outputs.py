@@ -46,7 +46,6 @@ def test_write_whole_writes_to_character_device() -> None:
     os.close(terminal)
 
 
-@pytest.mark.slow
 def test_writing_to_redirected_stdout_keeps_earlier_output(tmp_path: Path) -> None:
     """As with `--out /dev/stdout > file`."""
     out, stdout = tmp_path / "out", tmp_path / "stdout"

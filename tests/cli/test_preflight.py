@@ -16,7 +16,6 @@ from tests.support.commands import run_cli
 BROKEN = ROOT / "spec" / "broken"
 
 
-@pytest.mark.slow_except("raft")
 @needs_compiler
 @pytest.mark.parametrize("name", ["production", "raft", "lease"])
 def test_preflight_has_no_warnings_for_deployable_specs(name: str) -> None:
@@ -57,7 +56,6 @@ leader if leads with token 1
 """
 
 
-@pytest.mark.slow_for("bundle")
 @pytest.mark.parametrize("command", ["generate", "bundle"])
 def test_output_for_unsafe_spec_ends_with_the_violation(command, tmp_path):
     (tmp_path / "mine.elect").write_text(f"{UNSAFE_WITH_TWO_NODES}check quick: 2 nodes\n")

@@ -18,7 +18,6 @@ RAFT = str(ROOT / "spec" / "protocols" / "raft.elect")
 run = partial(run_cli, cwd=ROOT)
 
 
-@pytest.mark.slow_for("arguments6-README.md: Not a directory")
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
@@ -48,7 +47,6 @@ def test_prove_rejects_invalid_input(arguments: tuple[str, ...], said: str) -> N
     assert "Traceback" not in found.stderr
 
 
-@pytest.mark.slow
 def test_interrupting_a_search_leaves_no_traceback() -> None:
     command = cli_command("prove", RAFT, "--fresh", "--progress")
     with subprocess.Popen(command, stderr=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT) as process:
@@ -63,7 +61,6 @@ def test_interrupting_a_search_leaves_no_traceback() -> None:
     assert "Traceback" not in rest
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("missing", ["z3", "pysat"])
 def test_missing_solver_is_reported_before_proving(missing: str, tmp_path: Path) -> None:
     (tmp_path / f"{missing}.py").write_text("raise ImportError\n")
@@ -77,7 +74,6 @@ def test_missing_solver_is_reported_before_proving(missing: str, tmp_path: Path)
     assert not (tmp_path / "certificate").exists()
 
 
-@pytest.mark.slow
 def test_violated_spec_writes_no_certificate(tmp_path: Path) -> None:
     spec = str(ROOT / "spec" / "broken" / "vote_forgotten.elect")
     found = run("prove", spec, "--out", str(tmp_path / "certificate"), "--quiet")
@@ -86,7 +82,6 @@ def test_violated_spec_writes_no_certificate(tmp_path: Path) -> None:
     assert not (tmp_path / "certificate").exists()
 
 
-@pytest.mark.slow
 def test_partial_proof_writes_no_certificate(tmp_path: Path) -> None:
     spec = tmp_path / "part.elect"
     spec.write_text(
@@ -99,7 +94,6 @@ def test_partial_proof_writes_no_certificate(tmp_path: Path) -> None:
     assert not (tmp_path / "certificate").exists()
 
 
-@pytest.mark.slow
 def test_invariant_in_spec_skips_inference() -> None:
     spec = ROOT / "tests" / "modelcheck" / "proof" / "raft_with_invariant.elect"
     found = run("prove", str(spec), "--sizes", "3,any", "--progress")
@@ -108,7 +102,6 @@ def test_invariant_in_spec_skips_inference() -> None:
     assert "candidates" not in found.stderr
 
 
-@pytest.mark.slow
 def test_counterexample_to_induction_is_shown_as_unknown(tmp_path: Path) -> None:
     text = (ROOT / "tests" / "modelcheck" / "proof" / "raft_with_invariant.elect").read_text()
     weak = text.replace("n != o and n.term <= t implies n.voted_for == o", "n != o implies t <= n.term")
@@ -122,7 +115,6 @@ def test_counterexample_to_induction_is_shown_as_unknown(tmp_path: Path) -> None
     assert "raft: unknown" in found.stdout
 
 
-@pytest.mark.slow
 def test_inferred_proof_rechecks_and_its_spec_is_reusable(tmp_path: Path) -> None:
     spec, folder = str(ROOT / "spec" / "protocols" / "raft.elect"), str(tmp_path / "certificate")
     found = run("prove", spec, "--sizes", "any", "--out", folder, "--quiet")
@@ -136,8 +128,6 @@ def test_inferred_proof_rechecks_and_its_spec_is_reusable(tmp_path: Path) -> Non
     assert run("prove", again, "--no-search", "--sizes", "any", "--quiet").returncode == 0
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", PROVED)
 def test_builtin_protocols_are_proved_for_every_size(protocol: str, tmp_path: Path) -> None:
     """The others rest on how late a message may be, of which there is no proof for any number of processes."""
@@ -151,7 +141,6 @@ def test_builtin_protocols_are_proved_for_every_size(protocol: str, tmp_path: Pa
     assert run("prove", again, "--no-search", "--sizes", "any", "--quiet").returncode == 0
 
 
-@pytest.mark.slow
 def test_viewstamped_is_proved_for_three_to_five_replicas() -> None:
     """Whose turn it is, is a sum, which is not covered for any number of replicas."""
     found = run("prove", "viewstamped", "--sizes", "3,4,5", "--quiet")
@@ -166,7 +155,6 @@ invariant who_led_leads: forall n led with t: n.is_leader
 """
 
 
-@pytest.mark.slow
 def test_prove_uses_clauses_from_file(tmp_path: Path) -> None:
     (tmp_path / "my.invariant").write_text(CLAUSES, encoding="utf-8")
     folder = str(tmp_path / "certificate")
@@ -178,7 +166,6 @@ def test_prove_uses_clauses_from_file(tmp_path: Path) -> None:
     assert checked.returncode == 0, checked.stdout
 
 
-@pytest.mark.slow_except("safety nothing: true-may contain only `invariant` and `define` declarations")
 @pytest.mark.parametrize(
     ("clauses", "said"),
     [
@@ -195,14 +182,12 @@ def test_prove_rejects_invalid_clauses_file(clauses: str, said: str, tmp_path: P
     assert said in found.stderr
 
 
-@pytest.mark.slow
 def test_invariant_search_timeout_is_reported() -> None:
     done = run("prove", RAFT, "--sizes", "3", "--search-time", "0.001", "--quiet", "--fresh")
     assert done.returncode == 3
     assert "ran out of time. Allow more with --search-time" in done.stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("sizes", "status"), [("3", 0), ("3,4", 1)])
 def test_violation_counts_only_with_a_requested_size(sizes, status):
     result = run("prove", "half_is_enough", "--sizes", sizes, "--quiet")

@@ -12,8 +12,6 @@ from tests.modelcheck.refinement.verdict_support import CORE, FULL
 from tests.paths import ROOT
 from tests.support.commands import Result, run_cli
 
-pytestmark = pytest.mark.slow
-
 
 def run(folder: Path, full: str, *more: str) -> Result:
     for name, text in (("core", CORE), ("full", full)):

@@ -54,7 +54,6 @@ def test_report_check_accepts_original_and_rejects_forgery(tmp_path: Path) -> No
     assert "restarts" in forged.stdout
 
 
-@pytest.mark.slow
 def test_report_check_rejects_a_certificate_from_another_build(tmp_path: Path) -> None:
     """Such a certificate is compared less strictly, which would let an edited one into this build's report."""
     (tmp_path / "one_vote.elect").write_text(SPEC)
@@ -98,7 +97,6 @@ def test_report_defaults_to_production(monkeypatch: pytest.MonkeyPatch) -> None:
         report(ReportOptions())
 
 
-@pytest.mark.slow
 def test_report_for_violated_spec_exits_with_1(tmp_path: Path) -> None:
     found = run("half_is_enough", "--format", "md", "--out", str(tmp_path / "found"))
     assert found.returncode == 1, found.stderr

@@ -112,7 +112,6 @@ def counting(tmp_path: Path) -> str:
     return str(tmp_path / "counting.elect")
 
 
-@pytest.mark.slow
 @needs_compiler
 @pytest.mark.parametrize(
     ("asked", "until"),
@@ -138,14 +137,12 @@ def test_resumed_command_matches_uninterrupted_run(
     assert second.figures == commands.plain(*asked, "--json").figures
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_resumed_mutate_matches_uninterrupted_run(commands: Commands, counting: str) -> None:
     asked = "mutate", counting, "--json", "--jobs", "1"
     assert commands.goes_on(*asked, until=(SIGINT, 8)).figures == commands.plain(*asked).figures
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_resume_retries_timed_out_mutants(commands: Commands, counting: str) -> None:
     asked = "mutate", counting, "--json", "--jobs", "1", "--check", "few"
@@ -154,7 +151,6 @@ def test_resume_retries_timed_out_mutants(commands: Commands, counting: str) -> 
     assert commands.resumed(*asked).figures == commands.plain(*asked).figures
 
 
-@pytest.mark.slow
 @needs_compiler
 @pytest.mark.parametrize("command", ["diff", "upgrade"])
 def test_search_stopped_by_time_limit_resumes(commands: Commands, command: str) -> None:
@@ -166,7 +162,6 @@ def test_search_stopped_by_time_limit_resumes(commands: Commands, command: str) 
     assert not commands.folder.exists()
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_report_and_report_check_resume(commands: Commands, counting: str) -> None:
     report = str(commands.here / "report.html")
@@ -174,14 +169,12 @@ def test_report_and_report_check_resume(commands: Commands, counting: str) -> No
     assert "the report holds" in commands.goes_on("report", "--check", report, until=(SIGINT, 30)).shown
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_upgrade_check_in_generate_resumes(commands: Commands) -> None:
     asked = "generate", "prevote", "--upgrades", "raft", "--within", "2 nodes, term <= 1"
     assert commands.goes_on(*asked, "--out", str(commands.here / "elector"), until=(SIGINT, 1)).status == HOLDS
 
 
-@pytest.mark.slow
 def test_prove_and_recheck_resume_and_reject_untrusted_checkpoints(commands: Commands, counting: str) -> None:
     certificate = str(commands.here / "certificate")
     asked = "prove", counting, "--sizes", "3", "--no-search", "--out", certificate
@@ -210,7 +203,6 @@ def test_prove_and_recheck_resume_and_reject_untrusted_checkpoints(commands: Com
     assert "is inside the certificate" in inside.told
 
 
-@pytest.mark.slow
 def test_checkpoint_is_keyed_by_spec_version_command_and_options(commands: Commands) -> None:
     assert commands.resumed("prove", "ring", "--on", "nowhere").status == BAD_INPUT
     assert not commands.folder.exists()

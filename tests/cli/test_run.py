@@ -56,7 +56,6 @@ def test_run_evicts_oldest_nodes_unless_they_are_running(tmp_path: Path, monkeyp
     assert set((tmp_path / "nodes").iterdir()) == {running, recent, new}
 
 
-@pytest.mark.slow
 def test_run_requires_command_after_double_dash() -> None:
     done = run_cli("run", "node.toml", cwd=ROOT)
     assert done.returncode == 2

@@ -3,8 +3,6 @@
 import signal
 import subprocess
 
-import pytest
-
 from tests.compiler import needs_compiler
 from tests.modelcheck.native.blocked_compiler import BlockedCompiler
 from tests.support.commands import cli_command, cli_environment
@@ -24,7 +22,6 @@ def terminate_after(process, words):
     assert process.wait() == TERMINATED
 
 
-@pytest.mark.slow
 def test_sigterm_stops_the_compiler_and_removes_its_directory(tmp_path, monkeypatch):
     compiler = BlockedCompiler(tmp_path, monkeypatch)
     with start("check", "vote_forgotten") as process, compiler.started() as pipe:
@@ -33,7 +30,6 @@ def test_sigterm_stops_the_compiler_and_removes_its_directory(tmp_path, monkeypa
     assert not list(compiler.cache.glob("compiling-*"))
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_sigterm_during_a_search_removes_the_temporary_cache(tmp_path):
     unusable = {"ONELEADER_CACHE": "/dev/null/cache", "TMPDIR": str(tmp_path)}

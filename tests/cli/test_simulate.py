@@ -36,7 +36,6 @@ VALIDATOR = Draft202012Validator(SCHEMAS["simulate.schema.json"], registry=REGIS
 run = partial(run_cli, "simulate", cwd=ROOT)
 
 
-@pytest.mark.slow
 def test_simulate_passes_correct_spec() -> None:
     done = run(RAFT, "--runs", "8", "--within", "5 nodes", "--seconds", "4", "--drift", "0.01")
     assert (done.returncode, done.stderr) == (0, "")
@@ -47,14 +46,12 @@ def test_simulate_passes_correct_spec() -> None:
     assert "only samples runs" in lines[-1]
 
 
-@pytest.mark.slow
 def test_simulate_reports_when_no_leader_was_elected() -> None:
     """A run that is over before the first timer fires."""
     seconds = ("--seconds", "0.01", "--runs", "1", "--faults", "none")
     assert "no leader was ever elected" in run(RAFT, *seconds).stdout
 
 
-@pytest.mark.slow
 def test_simulate_prints_replayable_counterexample(tmp_path: Path) -> None:
     saved = tmp_path / "trace.json"
     done = run(*WRONG, "--every", "150 ms", "--trace", str(saved))
@@ -77,7 +74,6 @@ def test_simulate_prints_replayable_counterexample(tmp_path: Path) -> None:
     assert "one_leader_per_token is false at the end" in replayed.stdout
 
 
-@pytest.mark.slow
 def test_simulate_result_is_independent_of_job_count() -> None:
     def told(*more: str) -> Any:
         found = json.loads(run(*WRONG, "--json", *more).stdout)
@@ -91,7 +87,6 @@ def test_simulate_result_is_independent_of_job_count() -> None:
     assert again["wrong"] == one["wrong"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("arguments", [WRONG, (RAFT, "--runs", "3"), (RAFT, "--faults", "lie", "--runs", "20")])
 def test_simulate_json_matches_schema(arguments: tuple[str, ...]) -> None:
     done = run(*arguments, "--json")
@@ -102,7 +97,6 @@ def test_simulate_json_matches_schema(arguments: tuple[str, ...]) -> None:
         assert found["wrong"]["refused"]["reason"] == "the step leads to a different state"
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
@@ -134,7 +128,6 @@ def test_simulate_rejects_invalid_options(arguments: tuple[str, ...], said: str)
     assert done.stdout == ""
 
 
-@pytest.mark.slow
 def test_ctrl_c_stops_simulate_and_its_workers() -> None:
     process = subprocess.Popen(
         cli_command("simulate", RAFT, "--runs", "1000000", "--progress"),
@@ -157,7 +150,6 @@ def test_ctrl_c_stops_simulate_and_its_workers() -> None:
         os.killpg(process.pid, 0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("more", "why"),
     [
@@ -171,7 +163,6 @@ def test_simulate_rejects_inapplicable_membership_and_upgrade_options(more: tupl
     assert (done.returncode, why in done.stderr) == (2, True), done.stderr
 
 
-@pytest.mark.slow
 def test_simulate_runs_upgrades_with_parallel_jobs() -> None:
     done = run("production", "--upgrades", RAFT, "--runs", "2", "--jobs", "2", "--json")
     said = json.loads(done.stdout)

@@ -14,7 +14,6 @@ from tests.support.commands import cli_command
 BROKEN = ROOT / "spec" / "broken" / "vote_forgotten.elect"
 
 
-@pytest.mark.slow_except("show-0")
 @pytest.mark.parametrize(("command", "status"), [("check", 1), ("show", 0)])
 def test_output_is_ascii_on_ascii_terminal(command: str, status: int, tmp_path: Path) -> None:
     spec = tmp_path / "accented.elect"

@@ -14,7 +14,6 @@ RAFT = ROOT / "spec" / "protocols" / "raft.elect"
 DONE, DIFFERENT, BAD_INPUT = 0, 1, 2
 
 
-@pytest.mark.slow
 def test_fmt_rewrites_and_reports_unformatted_files(tmp_path: Path) -> None:
     untidy, tidy = tmp_path / "untidy.elect", tmp_path / "tidy.elect"
     untidy.write_text("protocol  a\nnetwork:loss,reordering\n", encoding="utf-8")
@@ -33,7 +32,6 @@ def test_fmt_check_changes_nothing_and_fails(tmp_path: Path) -> None:
     assert (tmp_path / "a.elect").read_text(encoding="utf-8") == "protocol  a\n"
 
 
-@pytest.mark.slow
 def test_fmt_check_passes_builtin_specs() -> None:
     specs = [str(path) for folder in ("protocols", "broken") for path in (ROOT / "spec" / folder).glob("*.elect")]
     done = run_cli("fmt", "--check", *specs, cwd=ROOT)
@@ -41,7 +39,6 @@ def test_fmt_check_passes_builtin_specs() -> None:
     assert dict(line.rsplit(maxsplit=1) for line in done.stdout.splitlines()) == dict.fromkeys(specs, "unchanged")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", [("", "utf-8", "\n"), ("\ufeff", "utf-8", "\r\n"), ("\ufeff", "utf-16-le", "\r\n")])
 def test_fmt_preserves_encoding_bom_and_line_endings(tmp_path: Path, form: tuple[str, str, str]) -> None:
     mark, encoding, line_end = form
@@ -52,7 +49,6 @@ def test_fmt_preserves_encoding_bom_and_line_endings(tmp_path: Path, form: tuple
     assert run_cli("fmt", "--check", "a.elect", cwd=tmp_path).returncode == DONE
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("content", [b"protocol a", b"\n\nprotocol a  \n", b"protocol a\n\r\n"])
 def test_fmt_removes_editor_artifacts(tmp_path: Path, content: bytes) -> None:
     (tmp_path / "a.elect").write_bytes(content)
@@ -75,7 +71,6 @@ def test_fmt_skips_invalid_files_and_formats_the_rest(tmp_path: Path) -> None:
     assert (tmp_path / "right.elect").read_text(encoding="utf-8") == "protocol a\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", ["fmt", "show"])
 def test_unreadable_files_are_reported(tmp_path: Path, command: str) -> None:
     (tmp_path / "binary.elect").write_bytes(b"protocol \xff\n")
@@ -86,7 +81,6 @@ def test_unreadable_files_are_reported(tmp_path: Path, command: str) -> None:
         assert "Traceback" not in done.stderr
 
 
-@pytest.mark.slow
 def test_new_writes_formatted_starter_spec(tmp_path: Path) -> None:
     done = run_cli("new", "lighthouse", cwd=tmp_path)
     assert (done.returncode, done.stdout) == (

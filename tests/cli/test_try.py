@@ -38,7 +38,6 @@ def running(*arguments: str, folder: Path, server: str = "kubernetes") -> subpro
     )
 
 
-@pytest.mark.slow
 def test_try_passes_correct_elector(tmp_path: Path) -> None:
     command = running("--schedule", "busy", "--json", "--", sys.executable, str(ELECTORS / "right.py"), folder=tmp_path)
     printed, problems = command.communicate(timeout=200)
@@ -126,7 +125,6 @@ def test_try_rejects_invalid_options(arguments: list[str], said: str) -> None:
     assert said in result.output
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize(
     ("server", "arguments", "said"),
     [

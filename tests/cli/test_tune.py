@@ -35,7 +35,6 @@ HARMLESS = ("--loss", "0", "--pauses", "none", "--start", "50 ms", "--spread", "
 run = partial(run_cli, "tune", cwd=ROOT)
 
 
-@pytest.mark.slow
 def test_tune_writes_json_csv_and_plot(tmp_path: Path) -> None:
     rows_file, picture = tmp_path / "all.csv", tmp_path / "all.svg"
     done = run(RAFT, *HARMLESS, "--json", "--csv", str(rows_file), "--plot", str(picture))
@@ -64,7 +63,6 @@ def test_tune_writes_json_csv_and_plot(tmp_path: Path) -> None:
     assert "recommended" in text
 
 
-@pytest.mark.slow
 def test_tune_is_deterministic_and_writes_text_and_png(tmp_path: Path) -> None:
     text = run(RAFT, *HARMLESS, "--json").stdout
     assert run(RAFT, *HARMLESS, "--json", "--jobs", "1").stdout == text
@@ -77,7 +75,6 @@ def test_tune_is_deterministic_and_writes_text_and_png(tmp_path: Path) -> None:
     assert (tmp_path / "all.png").read_bytes().startswith(b"\x89PNG")
 
 
-@pytest.mark.slow
 def test_default_timers_are_within_the_default_limit() -> None:
     request, protocol = TuneOptions(), api.load("production")
     parameters, (default, *_) = _plan_sweep(protocol, request)
@@ -88,14 +85,12 @@ def test_default_timers_are_within_the_default_limit() -> None:
     assert 0 < measurement.false_elections.per_day.high <= request.false_elections
 
 
-@pytest.mark.slow
 def test_tune_rejects_spec_without_timers() -> None:
     done = run("spec/protocols/ring.elect")
     assert (done.returncode, done.stdout) == (2, "")
     assert done.stderr == "oneleader: spec/protocols/ring.elect: the spec has no timers to tune\n"
 
 
-@pytest.mark.slow
 def test_tune_reports_safety_violation_in_trial() -> None:
     half = "spec/broken/half_is_enough.elect"
     done = run(half, "--within", "4 nodes", "--start", "20 ms", "--spread", "5 ms", "--loss", "0.3", "--jobs", "2")
@@ -104,7 +99,6 @@ def test_tune_reports_safety_violation_in_trial() -> None:
     assert done.stderr.endswith("; run `oneleader check` for a counterexample\n")
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="signals are not like this there")
 def test_ctrl_c_stops_tune_and_writes_nothing(tmp_path: Path) -> None:
     plot = tmp_path / "all.svg"

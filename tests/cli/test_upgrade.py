@@ -44,7 +44,6 @@ def changed(cluster: Nodes, token: int, command: tuple[str, ...], protocol: str)
     return newest
 
 
-@pytest.mark.slow
 def test_rolling_upgrade_and_rollback_keep_tokens_increasing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONPATH", f"{tmp_path}:{PYTHONPATH}")
     newer, older = (
@@ -70,7 +69,6 @@ def specs(tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.slow
 def test_unsafe_upgrade_trace_is_saved_with_its_spec(specs: Path) -> None:
     found = oneleader(specs, "upgrade", "old.elect", "new.elect", "--trace", "run.json")
     assert (found.returncode, "old -> new: unsafe for a rolling upgrade" in found.stdout) == (1, True), found.stderr
@@ -78,7 +76,6 @@ def test_unsafe_upgrade_trace_is_saved_with_its_spec(specs: Path) -> None:
     assert again.returncode == 0 and "runs votes -> choices" in again.stdout, again.stderr
 
 
-@pytest.mark.slow
 def test_upgrade_json_matches_schema(specs: Path) -> None:
     begin = ("--begin", "choice = voted_for", "--begin", "voted_for = choice")
     for more, status in ((begin, 0), ((), 1)):
@@ -88,7 +85,6 @@ def test_upgrade_json_matches_schema(specs: Path) -> None:
         assert (said["exit_status"], said["stopped"] is None) == (status, status == 0)
 
 
-@pytest.mark.slow_for("new-more3-2-nobody")
 @pytest.mark.parametrize(
     ("new", "more", "status", "told"),
     [
@@ -117,7 +113,6 @@ def test_incompatible_specs_upgrade_only_with_full_restart(specs: Path) -> None:
     assert (back.returncode, "would not know the current members" in back.stderr) == (2, True), back.stderr
 
 
-@pytest.mark.slow
 def test_full_restart_upgrade_is_unsafe_if_term_is_lost(specs: Path) -> None:
     (specs / "epochs.elect").write_text(FOUNDED.replace("term", "epoch"), encoding="utf-8")
     found = oneleader(specs, "upgrade", "old.elect", "epochs.elect", "--stop", "--json")

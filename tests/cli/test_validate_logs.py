@@ -195,7 +195,6 @@ def test_slow_pattern_meets_the_time_limit_outside_the_main_thread(tmp_path):
     assert "regular expressions" in call.result().to_json()["advice"][0]
 
 
-@pytest.mark.slow
 def test_sparse_log_meets_the_time_limit(decide):
     started = time.process_time()
     verdict = decide(

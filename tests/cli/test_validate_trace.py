@@ -55,7 +55,6 @@ def test_validate_trace_accepts_conforming_run(tmp_path: Path) -> None:
     assert done.stdout.endswith(f"{steps:,} steps of 3 processes conform to raft (spec {sha})\n")
 
 
-@pytest.mark.slow
 def test_validate_trace_reports_truncated_line(tmp_path: Path) -> None:
     files = {**FILES, "node1.ndjson": FILES["node1.ndjson"][:-10]}
     done = run(*written(tmp_path, files))
@@ -63,7 +62,6 @@ def test_validate_trace_reports_truncated_line(tmp_path: Path) -> None:
     assert "is incomplete: the process was killed while writing it" in done.stdout
 
 
-@pytest.mark.slow
 def test_validate_trace_reports_first_nonconforming_step(tmp_path: Path) -> None:
     files, file, number = spoiled()
     done = run(*written(tmp_path, files))
@@ -77,7 +75,6 @@ def test_validate_trace_reports_first_nonconforming_step(tmp_path: Path) -> None
     assert ", but the step above does not" in done.stdout
 
 
-@pytest.mark.slow
 def test_validate_trace_json_matches_schema(tmp_path: Path) -> None:
     validator = Draft202012Validator(SCHEMA)
     good = json.loads(run(*written(tmp_path, FILES), "--json").stdout)
@@ -131,7 +128,6 @@ def test_validate_trace_rejects_malformed_file(change: Any, said: str, tmp_path:
     assert f"node1.ndjson{said}" in done.stderr
 
 
-@pytest.mark.slow
 def test_validate_trace_rejects_mismatched_or_missing_files(tmp_path: Path) -> None:
     paths = written(tmp_path, FILES)
     (tmp_path / "again").write_bytes(FILES["node1.ndjson"])

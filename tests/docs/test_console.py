@@ -60,16 +60,6 @@ def commands(block: Block) -> list[Command]:
     return found
 
 
-@pytest.mark.slow_for(
-    "leases.md",
-    "liveness.md",
-    "change-a-cluster.md",
-    "check-lease-settings.md",
-    "ci.md",
-    "deploy.md",
-    "mutation-testing.md",
-    "simulate.md",
-)
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
 def test_documented_commands_print_documented_output(page: Path, tmp_path: Path) -> None:
     prepare(tmp_path)

@@ -17,7 +17,6 @@ from tests.support.waiting import eventually_async
 FILES = {block.option("file"): block.text for block in blocks(ROOT / "docs/how-to/deploy.md")}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("program", ["service.py", "threaded.py"])
 def test_program_leads_a_cluster_of_one(program, tmp_path):
     (port,) = free_ports(1)

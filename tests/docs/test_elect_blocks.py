@@ -36,7 +36,6 @@ def _format_case_id(block: Block) -> str:
     return f"{block.page.name}-{number}"
 
 
-@pytest.mark.slow_except("language.md-1", "language.md-2")
 @pytest.mark.parametrize("block", BLOCKS, ids=_format_case_id)
 def test_documented_spec_compiles_and_holds(block: Block) -> None:
     source = Source(block.name, whole(block))

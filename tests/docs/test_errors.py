@@ -43,7 +43,6 @@ def test_every_code_has_a_section_and_every_section_a_code() -> None:
     assert {example.heading for example in EXAMPLES} == in_code, "every section has an example"
 
 
-@pytest.mark.slow_except("E0101", "E0102")
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda block: block.heading)
 def test_example_raises_only_its_own_code(example: Block) -> None:
     assert {diagnostic.code for diagnostic in diagnostics(example.text)[1]} == {example.heading}

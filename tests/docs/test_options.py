@@ -34,7 +34,6 @@ def test_cli_reference_is_current() -> None:
     assert_golden(ROOT / "docs" / "reference" / "cli.md", render_cli_reference())
 
 
-@pytest.mark.slow_except("bmc", "bundle")
 @pytest.mark.parametrize("command", sorted(COMMANDS))
 def test_cli_reference_lists_every_option(command: str) -> None:
     section = render_cli_reference().partition(f"## `oneleader {command}`\n")[2].partition("\n## ")[0]

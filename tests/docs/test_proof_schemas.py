@@ -75,7 +75,6 @@ def assert_fits(schema: str, printed: Printed, answer: str) -> Any:
 # prove ---------------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "arguments", "answer", "status", "has_trace"),
     [
@@ -114,7 +113,6 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return certificate
 
 
-@pytest.mark.slow
 def test_recheck_json_matches_schema_for_valid_certificate(original: Path) -> None:
     printed = run("recheck", str(original), str(original / "spec.elect"))
     said = assert_fits("recheck", printed, "holds")
@@ -124,7 +122,6 @@ def test_recheck_json_matches_schema_for_valid_certificate(original: Path) -> No
     assert said["refutations"] > 0
 
 
-@pytest.mark.slow
 def test_recheck_json_matches_schema_for_invalid_certificate(original: Path, tmp_path: Path) -> None:
     folder = tmp_path / "certificate"
     shutil.copytree(original, folder)
@@ -136,7 +133,6 @@ def test_recheck_json_matches_schema_for_invalid_certificate(original: Path, tmp
     assert said["wrong"]
 
 
-@pytest.mark.slow
 def test_recheck_json_matches_schema_on_timeout(original: Path) -> None:
     said = assert_fits("recheck", run("recheck", str(original), "--time", "0.000001"), "not confirmed")
     assert not said["wrong"]
@@ -146,7 +142,6 @@ def test_recheck_json_matches_schema_on_timeout(original: Path) -> None:
 # bmc -----------------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow_except("quorums apart", "out of time")
 @pytest.mark.parametrize(
     ("text", "arguments", "answer", "status"),
     [
@@ -179,7 +174,6 @@ def test_bmc_json_is_array_for_several_sizes(tmp_path: Path) -> None:
 # All -----------------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow_for("recheck")
 @pytest.mark.parametrize("schema", COMMAND_OF)
 def test_bad_input_prints_no_json(schema: str) -> None:
     printed = run(schema, "nowhere")
@@ -187,19 +181,16 @@ def test_bad_input_prints_no_json(schema: str) -> None:
     assert "nowhere" in printed.errors
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("place", [(), ("sizes", 0)])
 def test_proof_schema_rejects_extra_or_missing_keys(place: tuple[str | int, ...], tmp_path: Path) -> None:
     assert_refuses("proof", run("proof", written(tmp_path, LOCKED), "--no-search", "--sizes", "2").said, place)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("place", [(), ("properties", 0)])
 def test_bmc_schema_rejects_extra_or_missing_keys(place: tuple[str | int, ...], tmp_path: Path) -> None:
     assert_refuses("bmc", run("bmc", written(tmp_path, LOCKED), "--depth", "1").said, place)
 
 
-@pytest.mark.slow
 def test_recheck_schema_rejects_extra_or_missing_keys(original: Path) -> None:
     assert_refuses("recheck", run("recheck", str(original), str(original / "spec.elect")).said, ())
 

@@ -118,7 +118,6 @@ CASES: dict[str, tuple[Callable[[], Verdict], Answer]] = {
 }
 
 
-@pytest.mark.slow_beyond(4)
 @pytest.mark.parametrize("case", CASES)
 def test_verdict_json_matches_schema(case: str) -> None:
     make, answer = CASES[case]

@@ -82,7 +82,6 @@ def test_url_form_does_not_import_the_checker(file_url: str) -> None:
     assert not modules & {"oneleader.modelcheck", "oneleader.codegen", "oneleader.api", "z3", "lark", "numpy"}
 
 
-@pytest.mark.slow
 def test_sigterm_is_forwarded_and_releases_lock(file_url: str) -> None:
     script = "trap 'exit 7' TERM; echo started; sleep 600 & wait"
     with start_python(*RUN, file_url, "--name", "a", "--ttl", "1h", "--", "sh", "-c", script) as process:
@@ -93,7 +92,6 @@ def test_sigterm_is_forwarded_and_releases_lock(file_url: str) -> None:
         assert lease.token == 2
 
 
-@pytest.mark.slow
 def test_command_is_stopped_on_loss_and_restarted_with_new_token(file_url: str) -> None:
     script = "trap '' TERM; echo $ONELEADER_TOKEN $$; exec sleep 600"
     with start_python(*RUN, file_url, "--name", "a", "--ttl", "2s", "--", "sh", "-c", script) as process:
@@ -110,7 +108,6 @@ def is_stopped(pid: int) -> bool:
     return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] == "T"
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.parametrize("is_lost", [False, True])
 def test_command_is_suspended_with_its_supervisor(file_url: str, is_lost: bool) -> None:
@@ -131,7 +128,6 @@ def test_command_is_suspended_with_its_supervisor(file_url: str, is_lost: bool) 
             process.wait()
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_command_is_stopped_on_loss_while_the_log_is_blocked(file_url: str, tmp_path: Path) -> None:
     script = "echo $$; exec yes >&2"

@@ -95,7 +95,6 @@ async def run_under_faults(
     return faults
 
 
-@pytest.mark.slow
 def test_lock_history_has_one_holder_per_token_and_rising_tokens(store: Store, name: str, tmp_path: Path) -> None:
     path = tmp_path / "history"
 

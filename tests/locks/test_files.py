@@ -36,7 +36,6 @@ def reachable_directory() -> Iterator[Path]:
         yield Path(name)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(os.getuid() != 0, reason="changes its user")
 @pytest.mark.parametrize(
     ("owner", "group", "mode", "users"),

@@ -117,7 +117,6 @@ with guard as held:
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["return", "raise"])
 @pytest.mark.parametrize(
     ("store", "guarantee"),
@@ -203,7 +202,6 @@ def test_locks_share_one_thread_and_a_few_connections(store: Store, name: str, m
             eventually(lambda: not connection.execute(query).rowcount, "the connections to close")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("order", ["patch first", "import first"])
 def test_greenlets_exclude_each_other_and_a_busy_one_keeps_its_lock(store: Store, name: str, order: str) -> None:
     steps = ["from gevent import monkey; monkey.patch_all()", "from oneleader import Lock, Once"]

@@ -221,7 +221,6 @@ def test_sigterm_that_interrupts_no_system_call_is_handled(file_url: str, tmp_pa
         assert process.wait(TIMEOUT_SECONDS) == -signal.SIGTERM
 
 
-@pytest.mark.slow
 def test_own_sigterm_handler_is_kept_and_exit_releases_lock(file_url: str) -> None:
     program = "import signal, sys\nsignal.signal(signal.SIGTERM, lambda *_: sys.exit(7))\n" + PROLOGUE
     with start_python(
@@ -235,7 +234,6 @@ def test_own_sigterm_handler_is_kept_and_exit_releases_lock(file_url: str) -> No
         assert lease.token == 2
 
 
-@pytest.mark.slow
 def test_sigterm_terminates_block_that_ignores_it_and_keeps_lock(file_url: str) -> None:
     program = PROLOGUE + "oneleader.locks.termination.GRACE_SECONDS = 0.1"
     with start_python("-c", program + HOLDERS["other_thread"].replace("lease.wait", "time.sleep"), file_url) as process:
@@ -247,7 +245,6 @@ def test_sigterm_terminates_block_that_ignores_it_and_keeps_lock(file_url: str) 
         pytest.fail("released while its block was running")
 
 
-@pytest.mark.slow
 def test_forked_child_neither_holds_nor_releases(file_url: str) -> None:
     program = """
 with lock as lease:
@@ -264,7 +261,6 @@ with lock as lease:
             pytest.fail("the child released the lock")
 
 
-@pytest.mark.slow
 def test_lease_is_renewed_while_event_loop_is_blocked(file_url: str) -> None:
     async def scenario() -> bool:
         async with Lock(file_url, "a", ttl=3) as lease:

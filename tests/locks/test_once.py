@@ -106,7 +106,6 @@ def test_stored_format_still_loads() -> None:
     assert claims.encode() == text
 
 
-@pytest.mark.slow
 def test_running_claim_is_renewed(file_url: str) -> None:
     with ThreadPoolExecutor(1) as pool:
         with Once(file_url, "a", per="1h", at=NOON, guarantee="at-least-once", ttl=2):
@@ -131,7 +130,6 @@ except oneleader.ClaimLostError:
 """
 
 
-@pytest.mark.slow
 def test_paused_owner_is_replaced_and_cannot_complete(store: Store, name: str) -> None:
     with start_python("-c", OWNER, store.url, name, "at-least-once", "") as owner:
         token = int(owner.stdout.readline())

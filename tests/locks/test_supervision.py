@@ -100,7 +100,6 @@ def test_stopped_descendant_gets_the_grace_period(tmp_path: Path) -> None:
         assert eventually(tree.poll) == Ending(7, True)
 
 
-@pytest.mark.slow
 def test_command_ends_with_the_lease_of_a_paused_supervisor(file_url: str) -> None:
     with start_python(*RUN, file_url, "--ttl", "2s", "--", "sh", "-c", STUBBORN) as process:
         pid = int(process.stdout.readline())
@@ -108,7 +107,6 @@ def test_command_ends_with_the_lease_of_a_paused_supervisor(file_url: str) -> No
         assert eventually(lambda: not exists(pid))
 
 
-@pytest.mark.slow
 def test_command_inherits_dispositions_mask_and_descriptors(file_url: str) -> None:
     def observe(*prefix: str) -> str:
         command = shlex.join((*prefix, "grep", "-h", "^Sig[IB]\\|^open", "/proc/self/status", "/dev/fd/7"))
@@ -127,7 +125,6 @@ print("count", len([signal.sigwait([signal.SIGINT]), *iter(lambda: signal.sigtim
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sender", ["keyboard", "kill"])
 def test_command_has_the_terminal_and_gets_one_interrupt(file_url: str, sender: str) -> None:
     def read_line(word: bytes) -> bytes:

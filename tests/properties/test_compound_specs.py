@@ -58,10 +58,10 @@ def validate_generated_code(protocol, _seed):
     ("compare", "seeds"),
     [
         pytest.param(compare_text, range(4), id="text"),
-        pytest.param(compare_text, range(4, 80), id="text-many", marks=pytest.mark.slow),
-        pytest.param(compare_native_search, range(12), id="native", marks=[pytest.mark.slow, needs_compiler]),
-        pytest.param(compare_encoding, range(12), id="encoding", marks=pytest.mark.slow),
-        pytest.param(validate_generated_code, range(6), id="generated", marks=pytest.mark.slow),
+        pytest.param(compare_text, range(4, 80), id="text-many"),
+        pytest.param(compare_native_search, range(12), id="native", marks=needs_compiler),
+        pytest.param(compare_encoding, range(12), id="encoding"),
+        pytest.param(validate_generated_code, range(6), id="generated"),
     ],
 )
 def test_random_spec_has_one_meaning(compare, seeds):

@@ -21,8 +21,6 @@ pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 PLACES, WORDS, MOVES = 7, 5, 16
 KINDS = ("one", "other")
-QUICK = (0, 17, 22)
-"""Among them, a detour that lacks something that the short way sends, and one that hangs on what is dead."""
 
 
 def automata(chance: Random) -> str:
@@ -55,8 +53,7 @@ def automata(chance: Random) -> str:
     return "\n".join(lines) + "\n"
 
 
-@pytest.mark.slow_except("0")
-@pytest.mark.parametrize("seed", [pytest.param(n, marks=[] if n in QUICK else pytest.mark.slow) for n in range(40)])
+@pytest.mark.parametrize("seed", range(40))
 def test_por_matches_full_search_on_random_automata(seed: int) -> None:
     model = models.model(automata(Random(seed)), (1, 1))
     hold_against(model, everything(build_explorer(model)), ALL if seed % 2 else frozenset())

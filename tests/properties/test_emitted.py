@@ -5,7 +5,6 @@ from __future__ import annotations
 import random
 from collections import Counter
 
-import pytest
 from hypothesis import HealthCheck, Phase, given, reject, settings
 from hypothesis import strategies as st
 
@@ -71,7 +70,6 @@ def told(tape: bytes) -> str:
     return "open" if found else "shown"
 
 
-@pytest.mark.slow
 def test_nearly_all_generated_code_is_proved_equivalent() -> None:
     """A fixed draw, so that what is refused or stays open can be counted."""
     chosen = random.Random(7)

@@ -198,7 +198,6 @@ def test_unreachability_analysis_is_sound(found: Explored, data: st.DataObject) 
         event("shown" if goal.is_unreachable(min(lost, key=repr), gone) else "not shown")
 
 
-@pytest.mark.slow
 @drawn
 @given(models(limit=200), st.data())
 def test_dead_end_is_not_shown_if_higher_bounds_reach_the_goal(found: Explored, data: st.DataObject) -> None:
@@ -216,7 +215,6 @@ def test_dead_end_is_not_shown_if_higher_bounds_reach_the_goal(found: Explored, 
         event("shown" if goal.is_unreachable(min(lost | cut, key=repr)) else "not shown")
 
 
-@pytest.mark.slow
 @drawn
 @given(lossy_models(limit=300), st.data())
 def test_dependence_on_old_messages_matches_reference(found: Explored, data: st.DataObject) -> None:
@@ -275,7 +273,6 @@ recovers electable: exists n in node: n.leads
 """
 
 
-@pytest.mark.slow
 @drawn
 @given(elections(), st.sampled_from(("", ", timers apart")), st.sampled_from(("", "partition")))
 def test_lasso_without_stale_messages_is_not_refuted_by_reference(text: str, apart: str, faults: str) -> None:
@@ -296,7 +293,6 @@ def test_lasso_without_stale_messages_is_not_refuted_by_reference(text: str, apa
         )
 
 
-@pytest.mark.slow
 @drawn
 @given(elections(), st.sampled_from(("loss", "reliable", "loss, duplication, reordering")))
 def test_dead_end_of_election_remains_with_higher_bounds(text: str, network: str) -> None:

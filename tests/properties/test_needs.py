@@ -93,7 +93,6 @@ recovers goal{survivors}: exists n in node: {goal}
 
 
 @needs_compiler
-@pytest.mark.slow
 @drawn
 @given(switchboards(), st.sampled_from(("none", "restart")))
 def test_needs_of_switchboard_match_reference(text: str, faults: str) -> None:
@@ -102,7 +101,6 @@ def test_needs_of_switchboard_match_reference(text: str, faults: str) -> None:
 
 
 @needs_compiler
-@pytest.mark.slow
 @drawn
 @given(st.one_of(models(limit=200), lossy_models(limit=200)), st.data())
 def test_needs_of_random_protocol_match_reference(found: Explored, data: st.DataObject) -> None:

@@ -65,7 +65,6 @@ def test_parser_handles_random_token_sequences(text: str) -> None:
     refusal(text)
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize(
     "text",
     [

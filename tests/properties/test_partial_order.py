@@ -111,14 +111,12 @@ def test_por_matches_reference(found: Explored) -> None:
     assert hold_against(found.model, referred(found), ALL) <= len(found.graph.successors)
 
 
-@pytest.mark.slow
 @settings(drawn, max_examples=examples(60))
 @given(commuting_models(), st.sampled_from([ALL, ALL - {SYMMETRY}, frozenset()]))
 def test_por_matches_reference_with_fewer_reductions(found: Explored, wanted: frozenset[str]) -> None:
     hold_against(found.model, referred(found), wanted)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "row", "faults"),
     [
@@ -150,7 +148,6 @@ def test_por_matches_full_search_on_builtin_specs(name, row, faults, monkeypatch
     assert hold_against(model, full, ALL) < full.states
 
 
-@pytest.mark.slow
 @settings(drawn, max_examples=examples(10))
 @given(commuting_models(), st.integers(1, 3))
 def test_por_verdict_and_trace_match_plain_and_sharded_search(found: Explored, workers: int) -> None:

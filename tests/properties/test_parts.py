@@ -25,7 +25,6 @@ pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 memories = st.sampled_from([1, 20_000, 1 << 30])
 
 
-@pytest.mark.slow
 @settings(drawn, max_examples=examples(12))
 @given(models(), st.integers(1, 3), st.integers(1, 2), memories)
 def test_sharded_search_matches_reference(found: Explored, workers: int, threads: int, memory: int) -> None:
@@ -37,7 +36,6 @@ def test_sharded_search_matches_reference(found: Explored, workers: int, threads
     assert (outcome, ways) == in_one_table(explorer, limits)
 
 
-@pytest.mark.slow
 @settings(drawn, max_examples=examples(8))
 @given(models(), st.integers(1, 3), memories)
 def test_sharded_verdict_and_trace_match_single_table(found: Explored, workers: int, memory: int) -> None:

@@ -10,8 +10,6 @@ import re
 from collections import Counter
 from random import Random
 
-import pytest
-
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.refinement.as_text import describe_unmatched_step
 from oneleader.modelcheck.refinement.pair import build_refinement_mapping
@@ -78,7 +76,6 @@ def told(seed: int) -> str:
     return "the same" if is_same else "refines"
 
 
-@pytest.mark.slow
 def test_refinement_solver_matches_reference() -> None:
     found = Counter(map(told, range(60)))
     assert min(found[answer] for answer in ("the same", "refines", "another step")) >= 3, found

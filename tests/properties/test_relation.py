@@ -76,7 +76,6 @@ def test_transition_relation_matches_reference(form: str, found: Encoded) -> Non
             compared(taken, state)
 
 
-@pytest.mark.slow
 @in_every_form
 @settings(drawn, max_examples=examples(500))
 @given(protocols())

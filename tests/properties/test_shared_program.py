@@ -103,7 +103,6 @@ def test_channel_bound_is_a_parameter():
     assert len({unit.text for unit in units}) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", list_builtin_specs())
 def test_properties_of_a_builtin_spec_share_a_library(name):
     protocol = api.load(name)
@@ -173,7 +172,6 @@ def test_unsupported_declaration_affects_only_searches_that_use_it(declarations,
     assert (exploration.engine, exploration.answer) == (safety_engine, Answer.VIOLATED)
 
 
-@pytest.mark.slow
 @drawn
 @given(models(limit=300))
 def test_parameters_change_no_result_of_a_random_protocol(explored):

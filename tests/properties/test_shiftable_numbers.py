@@ -129,7 +129,6 @@ def test_shifting_commutes_with_steps(of: Model) -> None:
         steps_are_shifted(of, state, tuple(1 + (number + at) % 2 for at in range(len(epochs))))
 
 
-@pytest.mark.slow  # few protocols that are drawn have such numbers
 @drawn
 @given(models(limit=250), st.data())
 def test_shifting_commutes_with_steps_on_random_specs(found: Explored, data: st.DataObject) -> None:
@@ -174,7 +173,6 @@ def natively_the_same(of: Model, wanted: frozenset[str]) -> int:
         return len(built)
 
 
-@pytest.mark.slow_except("deaf-alone", "claims-alone")
 @needs_compiler
 @pytest.mark.parametrize("wanted", WANTED, ids=["alone", "with others"])
 @pytest.mark.parametrize("of", SOME)
@@ -183,7 +181,6 @@ def test_native_graph_matches_normalized_reference(of: Model, wanted: frozenset[
 
 
 @needs_compiler
-@pytest.mark.slow
 @drawn
 @given(models(limit=250), st.sampled_from(WANTED))
 def test_native_graph_matches_reference_on_random_specs(found: Explored, wanted: frozenset[str]) -> None:

@@ -230,7 +230,6 @@ def test_generated_nodes_conform_to_model(name: str, faults: tuple[Fault, ...] |
         run(model, modules)
 
 
-@pytest.mark.slow
 def test_random_runs_cover_step_kinds_and_elect_leaders() -> None:
     """The runs take every kind of step and often elect a leader, so the agreement is not vacuous."""
     led: list[bool] = []
@@ -272,7 +271,6 @@ MISTAKES = {
 }
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize("mistake", MISTAKES)
 def test_conformance_test_detects_seeded_bug(mistake: str) -> None:
     name, right, wrong = MISTAKES[mistake]

@@ -206,7 +206,7 @@ def iter_cases():
         name = compare.__name__.removeprefix("compare_")
         marks = [needs_compiler] if compare is compare_native_search else []
         yield pytest.param(compare, range(fast), id=name, marks=marks)
-        yield pytest.param(compare, range(fast, fast + slow), id=f"{name}-many", marks=[*marks, pytest.mark.slow])
+        yield pytest.param(compare, range(fast, fast + slow), id=f"{name}-many", marks=marks)
 
 
 @pytest.mark.parametrize(("compare", "seeds"), list(iter_cases()))

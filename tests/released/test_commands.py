@@ -82,7 +82,6 @@ def test_json_output_keeps_its_status_and_keys(release, command, before, monkeyp
     assert {path: now.get(path) for path in expected} == expected
 
 
-@pytest.mark.slow
 def test_upgrade_json_keeps_its_keys_when_a_proof_replaces_the_search(monkeypatch):
     command = "upgrade raft.elect production.elect --json --within '2 nodes, term <= 1'"
     before = json.loads((DEBF372C / "answers.json").read_text(encoding="utf-8"))[command]

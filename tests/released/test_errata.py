@@ -14,20 +14,17 @@ def errata():
     return extract(V0_3_0 / "errata.tar.xz")
 
 
-@pytest.mark.slow_except("peek", "passed")
 @pytest.mark.parametrize("name", ["takeover", "ballots", "peek", "passed", "appended"])
 def test_certificate_of_a_false_claim_is_rejected(name, errata):
     status, result = recheck(errata / name)
     assert (status, result["open"], result["wrong"][-1]) == (1, [], ERRATA.format(author=AUTHOR))
 
 
-@pytest.mark.slow
 def test_certificate_of_true_claims_holds_although_the_typed_form_has_changed(errata):
     status, result = recheck(errata / "careful")
     assert (status, result["wrong"], result["open"], result["stored_obligations"]) == (0, [], [], "different")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "expected"), [("careful", 0), ("takeover", 1)])
 def test_report_holds_only_if_its_claims_are_true(name, expected, errata, tmp_path):
     status, output = check_report((errata / f"{name}.html").read_text(encoding="utf-8"), tmp_path)

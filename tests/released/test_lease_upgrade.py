@@ -1,7 +1,5 @@
 """A cluster of 0.2.0 gets the lease layer and rejoining node by node, and can roll back."""
 
-import pytest
-
 from tests.paths import ROOT
 from tests.released.nodes import Cluster, cluster
 from tests.support.waiting import eventually
@@ -28,7 +26,6 @@ def get_mode(nodes, name):
     return exclusive.get("enabled"), exclusive.get("in_force")
 
 
-@pytest.mark.slow
 def test_rolling_upgrade_enabling_and_rollback(tmp_path):
     with cluster(tmp_path, [OLD] * 3, CONFIG) as nodes:
         tokens = []
@@ -43,7 +40,6 @@ def test_rolling_upgrade_enabling_and_rollback(tmp_path):
         assert "`exclusive = true`" in nodes.logs()
 
 
-@pytest.mark.slow
 def test_node_with_a_new_state_file_follows_its_old_peers(tmp_path):
     nodes = Cluster(tmp_path, [OLD, OLD, NEW], CONFIG)
     try:
@@ -68,7 +64,6 @@ def test_node_with_a_new_state_file_follows_its_old_peers(tmp_path):
             process.wait()
 
 
-@pytest.mark.slow
 def test_wiped_node_rejoins_once_its_peers_are_upgraded(tmp_path):
     with cluster(tmp_path, [OLD] * 3, CONFIG) as nodes:
         token = nodes.status(nodes.leader())["state"]["term"]

@@ -130,7 +130,6 @@ def test_service_runs_on_the_documented_api(runtime, current_package, tmp_path):
     assert observed["simulated_leaders"] == 1
 
 
-@pytest.mark.slow_for("b9ec1d80 production_members")
 @pytest.mark.parametrize(
     ("release", "protocol"),
     [

@@ -15,7 +15,6 @@ from tests.released.proofs_support import check_report, read_report, recheck, un
 RAFT_CERTIFICATES = [AB86A01 / "certificate-raft.tar.gz", DEBF372C / "certificate.tar.xz"]
 
 
-@pytest.mark.slow_for("timed", "5a99942a timed", "b9ec1d80")
 @pytest.mark.parametrize(
     "archive",
     [
@@ -41,7 +40,6 @@ def test_released_certificate_holds(archive, tmp_path):
         ]
 
 
-@pytest.mark.slow
 def test_released_certificate_with_vote_counters_holds(tmp_path):
     certificate = unpack(V0_3_0 / "certificate-counters.tar.xz", tmp_path)
     assert (certificate / "counters").is_dir()
@@ -50,7 +48,6 @@ def test_released_certificate_with_vote_counters_holds(tmp_path):
     assert result["claimed_for"][0].startswith("any")
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize("construct", ["majority", "exact-majority", "delay", "timers"])
 def test_released_certificate_survives_a_change_of_encoding(construct, tmp_path):
     status, result = recheck(unpack(V0_2_0 / f"certificate-{construct}.tar.xz", tmp_path))
@@ -90,8 +87,6 @@ TAMPERINGS = {
 }
 
 
-@pytest.mark.sampled(6)
-@pytest.mark.slow
 @pytest.mark.parametrize("tampering", TAMPERINGS)
 @pytest.mark.parametrize("archive", RAFT_CERTIFICATES, ids=["ab86a01", "debf372c"])
 def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path):
@@ -103,14 +98,13 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
     assert result["wrong"]
 
 
-@pytest.mark.parametrize("name", ["eldest", "vote_forgotten", pytest.param("raft", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("name", ["eldest", "vote_forgotten", "raft"])
 @pytest.mark.parametrize("release", [DEBF372C, V0_2_0, V0_3_0], ids=lambda release: release.name)
 def test_released_report_holds(release, name, tmp_path):
     status, output = check_report(read_report(name, release), tmp_path)
     assert status == 0, output
 
 
-@pytest.mark.slow
 def test_report_with_a_proof_for_a_worse_network_holds(tmp_path):
     status, output = check_report(read_report("fifo", V0_2_0), tmp_path)
     assert status == 0, output
@@ -155,7 +149,6 @@ FORGERIES = {
 }
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize("field", FORGERIES)
 def test_released_report_with_forged_data_is_rejected(field, tmp_path):
     original = parse_report(read_report("eldest"))

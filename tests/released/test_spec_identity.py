@@ -86,7 +86,6 @@ def test_every_stored_field_is_kept(number, folder):
     assert read_fields(path) == before
 
 
-@pytest.mark.slow
 def test_state_is_refused_without_the_hash_of_the_same_text(fixed, folder):
     before = (folder / "node1.state").read_bytes()
     refusals = [run_node(fixed, folder, setting=line) for line in ("", 'previous-spec = "0123456789ab"\n')]
@@ -97,7 +96,6 @@ def test_state_is_refused_without_the_hash_of_the_same_text(fixed, folder):
     assert run_node(fixed, folder, "--check", setting=SETTING).returncode == 0
 
 
-@pytest.mark.slow
 def test_cluster_upgrades_and_rolls_back_node_by_node(released, fixed, folder):
     with cluster(folder, [released] * 3, CONFIG) as nodes:
         token = nodes.status(nodes.leader(above=2))["token"]
@@ -117,7 +115,6 @@ def test_cluster_upgrades_and_rolls_back_node_by_node(released, fixed, folder):
     assert identities[0] == identities[1] != identities[2]
 
 
-@pytest.mark.slow
 def test_upgrade_to_another_spec_migrates_the_state(folder, tmp_path):
     text = SPEC.read_text(encoding="utf-8").replace(*RENAME)
     begin = ("--begin", "choice = voted_for", "--begin", "voted_for = choice")
@@ -126,7 +123,6 @@ def test_upgrade_to_another_spec_migrates_the_state(folder, tmp_path):
     assert run_node(changed, folder, "--check", setting=SETTING).returncode == 0
 
 
-@pytest.mark.slow
 def test_upgrades_option_with_the_same_text_names_the_setting(tmp_path):
     options = ("--upgrades", str(SPEC), "--within", "2 nodes, term <= 1", "--out", "elector")
     done = run_cli("generate", str(SPEC), *options, cwd=tmp_path)

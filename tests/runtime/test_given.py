@@ -128,7 +128,6 @@ def test_demo_rejects_constants():
     assert "`given`" in result.stderr
 
 
-@pytest.mark.slow
 def test_preferred_node_takes_over_and_peers_must_agree(tmp_path, caplog):
     spec, _ = load(list_builtin_specs()["priority"])
     members = {name: f"127.0.0.1:{port}" for name, port in zip("abc", free_ports(3), strict=True)}

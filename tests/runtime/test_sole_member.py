@@ -61,7 +61,6 @@ def test_sole_member_leads_and_keeps_raising_its_token(process, tmp_path):
     assert asyncio.run(lead()) < asyncio.run(lead())
 
 
-@pytest.mark.slow
 def test_sole_founder_leads_and_adds_a_member(tmp_path):
     spec, _ = load(list_builtin_specs()["production_members"])
     ports = free_ports(2)
@@ -85,7 +84,6 @@ def test_sole_member_is_warned_if_its_protocol_needs_peers(tmp_path):
     assert "cluster of one" in warning
 
 
-@pytest.mark.slow_except("production")
 @pytest.mark.parametrize("name", ["members", "prevote", "production", "production_members", "raft"])
 def test_spec_differs_from_its_release_only_in_additional_messages(name):
     current = identity(load(list_builtin_specs()[name])[0])
@@ -93,7 +91,6 @@ def test_spec_differs_from_its_release_only_in_additional_messages(name):
     assert COMPATIBLE[current] == identity(check(Source(name, text))[0])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["prevote", "raft"])
 def test_sole_member_of_textbook_election_leads(name, tmp_path):
     spec, _ = load(list_builtin_specs()[name])
@@ -103,7 +100,6 @@ def test_sole_member_of_textbook_election_leads(name, tmp_path):
         )
 
 
-@pytest.mark.slow
 def test_raft_holds_with_one_node():
     protocol, _ = load(list_builtin_specs()["raft"])
     options = Options(choice=Choice(EngineKind.PYTHON))
@@ -111,7 +107,6 @@ def test_raft_holds_with_one_node():
     assert exploration.answer is Answer.HOLDS
 
 
-@pytest.mark.slow
 def test_checker_finds_a_sole_member_that_never_leads():
     protocol = load_without_own_messages("production")
     options = Options(choice=Choice(EngineKind.PYTHON), only=frozenset({"a_leader_is_followed"}))

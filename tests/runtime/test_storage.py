@@ -376,8 +376,7 @@ def flipped(files: Files, every: int) -> Iterator[Files]:
             yield {**files, name: content[:at] + bytes([content[at] ^ (1 << at % 8)]) + content[at + 1 :]}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("every", [23, pytest.param(1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("every", [23, 1])
 def test_corrupt_file_loads_latest_state_or_is_rejected(memory_folder: Path, stored: Path, every: int) -> None:
     """Never the older state: that is nowhere any more but in the journal, which is void."""
     files = contents(stored)
@@ -400,7 +399,7 @@ def test_non_utf8_schema_is_reported_as_damage(stored: Path) -> None:
 
 
 @pytest.mark.external("strace")
-@pytest.mark.parametrize("every", [401, pytest.param(61, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("every", [401, 61])
 def test_corrupt_interrupted_write_loads_old_or_new_or_is_rejected(
     memory_folder: Path, stored: Path, every: int
 ) -> None:
@@ -447,7 +446,7 @@ def told(events: list[Event]) -> int:
 
 
 @pytest.mark.external("strace")
-@pytest.mark.parametrize("every", [7, pytest.param(1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("every", [7, 1])
 def test_kill_at_any_system_call_leaves_old_or_new_state(tmp_path: Path, every: int) -> None:
     """From before the file is made until after the last store; a store that had returned is never lost."""
     folder = tmp_path / "state"

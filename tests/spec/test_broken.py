@@ -16,16 +16,6 @@ from tests.spec.broken_support import BROKEN, FIXES, Promised, fixed_text, found
 
 EXPECTED_WARNINGS = {"lease_without_fence": ["W0605"], "lock_without_fence": ["W0605"]}
 """That nothing reads what was written is the flaw itself."""
-QUICK_IN_PYTHON = {
-    "auto_down",
-    "bully",
-    "half_is_enough",
-    "leader_takes_new_term",
-    "lease_without_fence",
-    "lock_token_reused",
-    "takeover",
-    "votes_as_a_number",
-}
 
 
 def verdict(name: str, text: str, engine: EngineKind) -> Verdict:
@@ -46,7 +36,6 @@ def test_readme_table_matches_spec_headers() -> None:
         assert Promised(violated, int(length), sizes) == promised(name)
 
 
-@pytest.mark.slow_for("prevotes_counted")
 @pytest.mark.parametrize("name", names())
 def test_broken_spec_matches_filename_and_marks_its_flaw(name: str) -> None:
     text = text_of(name)
@@ -62,7 +51,6 @@ def test_broken_spec_has_only_expected_warnings(name: str) -> None:
     assert [warning.code for warning in warnings] == EXPECTED_WARNINGS.get(name, [])
 
 
-@pytest.mark.slow_beyond(3)
 @pytest.mark.parametrize("name", names())
 def test_broken_spec_is_violated_as_header_states(name: str) -> None:
     result = verdict(name, text_of(name), EngineKind.AUTO)
@@ -73,17 +61,12 @@ def test_broken_spec_is_violated_as_header_states(name: str) -> None:
     assert exploration.trace.violation is not None and exploration.trace.violation.property == promised(name).violated
 
 
-@pytest.mark.sampled(6)
-@pytest.mark.slow_for("lease_without_fence", "votes_as_a_number")
-@pytest.mark.parametrize(
-    "name", [name if name in QUICK_IN_PYTHON else pytest.param(name, marks=pytest.mark.slow) for name in names()]
-)
+@pytest.mark.parametrize("name", names())
 def test_python_engine_finds_same_violation_length(name: str) -> None:
     (exploration,) = verdict(name, text_of(name), EngineKind.PYTHON).explorations
     assert found(exploration) == promised(name)
 
 
-@pytest.mark.slow_beyond(3)
 @pytest.mark.parametrize("name", names())
 def test_broken_spec_holds_after_fix(name: str) -> None:
     result = verdict(name, fixed_text(name), EngineKind.AUTO)

@@ -29,7 +29,6 @@ def test_parser_tables_are_cached_and_reused(folder: Path) -> None:
     assert kept.stat().st_mtime_ns == before
 
 
-@pytest.mark.slow_for("", "None")
 @pytest.mark.parametrize("content", [b"", b"nonsense", None])
 def test_corrupt_parser_tables_are_rebuilt(folder: Path, content: bytes | None) -> None:
     check(Source("p.elect", SPEC))

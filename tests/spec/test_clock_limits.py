@@ -84,7 +84,6 @@ def test_elapsed_can_exceed_timer_duration(text: str, claim: str) -> None:
     assert verdict(text, claim).exit_status == 1
 
 
-@pytest.mark.slow
 def test_clocks_started_together_stay_equal() -> None:
     same = "armed(deadline) and armed(asked) implies elapsed(deadline) == elapsed(asked)"
     assert verdict(COUNTS_ON.replace("    stop asked\n", "    late := true\n"), f"safety same: {same}").exit_status == 0

@@ -27,7 +27,6 @@ def changed(text: str, old: str, new: str) -> str:
     return text.replace(old, new)
 
 
-@pytest.mark.slow
 def test_builtin_spec_identities_match_golden() -> None:
     """What differs here is refused by every node and every disk that has the older one: give the spec another name, or
     keep its older form (`spec.identity.FORM`) among the names."""
@@ -114,7 +113,6 @@ def test_identity_of_timed_spec_includes_timer_durations() -> None:
     assert identity_of(longer) != identity_of(LEASE)
 
 
-@pytest.mark.slow_beyond(8)
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.stem)
 def test_identity_ignores_layout_and_comments(path: Path) -> None:
     text = path.read_text(encoding="utf-8")

@@ -175,7 +175,6 @@ def test_optional_number_must_fit_its_parameter():
     assert list_errors("define is_two(v: int 2..3?): v == 2\naction a: flag := is_two(small)") == ["E0304"]
 
 
-@pytest.mark.slow
 def test_definitions_whose_checks_grow_exponentially_are_rejected():
     chain = (f"define d{n + 1}(t: nat): d{n}(t - 1) and d{n}(t - 2)" for n in range(40))
     assert "E0109" in list_errors("\n".join(["define d0(t: nat): t == 0", *chain, "action a: flag := d40(99)"]))
@@ -292,7 +291,6 @@ check c: 1 node
     assert compare_with_text(cluster.protocol).states
 
 
-@pytest.mark.slow
 def test_leader_condition_that_reads_nothing_can_be_proved():
     text = "protocol never\nprocess node:\n    d: bool = false\naction a if size(node) == 1: d := true\n"
     assert api.prove(api.parse(f"{text}leader if false with token 1\ncheck c: 1 node\n"), sizes=[3]).exit_status == 0

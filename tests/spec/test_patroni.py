@@ -7,7 +7,6 @@ import pytest
 from tests.support.commands import run_cli
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("durations", "status"),
     [("shutdown 1 s", 1), ("loop 5 s, shutdown 5 s", 0), ("loop 5 s, shutdown 6 s", 1)],

@@ -59,7 +59,6 @@ def test_learner_leaves_the_other_declarations_with_the_node():
     assert [claim.about for claim in protocol.properties] == [claim.about for claim in load(PRODUCTION).properties]
 
 
-@pytest.mark.slow
 def test_learner_from_the_manual_holds():
     manual = (ROOT / "docs/reference/language.md").read_text(encoding="utf-8")
     declarations = re.search(r"(?s)```text\n(process learner:.*?)```", manual)[1]

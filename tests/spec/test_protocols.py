@@ -48,7 +48,6 @@ def verdict(name: str, check: str, engine: EngineKind = EngineKind.AUTO) -> Verd
     return run_check(protocol, wanted, Options(Limits(threads=2), Choice(engine), recovery_prover=prover))
 
 
-@pytest.mark.slow
 def test_etcd_leader_does_not_adopt_waiting_key() -> None:
     """It has asked twice, and is given a second key once the first is gone: that takes a third revision."""
     protocol, _ = load(PROTOCOLS / "etcd_election.elect")
@@ -57,7 +56,6 @@ def test_etcd_leader_does_not_adopt_waiting_key() -> None:
     assert run_check(protocol, row, options).answer is Answer.HOLDS
 
 
-@pytest.mark.slow
 def test_prevote_recovers_within_three_terms_without_a_proof() -> None:
     protocol, _ = load(PROTOCOLS / "prevote.elect")
     row = check_from("3 nodes, term <= 3", protocol, "row")
@@ -82,7 +80,6 @@ def test_builtin_spec_matches_filename_and_has_no_warnings(name: str) -> None:
     assert not warnings
 
 
-@pytest.mark.slow_except("lock_service", "raft", "ring", "witness")
 @pytest.mark.parametrize("name", names())
 def test_the_quick_check_holds(name: str) -> None:
     result = verdict(name, "quick")
@@ -96,15 +93,12 @@ def test_the_quick_check_holds(name: str) -> None:
         assert Result.WITNESSED in results.values()
 
 
-@pytest.mark.sampled(4)
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in names() if name not in QUICK_ONLY])
 def test_the_full_check_holds(name: str) -> None:
     result = verdict(name, "full")
     assert result.answer is Answer.HOLDS, result.reason
 
 
-@pytest.mark.slow_for("redlock-one_works")
 @pytest.mark.parametrize(("name", "claim"), WITHOUT_TOKENS.items())
 def test_tokenless_spec_has_one_leader_at_a_time(name: str, claim: str) -> None:
     protocol, _ = load(PROTOCOLS / f"{name}.elect")
@@ -123,7 +117,6 @@ def test_both_engines_count_the_same_states_of_the_ring() -> None:
     ]
 
 
-@pytest.mark.slow
 def test_small_rings_have_a_leader_too() -> None:
     """A ring of one is its own neighbour."""
     protocol, _ = load(PROTOCOLS / "ring.elect")
@@ -159,7 +152,6 @@ def test_rumur_counts_the_same_states(name: str, row: str) -> None:
     assert result.states == exploration.outcome.states, result.message
 
 
-@pytest.mark.slow
 def test_prevote_without_newer_term_reply_blocks_election() -> None:
     """As Raft's PreVote was published, nobody tells it: the others neither follow it nor can be elected."""
     text = (PROTOCOLS / "prevote.elect").read_text(encoding="utf-8")

@@ -25,14 +25,13 @@ def test_template_is_formatted_and_fits_100_columns() -> None:
     assert max(len(line) for line in TEXT.splitlines()) <= 100
 
 
-@pytest.mark.parametrize("engine", [EngineKind.AUTO, pytest.param(EngineKind.PYTHON, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("engine", [EngineKind.AUTO, EngineKind.PYTHON])
 def test_template_passes_quick_check(engine: EngineKind) -> None:
     protocol, _ = check(Source("lighthouse.elect", TEXT))
     verdict = run_check(protocol, CHECKS["quick"], Options(choice=Choice(engine)))
     assert verdict.answer is Answer.HOLDS, verdict.reason
 
 
-@pytest.mark.slow
 def test_template_passes_full_check() -> None:
     protocol, _ = check(Source("lighthouse.elect", TEXT))
     assert run_check(protocol, CHECKS["full"], Options()).answer is Answer.HOLDS

@@ -8,7 +8,6 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-import pytest
 from ruff import find_ruff_bin
 
 from oneleader.codegen.python.canonical import format_module
@@ -108,12 +107,10 @@ def emitted(name: str, protocol: Protocol) -> Iterable[tuple[str, str]]:
                 yield f"{name}/tests/{one.name}", one.text
 
 
-@pytest.mark.slow
 def test_code_for_builtin_specs_is_ruff_clean(tmp_path: Path) -> None:
     assert_canonical(tmp_path, (file for path in (*SHIPPED, *BROKEN) for file in emitted(path.stem, protocol_at(path))))
 
 
-@pytest.mark.slow
 def test_code_for_random_specs_is_ruff_clean(tmp_path: Path) -> None:
     chosen, texts = random.Random(3), []
     for number in range(60):
@@ -125,7 +122,6 @@ def test_code_for_random_specs_is_ruff_clean(tmp_path: Path) -> None:
     assert_canonical(tmp_path, texts)
 
 
-@pytest.mark.slow
 def test_line_wrapping_matches_ruff() -> None:
     chosen = random.Random(11)
     before, after = ["if True:"], ["if True:"]

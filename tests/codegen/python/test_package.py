@@ -144,7 +144,6 @@ def test_handler_docstrings_quote_their_spec_lines() -> None:
         assert all(line.startswith("    ") for line in others)
 
 
-@pytest.mark.slow_beyond(4)
 @pytest.mark.parametrize("path", [*SHIPPED, *BROKEN], ids=lambda path: path.stem)
 def test_every_builtin_spec_generates_and_loads(path: Path) -> None:
     protocol = protocol_at(path)
@@ -156,7 +155,6 @@ def test_every_builtin_spec_generates_and_loads(path: Path) -> None:
     assert found_in(protocol, texts, (3,)) == ()
 
 
-@pytest.mark.slow
 def test_generated_code_passes_mypy(tmp_path: Path) -> None:
     shutil.copytree(ROOT / "runtime", tmp_path / "oneleader" / "runtime", ignore=shutil.ignore_patterns("__pycache__"))
     (tmp_path / "oneleader" / "__init__.py").touch()  # or the runtime is there twice, under two names
@@ -188,17 +186,14 @@ def mixed(first: int) -> str:
     return of_names(**given)
 
 
-@pytest.mark.slow
 def test_sampled_python_names_generate_correctly_or_are_rejected() -> None:
     assert sum(is_right(mixed(first)) for first in range(0, len(NAMES), 6)) >= 6
 
 
-@pytest.mark.slow
 def test_all_python_names_generate_correctly_or_are_rejected() -> None:
     assert sum(is_right(mixed(first)) for first in range(len(NAMES))) >= len(NAMES) // 2
 
 
-@pytest.mark.slow
 def test_most_python_reserved_names_are_allowed() -> None:
     for name in ("class", "now", "done", "type", "int", "_"):
         assert is_right(of_names(variable=name)), name

@@ -38,7 +38,6 @@ SAME: Mapping[str, set[str]] = {
     },
 }
 """Mistakes that make no difference to any step that is listed."""
-LONG = ("raft", "prevote")
 
 
 def written(name: str, folder: Path) -> str:
@@ -52,8 +51,7 @@ def written(name: str, folder: Path) -> str:
     return files["test_p_steps.py"]
 
 
-@pytest.mark.slow_except("ring")
-@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name in LONG)) for name in SAME])
+@pytest.mark.parametrize("name", SAME)
 def test_generated_tests_kill_all_non_equivalent_mutants(name: str, tmp_path: Path) -> None:
     protocol = protocol_at(ROOT / f"spec/protocols/{name}.elect")
     text, texts = written(name, tmp_path), texts_of(protocol)

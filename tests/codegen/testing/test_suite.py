@@ -74,7 +74,6 @@ def texts(protocol: Protocol, steps: Steps = STEPS) -> dict[str, str]:
     return {one.name: one.text for one in render_suite(protocol, PLACE, steps)}
 
 
-@pytest.mark.slow
 def test_generated_raft_tests_match_golden() -> None:
     protocol = protocol_at(ROOT / "spec/protocols/raft.elect")
     files = texts(protocol, sample_reference_steps(select_models(protocol)))
@@ -91,7 +90,6 @@ def test_generated_raft_tests_match_golden() -> None:
         assert_golden(GOLDEN / f"{name}.txt", text)
 
 
-@pytest.mark.slow_beyond(11)
 @pytest.mark.parametrize("path", [*SHIPPED, *BROKEN], ids=lambda path: path.stem)
 def test_tests_are_generated_for_every_builtin_spec(path: Path) -> None:
     for name, text in texts(protocol_at(path)).items():
@@ -100,7 +98,6 @@ def test_tests_are_generated_for_every_builtin_spec(path: Path) -> None:
             assert max(map(len, text.split("\n"))) <= 120, name
 
 
-@pytest.mark.slow
 def test_generated_tests_support_all_types_faults_and_names() -> None:
     protocol = protocol_of(ODD)
     found = texts(protocol, sample_reference_steps(select_models(protocol)))
@@ -122,7 +119,6 @@ def test_generated_tests_support_all_types_faults_and_names() -> None:
             assert done.returncode == 0, (name, done.stdout)
 
 
-@pytest.mark.slow
 def test_generated_tests_pass_mypy(tmp_path: Path) -> None:
     protocols = {path.stem: protocol_at(path) for path in SHIPPED} | {"odd": protocol_of(ODD)}
     shutil.copytree(ROOT / "runtime", tmp_path / "oneleader" / "runtime", ignore=shutil.ignore_patterns("__pycache__"))

@@ -223,7 +223,6 @@ def test_variable_is_live_if_its_value_reaches_a_later_read() -> None:
     assert dead == {"done"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("wanted", [{DEAD_VARIABLES}, {DEAD_MESSAGES}, {ALWAYS_ARMED}, {SYMMETRY}, ALL])
 def test_each_reduction_keeps_verdict_witnesses_and_coverage(wanted: set[str]) -> None:
     plain = explore(raft(), Options(choice=Choice(reductions=frozenset())))
@@ -239,7 +238,6 @@ def test_each_reduction_keeps_verdict_witnesses_and_coverage(wanted: set[str]) -
     assert reduced.outcome.states <= plain.outcome.states
 
 
-@pytest.mark.slow
 def test_reductions_shrink_the_state_space() -> None:
     oracle, _ = load(ROOT / "tests" / "oracles" / "raft_election.elect")
     of = build_models(oracle, check_from("3 nodes, term <= 2", oracle, "test"), Options())[0]

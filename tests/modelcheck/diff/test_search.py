@@ -149,7 +149,6 @@ def test_diff_detects_visible_step_that_exceeds_bounds() -> None:
         assert found.run is not None and found.run.length == 1
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_native_diff_matches_reference() -> None:
     for problem in (

@@ -30,13 +30,12 @@ CASES = [
     ("broken/half_is_enough", "2 nodes, term <= 1"),
     ("broken/bully", "2 nodes, term <= 1"),
     pytest.param("broken/takeover", "2 nodes, term <= 1"),
-    pytest.param("protocols/raft", "4 nodes, term <= 1", marks=pytest.mark.slow),
-    pytest.param("broken/wiped_disk", "3 nodes, term <= 1", marks=pytest.mark.slow),
+    ("protocols/raft", "4 nodes, term <= 1"),
+    ("broken/wiped_disk", "3 nodes, term <= 1"),
     pytest.param("protocols/lock_service", "2 clients, 1 lock_service, 1 storage, last_token <= 1, channel <= 1"),
 ]
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize(("name", "row"), CASES)
 def test_native_engine_matches_reference(name: str, row: str) -> None:
     protocol, bounds = spec(name, row)
@@ -54,7 +53,6 @@ def test_native_engine_matches_reference(name: str, row: str) -> None:
     assert len(seen) > 1
 
 
-@pytest.mark.slow
 def test_time_limit_gives_unknown() -> None:
     protocol, bounds = spec("protocols/raft", "5 nodes, term <= 3")
     scenario = next(iter_crash_scenarios(protocol, (5,)))
@@ -85,7 +83,6 @@ def test_permute_sides_permutes_only_symmetric_processes() -> None:
     assert bounds.sizes == ((3,),)
 
 
-@pytest.mark.slow
 def test_fault_tolerance_is_monotonic_in_live_nodes() -> None:
     protocol, bounds = spec("protocols/raft", "5 nodes, term <= 1")
     order = [Answer.DOES_NOT, Answer.UNKNOWN, Answer.KEEPS, Answer.SURVIVES]
@@ -97,7 +94,6 @@ def test_fault_tolerance_is_monotonic_in_live_nodes() -> None:
     assert [order[i] for i in found] == [*[Answer.SURVIVES] * 3, *[Answer.DOES_NOT] * 3]
 
 
-@pytest.mark.slow
 def test_native_engine_matches_reference_with_crash_faults() -> None:
     protocol, bounds = spec("protocols/raft", "3 nodes, term <= 1")
     crashing = replace(protocol, faults=parse_faults("crash up to 1", protocol, "test"))

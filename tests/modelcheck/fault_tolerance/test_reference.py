@@ -79,7 +79,6 @@ def test_half_quorum_elects_on_both_sides_of_partition() -> None:
     assert (found.answer, found.winners) == (S, (0, 1))
 
 
-@pytest.mark.slow
 def test_lock_service_spec_survives_while_service_is_reachable() -> None:
     found = answers("protocols/lock_service", "2 clients, 1 lock_service, 1 storage, last_token <= 1, channel <= 1")
     # A lone client that holds the lock gets a new token only if the application calls `give_up`.

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import json
 
-import pytest
-
 from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.render.itf import render_itf
 from oneleader.modelcheck.render.mermaid import render_mermaid
@@ -17,7 +15,6 @@ from tests.modelcheck.liveness.replay_support import made
 pytestmark = needs_compiler
 
 
-@pytest.mark.slow
 def test_verdict_summarizes_liveness_violation() -> None:
     assert (
         describe_trace(made("terms rise")).ending.verdict

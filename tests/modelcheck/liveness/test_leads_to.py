@@ -19,7 +19,6 @@ from tests.modelcheck.liveness.specs import CLAIMS, RAFT, TURNS, changed, claim_
 engines = pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
 
 
-@pytest.mark.slow_beyond(2)
 @engines
 @pytest.mark.parametrize(
     ("fairness", "all_served", "ready_served"),
@@ -182,7 +181,6 @@ def test_verdict_is_unknown_if_a_bound_blocks_a_run() -> None:
     assert Reason.BOUND_BEFORE_GOAL.description in verdict.reason
 
 
-@pytest.mark.slow_beyond(2)
 @engines
 @pytest.mark.parametrize(
     ("fairness", "expected"),
@@ -227,7 +225,6 @@ def test_crashed_node_must_recover_only_with_recovery_fairness(native: bool) -> 
         assert reason(simple, "2 nodes", "all_served", fairness, native, faults="crash") == expected
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_raft_split_vote_depends_on_fairness() -> None:
     base = "eventually calm, weak delivery, weak timeout"
@@ -241,7 +238,6 @@ def test_raft_split_vote_depends_on_fairness() -> None:
         assert reason(RAFT, "3 nodes, term <= 1", "there_is_a_leader", fairness, True) == expected, fairness
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_lasso_with_unbounded_terms_is_found() -> None:
     """Terms rise without limit, so no bound contains the run."""
@@ -266,7 +262,6 @@ def test_counterexample_has_shortest_prefix() -> None:
     assert found.trace is not None and len(found.trace) == 1
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_engines_agree_on_raft() -> None:
     """Where timers go on firing, terms rise in the calm: both engines raise the bound there."""
@@ -318,7 +313,6 @@ leads_to turns_bad: phase == 6 ~> bad
 """
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_message_that_matters_beyond_bounds_is_not_dropped() -> None:
     # It matters when numbers are 18 apart, which is more than all that is added anywhere, and is within no bound.
@@ -409,7 +403,6 @@ def test_lasso_is_found_when_terms_outgrow_crashed_node() -> None:
 
 
 @needs_compiler
-@pytest.mark.slow
 def test_graph_analysis_counts_against_memory_limit() -> None:
     """The graphs alone fit the lesser limit."""
     of = model(RAFT, "3 nodes, term <= 4")

@@ -18,7 +18,6 @@ def test_timed_timers_fire_without_fairness_assumption(native: bool) -> None:
         assert reason(BEATS, "2 nodes, channel <= 2", claim, "eventually calm", native) == expected
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize(
     ("timed", "faults", "fairness", "expected"),
     [
@@ -41,7 +40,6 @@ def test_step_without_time_limit_needs_fairness_assumption(
     assert reason(alone, "1 node, channel <= 1", "one", fairness, False, faults=faults) == expected
 
 
-@pytest.mark.slow_for("True")
 @pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
 def test_zeno_run_gives_unknown(native: bool) -> None:
     """Two answer each other, and timers wait for that: time waits for a timer that is due."""

@@ -223,7 +223,6 @@ def test_cluster_only_keeps_a_leader_that_only_an_input_replaces(native: bool) -
     assert (result.answer, result.needs) == (Answer.KEEPS, ())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--stop",)], ids=["rolling", "stop"])
 def test_upgrade_names_the_input_as_the_specs_do(options: tuple[str, ...], tmp_path: Path) -> None:
     old, new = tmp_path / "old.elect", tmp_path / "new.elect"
@@ -235,7 +234,6 @@ def test_upgrade_names_the_input_as_the_specs_do(options: tuple[str, ...], tmp_p
     assert "`cordon`" in run_cli("upgrade", old, new, *options).stdout.splitlines()[0]
 
 
-@pytest.mark.slow
 def test_compare_names_the_input(tmp_path: Path) -> None:
     spec = tmp_path / "cordon.elect"
     spec.write_text(CORDON)
@@ -246,7 +244,6 @@ def test_compare_names_the_input(tmp_path: Path) -> None:
     assert any("failures tolerated" in line and "`cordon`" in line for line in run_cli(*arguments).stdout.splitlines())
 
 
-@pytest.mark.slow
 def test_report_states_the_need_and_rejects_a_report_that_omits_it(tmp_path: Path) -> None:
     spec, page = tmp_path / "cordon.elect", tmp_path / "report.html"
     spec.write_text(CORDON)

@@ -92,7 +92,6 @@ def test_verdict_says_if_a_bound_leaves_the_dependence_open() -> None:
     assert '"needs_old_messages": null' in json.dumps(result.to_json())
 
 
-@pytest.mark.slow
 def test_default_network_discloses_hidden_dead_end() -> None:
     spec = Path(__file__).parent / "cases" / "joiner_has_higher_term.elect"
     result = run_cli("check", spec, "--network", "loss, duplication, reordering", "--within", "3 nodes, term <= 3")

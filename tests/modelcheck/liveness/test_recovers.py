@@ -43,7 +43,6 @@ def test_per_process_goal_must_hold_for_all_at_once(native: bool) -> None:
     assert found.is_violated and found.failing_states == found.start_states
 
 
-@pytest.mark.slow_for("True")
 @engines
 def test_goal_beyond_a_bound_gives_unknown(native: bool) -> None:
     low = recovered(model(COUNTS, "1 node, count <= 2"), "high", native=native)
@@ -78,7 +77,6 @@ recovers somebody_leads: exists n in node: n.role == leader
 """Nobody ever votes."""
 
 
-@pytest.mark.slow_for("True")
 @engines
 def test_goal_unreachable_at_any_bound_is_a_violation(native: bool) -> None:
     found = recovered(model(VAIN, "2 nodes, term <= 1"), "somebody_leads", native=native)
@@ -100,7 +98,6 @@ def test_permanent_votes_cause_dead_end_at_any_bound(native: bool) -> None:
     assert "so it is unreachable" in confirm_violation(found.trace, found.claim).clauses[-1]
 
 
-@pytest.mark.slow_for("EngineKind.NATIVE")
 @pytest.mark.parametrize("wanted", [pytest.param(EngineKind.NATIVE, marks=needs_compiler), EngineKind.PYTHON])
 def test_verdict_is_unknown_if_a_bound_blocks_steps(wanted: EngineKind) -> None:
     protocol, _ = check(Source("p.elect", COUNTS))
@@ -120,9 +117,8 @@ def test_raft_recovers_with_a_quorum(nodes: int, gone: int) -> None:
     assert found.holds and found.max_down == gone
 
 
-@pytest.mark.slow
 @needs_compiler
-@pytest.mark.parametrize("nodes", [3, pytest.param(4, marks=pytest.mark.slow), pytest.param(5, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("nodes", [3, 4, 5])
 def test_unanimous_voting_does_not_recover_with_a_quorum(nodes: int) -> None:
     # Whoever counts on more votes than there are left is never elected. The votes of all are enough.
     stubborn = changed(RAFT, ("if quorum(votes):", "if votes == node:"))
@@ -194,14 +190,12 @@ def test_no_node_crashes_if_quorum_is_unanimous_or_impossible() -> None:
     assert list_crash_groups(impossible, claim_of(impossible, "a_leader_emerges")) == (((),), Phase.CALM)
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_unsatisfiable_quorum_does_not_recover() -> None:
     impossible = model(RAFT + "define quorum(s: set of node): size(s) > 9\n", "3 nodes, term <= 1")
     assert not recovered(impossible, "a_leader_emerges").holds
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_engines_agree_on_raft() -> None:
     for faults in ("restart", "crash up to 1"):

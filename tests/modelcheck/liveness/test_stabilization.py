@@ -67,7 +67,6 @@ stays never: not first
 """
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_inconclusive_stabilization_gives_unknown() -> None:
     for text, claim, reason in (

@@ -65,7 +65,6 @@ def beats(heeds: str, patience: str = "30 ms .. 40 ms") -> str:
     return BEATS.replace("HEEDS", heeds).replace("30 ms .. 40 ms", patience)
 
 
-@pytest.mark.slow_beyond(2)
 @engines
 @pytest.mark.parametrize(
     ("text", "holds", "reason"),
@@ -165,7 +164,6 @@ stays well with a quorum within 5 ms: ok
 """Who hears nobody for 20 ms is not well any more."""
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_stays_accounts_for_clock_drift() -> None:
     timed = (
@@ -211,7 +209,6 @@ def test_verdict_names_the_checked_size() -> None:
     ]
 
 
-@pytest.mark.slow_except("True")
 @engines
 def test_bound_reached_before_steady_state_is_reported(native: bool) -> None:
     text = (

@@ -85,7 +85,6 @@ def test_survivors_follow_membership_changes(native: bool) -> None:
     assert recovered(model(fixed, "3 nodes"), "two_finish", native=native).holds
 
 
-@pytest.mark.slow_except("most-1000-True", "all-None-True")
 @engines
 @pytest.mark.parametrize(("name", "latest"), [("most", 1000), ("all", None)])
 def test_latency_is_measured_with_survivors_only(native: bool, name: str, latest: int | None) -> None:
@@ -125,7 +124,6 @@ def test_initial_members_are_not_symmetric_with_joiners(native: bool) -> None:
 
 
 @needs_compiler
-@pytest.mark.slow
 def test_early_removal_notice_blocks_election() -> None:
     text, row = list_builtin_specs()["members"].read_text(encoding="utf-8"), "4 nodes, term <= 1, version <= 1"
     assert recovered(model(text, row), "somebody_leads").holds

@@ -165,7 +165,6 @@ def make_logs(rng):
     return logs
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_verdict_equals_exhaustive_search(seed, tmp_path):
     rng = random.Random(seed)

@@ -36,7 +36,6 @@ def assert_rejected(system, paths, term):
     return verdict["rejection"]
 
 
-@pytest.mark.slow_except("etcd-text-3")
 @pytest.mark.parametrize("name", NAMES)
 def test_recording_is_explained(name):
     logs = read_recording(name)
@@ -46,7 +45,6 @@ def test_recording_is_explained(name):
     assert verdict["explanation"]["leaderships"] >= len(find_lines(logs, r"became leader|\+elected-leader")) > 10
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("name", NAMES)
 def test_recording_with_gaps_is_explained(name, seed, tmp_path):
@@ -54,7 +52,6 @@ def test_recording_with_gaps_is_explained(name, seed, tmp_path):
     assert result, result.to_text()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "fault"),
     [*(("etcd-json-5", fault) for fault in ETCD_FAULTS), *(("sentinel-3", fault) for fault in SENTINEL_FAULTS)],
@@ -65,7 +62,6 @@ def test_injected_fault_is_rejected_in_its_term(name, fault, tmp_path):
     assert_rejected(get_system(name), write_logs(tmp_path, logs), term)
 
 
-@pytest.mark.slow
 def test_fault_is_found_in_logs_that_begin_mid_run_and_lack_a_node(tmp_path):
     term, logs = max(falsify_etcd(read_recording("etcd-json-5"), "two leaders"))
     leaders = {node for node, _, _ in find_lines(logs, f"became leader at term {term}\\b")}
@@ -77,13 +73,11 @@ def test_fault_is_found_in_logs_that_begin_mid_run_and_lack_a_node(tmp_path):
     assert rejection["contradicts"]
 
 
-@pytest.mark.slow
 def test_two_leaders_are_rejected_in_logs_that_show_nothing_else(tmp_path):
     logs = [[f"{name * 16} became leader at term 900\n"] for name in "ab"]
     assert_rejected("etcd", write_logs(tmp_path, logs), 900)
 
 
-@pytest.mark.slow
 def test_crash_does_not_undo_the_heartbeats_of_two_leaders(tmp_path):
     logs = [
         [f"{node * 16} became follower at term 2\n", f"{node * 16} elected leader {leader * 16} at term 2\n"]
@@ -97,7 +91,6 @@ def test_key_of_a_slow_request_is_not_an_event(tmp_path):
     assert validate("etcd", write_logs(tmp_path, [[f"{'a' * 16} became follower at term 2\n", slow]]))
 
 
-@pytest.mark.slow
 def test_corrupt_term_is_rejected_without_climbing_to_it(tmp_path):
     logs = read_recording("etcd-text-3")
     node, index, match = find_lines(logs, r"(\w+) became leader")[3]
@@ -105,7 +98,6 @@ def test_corrupt_term_is_rejected_without_climbing_to_it(tmp_path):
     assert_rejected("etcd", write_logs(tmp_path, logs), 10**15)
 
 
-@pytest.mark.slow
 def test_membership_change_turns_a_rejection_into_unknown(tmp_path):
     _, logs = next(falsify_etcd(read_recording("etcd-text-3"), "deleted votes"))
     result = validate("etcd", write_logs(tmp_path, insert_lines(logs, 0, 5, "removed member 1234 from cluster 1")))
@@ -117,7 +109,6 @@ def wrap_in_json(line):
     return json.dumps({"log": line, "stream": "stderr"}) + "\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "convert",
     [wrap_in_json, lambda line: line.replace("\n", "\r\n"), lambda line: f"\x1b[32m{line[:-1]}\x1b[0m\n"],
@@ -130,7 +121,6 @@ def test_wrapped_lines_give_the_same_events(convert, tmp_path):
     assert (wrapped["answer"], wrapped["rules"]) == ("explained", plain["rules"])
 
 
-@pytest.mark.slow
 def test_one_file_may_hold_all_nodes(tmp_path):
     logs = read_recording("etcd-text-3")
     numbered = sorted((index, line) for log in logs for index, line in enumerate(log))
@@ -138,7 +128,6 @@ def test_one_file_may_hold_all_nodes(tmp_path):
     assert (verdict["answer"], len(verdict["nodes"])) == ("explained", 3)
 
 
-@pytest.mark.slow
 def test_overlapping_files_and_a_truncated_archive_are_explained(tmp_path):
     first, second, third = read_recording("etcd-text-3")
     paths = write_logs(tmp_path, [first[:200], first[150:], second, second])
@@ -147,7 +136,6 @@ def test_overlapping_files_and_a_truncated_archive_are_explained(tmp_path):
     assert validate("etcd", [*paths, tmp_path / "third.gz"])
 
 
-@pytest.mark.slow
 def test_sentinels_that_never_name_themselves_are_identified(tmp_path):
     logs = read_recording("sentinel-3")
     names = [match[1] for log in logs for _, _, match in find_lines([log], r"Sentinel ID is (\w+)")[:1]]

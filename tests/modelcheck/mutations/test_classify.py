@@ -55,7 +55,6 @@ def classification(description: str) -> Fate:
     return judged()[description].classification
 
 
-@pytest.mark.slow
 def test_safety_property_kills_mutant() -> None:
     found = classification(NOT_DURABLE)
     assert isinstance(found, KilledMutant)
@@ -118,7 +117,6 @@ def test_known_explorations_are_reused() -> None:
     assert again.answer is first.answer
 
 
-@pytest.mark.slow
 def test_memory_limit_at_raised_bounds_does_not_kill_mutant() -> None:
     protocol, _ = check(Source("tries.elect", TRIES + "check quick: 1 client, tries <= 12\n"))
     verdict = run_check(protocol, protocol.checks[0], Options(Limits(memory_bytes=400_000)))

@@ -56,7 +56,6 @@ def mistakes(text: str = SMALL) -> dict[str, Mutation]:
     return {str(one): one for one in generate_mutants(protocol(text))}
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize(
     ("description", "after"),
     [
@@ -141,7 +140,6 @@ def test_durations_are_mutated_only_in_timed_specs() -> None:
     assert found == ["timer patience: 4 s", "timer patience: 1 s"]
 
 
-@pytest.mark.slow
 def test_mutants_include_bugs_of_broken_specs() -> None:
     """What was broken in earnest comes of a small mistake in Raft."""
     text = (ROOT / "spec" / "protocols" / "raft.elect").read_text(encoding="utf-8")

@@ -126,7 +126,6 @@ def test_model_cross_compiles_without_warnings(target: str, tmp_path: Path) -> N
 # Sanitizers -----------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @needs_compiler
 @pytest.mark.parametrize("sanitizer", ["address,undefined", "thread"])
 def test_safety_search_passes_sanitizers(sanitizer: str, tmp_path: Path) -> None:
@@ -149,7 +148,6 @@ def test_safety_search_passes_sanitizers(sanitizer: str, tmp_path: Path) -> None
         assert len(said) == 1, f"{name}: what is found depends on the threads"
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_liveness_and_election_searches_pass_sanitizers(tmp_path: Path) -> None:
     flags = ["-std=gnu11", "-O1", "-g", "-fno-strict-aliasing", "-w", "-pthread"]
@@ -170,7 +168,6 @@ def test_liveness_and_election_searches_pass_sanitizers(tmp_path: Path) -> None:
             assert done.stdout.count("steps: ") == 4
 
 
-@pytest.mark.slow
 @needs_compiler
 @pytest.mark.parametrize(
     ("sanitizer", "driver"),
@@ -236,7 +233,6 @@ def run(cache: Path, *arguments: str, zig: bool = False, **changes: str) -> subp
     return done
 
 
-@pytest.mark.slow
 def test_missing_compiler_falls_back_to_python_engine(tmp_path: Path) -> None:
     done = run(tmp_path / "cache", "--json", PATH=str(tmp_path))
     assert done.stderr.startswith("oneleader: using the slower Python engine: no C compiler was found. ")
@@ -249,7 +245,6 @@ def test_missing_compiler_falls_back_to_python_engine(tmp_path: Path) -> None:
         assert (native["answer"], native["search"]["depth"]) == (found["answer"], found["search"]["depth"])
 
 
-@pytest.mark.slow
 def test_python_fallback_finds_equally_short_trace(tmp_path: Path) -> None:
     broken = tmp_path / "broken.elect"
     text = ORACLE.read_text(encoding="utf-8")
@@ -272,7 +267,6 @@ def test_python_fallback_finds_equally_short_trace(tmp_path: Path) -> None:
     assert len(lengths) == 1
 
 
-@pytest.mark.slow
 def test_the_native_engine_cannot_be_forced_without_a_compiler(tmp_path: Path) -> None:
     done = run(tmp_path / "cache", "--engine", "native", PATH=str(tmp_path))
     assert (done.returncode, done.stdout) == (2, "")
@@ -297,7 +291,6 @@ def test_missing_configured_compiler_is_reported(setting, program, monkeypatch):
     assert "[compiler]" in remark
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("false") is None, reason="there is no `false`")
 def test_failing_compiler_falls_back_to_python_engine(tmp_path: Path) -> None:
     done = run(tmp_path / "cache", CC="false")
@@ -307,7 +300,6 @@ def test_failing_compiler_falls_back_to_python_engine(tmp_path: Path) -> None:
     assert "engine: python" in done.stdout
 
 
-@pytest.mark.slow
 def test_unloadable_library_falls_back_to_python_engine(tmp_path: Path) -> None:
     compiler = tmp_path / "cc"
     compiler.write_text('#!/bin/sh\nwhile [ "$1" != -o ]; do shift; done\necho rubbish > "$2"\n', encoding="utf-8")
@@ -317,7 +309,6 @@ def test_unloadable_library_falls_back_to_python_engine(tmp_path: Path) -> None:
     assert "engine: python" in done.stdout
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_next_compiler_is_tried_after_failure(tmp_path: Path) -> None:
     tools = tmp_path / "tools"
@@ -330,7 +321,6 @@ def test_next_compiler_is_tried_after_failure(tmp_path: Path) -> None:
     assert "engine: native" in done.stdout
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_unwritable_cache_falls_back_to_temp_directory(tmp_path: Path) -> None:
     occupied = tmp_path / "occupied"
@@ -343,7 +333,6 @@ def test_unwritable_cache_falls_back_to_temp_directory(tmp_path: Path) -> None:
     assert list(scratch.iterdir()) == []
 
 
-@pytest.mark.slow
 @needs_compiler
 @pytest.mark.parametrize("damage", ["cut short", "empty", "changed"])
 def test_a_damaged_library_is_built_again(damage: str, tmp_path: Path) -> None:
@@ -362,7 +351,6 @@ def test_a_damaged_library_is_built_again(damage: str, tmp_path: Path) -> None:
     assert len(repaired.read_bytes()) == len(whole)
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_concurrent_builds_of_same_model_succeed(tmp_path: Path) -> None:
     program = "from oneleader.cli.main import main; main()"

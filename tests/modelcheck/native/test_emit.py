@@ -18,7 +18,6 @@ from tests.modelcheck.native.emit_support import CASES
 LIMIT = 600
 
 
-@pytest.mark.slow_except("conditions", "ring", "sets in flight, in several words")
 @pytest.mark.parametrize("name", CASES)
 def test_native_states_and_steps_match_reference(name: str) -> None:
     model = CASES[name]
@@ -42,7 +41,6 @@ def test_native_states_and_steps_match_reference(name: str) -> None:
             assert {native.decode(words) for words in search.states()} == set(graph.successors)
 
 
-@pytest.mark.slow_except("voting, two terms", "conditions", "ring")
 @pytest.mark.parametrize("name", CASES)
 def test_canonical_form_is_unique_per_orbit(name: str) -> None:
     model = CASES[name]
@@ -56,7 +54,6 @@ def test_canonical_form_is_unique_per_orbit(name: str) -> None:
         assert {native.canonicalise(other) for other in orbit} == {canonical}
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize("name", CASES)
 def test_orbit_counts_match_for_any_thread_count(name: str) -> None:
     model = CASES[name]
@@ -79,7 +76,6 @@ def test_orbit_counts_match_for_any_thread_count(name: str) -> None:
     )
 
 
-@pytest.mark.slow_beyond(3)
 @pytest.mark.parametrize("name", CASES)
 def test_bounds_and_runtime_errors_match_reference(name: str) -> None:
     """What stops a step is found where the reference finds it, and at the same depth."""
@@ -106,7 +102,6 @@ def test_bounds_and_runtime_errors_match_reference(name: str) -> None:
         assert outcome.reached == beyond
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize("name", CASES)
 @pytest.mark.parametrize("symmetry", [False, True])
 def test_reductions_change_no_verdict(name: str, symmetry: bool) -> None:

@@ -37,7 +37,6 @@ def test_fingerprint_search_matches_exact_in_less_memory(tmp_path: Path) -> None
     assert figures(kept(native, tmp_path, Limits())) == figures(exact)
 
 
-@pytest.mark.slow
 def test_omission_rate_respects_collision_probability_bound(monkeypatch: pytest.MonkeyPatch) -> None:
     """With so few bits that it can be seen."""
     exact = whole(build_explorer(MODEL, Reductions())).states

@@ -35,7 +35,6 @@ def run(model: Model, reductions: Reductions, threads: int) -> Outcome:
         return search.run()
 
 
-@pytest.mark.slow_except("looks, reliable", "looks, loss", "looks, reordering")
 @pytest.mark.parametrize("name", CASES)
 def test_native_trace_lengths_match_python_engine(name: str) -> None:
     model = model_of(name)
@@ -47,7 +46,6 @@ def test_native_trace_lengths_match_python_engine(name: str) -> None:
             assert outcome.covered == expected.covered
 
 
-@pytest.mark.slow
 def test_fixtures_trigger_the_expected_properties() -> None:
     """Else the comparison would say little."""
     for text, silent in ((LOOKS, {"asked_by_who_knows", "granted_once", "also"}), (KINDS, {"nothing_of_it"})):

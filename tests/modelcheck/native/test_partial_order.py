@@ -23,7 +23,6 @@ reachable answered: count == 0 and exists answer() from a to b: a == self
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("more", ["", LOOKING], ids=["processes", "messages"])
 def test_por_finds_hits_in_unstored_states(more: str) -> None:
     model = models.model(COUNTING + more, (3,))
@@ -158,7 +157,6 @@ safety never at hearer: not (deaf and exists w in walker: w.x == 4)
 """
 
 
-@pytest.mark.slow
 def test_subsuming_paths_ignore_dead_or_duplicate_messages() -> None:
     """The walker's graph has room for its ways, but not for a second copy of each with `noise`."""
     model = models.model(WANDERING, (1, 1))

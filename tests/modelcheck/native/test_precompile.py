@@ -145,7 +145,6 @@ def test_check_compiles_one_library_per_size(monkeypatch):
     assert len(runs) == 2
 
 
-@pytest.mark.slow
 @needs_compiler
 @pytest.mark.usefixtures("_quick_builds_only")
 def test_long_searches_are_analyzed_once_and_use_their_early_builds(monkeypatch):
@@ -161,7 +160,6 @@ def test_long_searches_are_analyzed_once_and_use_their_early_builds(monkeypatch)
     assert {target for target, _ in started} <= {target for target, _ in finished}
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_interrupt_while_precompiling_keeps_the_safety_result(monkeypatch):
     monkeypatch.setattr(

@@ -41,7 +41,6 @@ def test_walks_visit_all_states_of_small_model() -> None:
         assert walk(explorer, Limits(), 1, 3000).outcome.states == search.run().states
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_walks_find_bug_that_needs_consecutive_maximal_delays(seed: int) -> None:
     text = (ROOT / "spec/broken/consul_lock_delay.elect").read_text(encoding="utf-8")

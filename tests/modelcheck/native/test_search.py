@@ -25,7 +25,6 @@ def run(model: Model, reductions: Reductions, limits: Limits) -> Outcome:
         return search.run()
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize(
     ("nodes", "terms", "states", "orbits", "steps", "orbit_steps", "depth"),
     [
@@ -126,7 +125,6 @@ def test_alternative_compilers_give_same_state_count(
     assert run(oracle(3, 2), SYMMETRY, Limits(threads=2)).states == 1_061
 
 
-@pytest.mark.slow
 def test_generated_c_does_not_depend_on_hash_seed() -> None:
     """Or it would be compiled each time: sets must not be gone through in an order that differs between runs."""
     program = (

@@ -6,8 +6,6 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from threading import Barrier
 
-import pytest
-
 from oneleader import api
 from oneleader.modelcheck.native.build import UNOPTIMISED, build, load
 from tests.compiler import needs_compiler
@@ -34,7 +32,6 @@ def test_each_thread_has_its_own_global_variables():
     assert run_concurrently(lambda: [load(path).increment() for _ in range(2)]) == [[1, 2]] * THREADS
 
 
-@pytest.mark.slow
 def test_concurrent_liveness_checks_match_a_single_check():
     def check_raft():
         (verdict,) = api.check(api.load("raft"), within="3 nodes, term <= 4").verdicts

@@ -103,7 +103,6 @@ def test_specialized_engine_is_compiled_with_the_model():
     assert [tier.target for tier in plan_tiers(program)] == [Target(program.text, OPTIMISED)]
 
 
-@pytest.mark.slow
 def test_best_cached_tier_is_loaded():
     program = unique(emit(oracle(2, 1), Reductions()), "cached").program
     levels = plan_tiers(program)
@@ -113,7 +112,6 @@ def test_best_cached_tier_is_loaded():
     assert build.find_built(levels[0].target) is None
 
 
-@pytest.mark.slow
 def test_long_search_skips_the_unoptimized_tier():
     program = unique(emit(oracle(2, 1), Reductions()), "long").program
     levels = plan_tiers(program)
@@ -121,7 +119,6 @@ def test_long_search_skips_the_unoptimized_tier():
     assert [build.find_built(tier.target) is not None for tier in levels] == [False, False, True, False]
 
 
-@pytest.mark.slow
 def test_every_tier_gives_the_same_outcome():
     emitted = unique(emit(oracle(3, 3), SYMMETRY), "outcome")
     expected = search(compile_model(emitted, UNOPTIMISED))
@@ -132,7 +129,6 @@ def test_every_tier_gives_the_same_outcome():
         assert search(explorer) == expected
 
 
-@pytest.mark.slow
 def test_switch_during_a_search_keeps_the_counts():
     emitted = unique(emit(oracle(3, 3), Reductions()), "switch")
     explorer = compile_tiered(emitted, UNOPTIMISED_RUN)
@@ -146,7 +142,6 @@ def test_partial_order_reduction_uses_the_standard_engine():
     assert plan_tiers(reduced)[0].target == Target(reduced.model_unit, UNOPTIMISED, plain.engine_unit)
 
 
-@pytest.mark.slow
 def test_switch_during_a_reduced_search_keeps_the_outcome():
     emitted = unique(emit(oracle(3, 4), Reductions(partial_order=True)), "reduced")
     explorer = compile_tiered(emitted, UNOPTIMISED_RUN)
@@ -156,7 +151,6 @@ def test_switch_during_a_reduced_search_keeps_the_outcome():
     assert replace(outcome, seconds=0.0, bytes=0) == search(compile_model(emitted))
 
 
-@pytest.mark.slow
 def test_switch_during_a_liveness_search_keeps_the_graph():
     emitted = with_goals(oracle(3, 1))
     goals = Goals((emitted.layout.model.protocol.properties[0].expression,) * 2)
@@ -179,7 +173,6 @@ def test_switch_during_a_liveness_search_keeps_the_graph():
     assert edges(lambda: None) == edges(lambda: switch_to(model.core, faster))
 
 
-@pytest.mark.slow
 def test_long_search_switches_to_the_next_tier(monkeypatch):
     """The second tier reports an overflow and has no steps, so only a switch can end this search."""
     emitted = unique(emit(oracle(5, 9), Reductions()), "endless")

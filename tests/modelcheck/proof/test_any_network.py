@@ -73,14 +73,12 @@ def test_message_property_makes_proof_network_specific() -> None:
         assert holds_on_any_network(protocol, resolve_assumptions(protocol)) == holds
 
 
-@pytest.mark.slow
 def test_election_is_proved_on_worst_case_network() -> None:
     proof = proved(ELECTION)
     assert proof.proved
     assert proof.network == WEAKEST_NETWORK
 
 
-@pytest.mark.slow
 def test_broken_election_is_unproved_and_keeps_its_own_network() -> None:
     """A vote is forgotten by a restart here, so that a second one may be given."""
     proof = proved(ELECTION.replace("durable voted_for", "voted_for"))
@@ -88,7 +86,6 @@ def test_broken_election_is_unproved_and_keeps_its_own_network() -> None:
     assert proof.network == replace(WEAKEST_NETWORK, loss=False, duplication=False, reordering=False)
 
 
-@pytest.mark.slow_for("size(s) == 2")
 @pytest.mark.parametrize("size", ["size(s) == 2", "size(s) == size(node) - 1"])
 def test_unsupported_quorums_are_rejected_before_search(size: str) -> None:
     text = ELECTION.replace("\naction stand", f"\ndefine quorum(s: set of node): {size}\n\naction stand")

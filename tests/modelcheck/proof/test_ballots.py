@@ -48,17 +48,14 @@ def refuted(text: str, goal: str, size: int | None = None) -> bool:
     return any(z3_answer(instance_of(one, 2) if size is None else one, 20.0) == "sat" for one in texts)
 
 
-@pytest.mark.slow
 def test_phase_1_of_paxos_is_proved_for_any_number() -> None:
     assert proof_of(PAXOS, None).proved
 
 
-@pytest.mark.slow
 def test_round_and_owner_ballots_are_proved_for_any_size() -> None:
     assert proof_of(OWNED, None).proved
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize(
     ("old", "new", "goal"),
     [

@@ -41,8 +41,6 @@ UNTIMED = [name for name in names() if not check(Source(name, text_of(name)))[0]
 `bmc`, see `bounded.test_search`; and by an exploration, as all are."""
 CASES = [(name, size) for name in UNTIMED for size in SIZES]
 THERE = [case for case in CASES if case not in NOT_THERE and case not in REFUSED]
-LONG = {("bully", 4), ("lock_token_reused", None), ("term_forgotten", 4), ("term_set_back", 4), ("vote_expires", 4)}
-"""Refutations that take a solver more than a few seconds."""
 TABLE = read()
 HARD = {"ballot_not_unique", "lock_without_fence", "prevotes_counted"}
 """The specs that the search does not prove even when they are corrected, so their invariants may be incomplete."""
@@ -64,11 +62,9 @@ def test_every_spec_and_size_is_accounted_for() -> None:
     assert {path.stem for path in INVARIANTS.glob("*.clauses")} == set(UNTIMED)
 
 
-@pytest.mark.sampled(8)
-@pytest.mark.slow_except("half_is_enough-any", "ring_closes-any")
 @pytest.mark.parametrize(
     ("name", "size"),
-    [pytest.param(*case, marks=pytest.mark.slow if case in LONG else (), id=tag(case)) for case in THERE],
+    [pytest.param(*case, id=tag(case)) for case in THERE],
 )
 def test_no_subset_of_clauses_proves_broken_spec(name: str, size: int | None) -> None:
     """The corrected spec's invariant and the properties are the strongest help. Each clause in turn is broken by some
@@ -82,7 +78,6 @@ def test_no_subset_of_clauses_proves_broken_spec(name: str, size: int | None) ->
         assert is_refutation(asked, promised(name).violated, steps)
 
 
-@pytest.mark.slow_except("half_is_enough", "vote_forgotten")
 @pytest.mark.parametrize("name", UNTIMED)
 def test_broken_spec_is_not_proved_with_helper_invariant(name: str) -> None:
     """The same of the whole verdict, which says which steps are wrong, or which quorums."""
@@ -99,7 +94,6 @@ def test_unsupported_construct_is_named_in_rejection(name: str, size: int | None
     assert only.refused.startswith(f"not covered: {REFUSED[name, size]}")
 
 
-@pytest.mark.slow_except("votes_as_a_number-3")
 @pytest.mark.parametrize(("name", "size"), NOT_THERE, ids=map(tag, NOT_THERE))
 def test_broken_spec_holds_at_sizes_without_the_bug(name: str, size: int) -> None:
     """Which is why there is no control of these sizes."""
@@ -108,8 +102,6 @@ def test_broken_spec_holds_at_sizes_without_the_bug(name: str, size: int) -> Non
     assert run_check(protocol, protocol.checks[0], Options(Limits(threads=2))).answer is Answer.HOLDS
 
 
-@pytest.mark.sampled(5)
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in UNTIMED if name not in HARD])
 def test_helper_invariant_proves_fixed_spec(name: str) -> None:
     """So it is the flaw, and nothing else, for which the proof of the broken spec fails."""
@@ -121,8 +113,6 @@ def test_helper_invariant_proves_fixed_spec(name: str) -> None:
         assert {key: z3_answer(text, SECONDS) for key, text in texts.items()} == dict.fromkeys(texts, "unsat")
 
 
-@pytest.mark.sampled(10)
-@pytest.mark.slow_except("lock_until_by_clock", "prevotes_counted", "ring_closes")
 @pytest.mark.parametrize("name", names())
 def test_prove_finds_how_a_broken_spec_is_violated(name: str) -> None:
     """The whole command, which explores the spec's own checks first."""

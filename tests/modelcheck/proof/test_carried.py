@@ -37,7 +37,6 @@ invariant what_is_told_was_known: forall tell(s, b) from a to c: s <= a.known an
 NETWORKS = ["loss, duplication, reordering", "reliable"]
 
 
-@pytest.mark.slow_for("reliable")
 @pytest.mark.parametrize("network", NETWORKS)
 def test_message_payload_invariant_is_proved(network: str) -> None:
     protocol = check(Source("told.elect", TOLD.replace("NETWORK", network)))[0]

@@ -62,7 +62,6 @@ BROKEN = {
 }
 
 
-@pytest.mark.slow_for("mongo", "gossip")
 @pytest.mark.parametrize("name", SPECS)
 def test_election_is_proved_for_any_number_of_nodes(name):
     proof = prove(api.parse(SPECS[name]), PATIENT)
@@ -70,7 +69,6 @@ def test_election_is_proved_for_any_number_of_nodes(name):
     assert proof.uses_membership_theorem
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize("fault", BROKEN)
 def test_theorem_does_not_apply_to_broken_election(fault):
     name, old, new, requirements = BROKEN[fault]
@@ -124,7 +122,6 @@ def test_map_of_sets_is_not_taken_for_the_set_of_voters():
         find_membership_roles(api.parse(text))
 
 
-@pytest.mark.slow
 def test_requirement_that_fails_only_with_more_nodes_is_named():
     """Two votes are a majority of up to three members."""
     two_votes = "if majority(votes, members()) or exists a, b in votes & members(): a != b:"
@@ -141,7 +138,6 @@ def test_theorem_is_refused_for_a_spec_with_fixed_members():
     assert SizeProblem(3, setting, (MEMBERSHIP_THEOREM,)).refusal()
 
 
-@pytest.mark.slow
 def test_certificate_is_confirmed_only_with_the_theorem(tmp_path):
     proof = prove(api.parse(SPECS["members"]), PATIENT)
     save_certificate(proof, tmp_path / "proof", "0.0", RunContext(), CertificateOptions())
@@ -156,14 +152,12 @@ def test_certificate_is_confirmed_only_with_the_theorem(tmp_path):
     assert api.recheck(tmp_path / "proof", query_seconds=1).exit_status == 1
 
 
-@pytest.mark.slow
 def test_search_proves_the_properties_that_the_theorem_leaves_open():
     proof = prove(api.parse(MEMBERS.partition("# True if this")[0]), replace(PATIENT, sizes=(3,)))
     assert proof.proved
     assert proof.uses_membership_theorem
 
 
-@pytest.mark.slow
 def test_one_leader_per_term_is_reported_although_other_properties_stay_open():
     proof = prove(api.load("production_members"), replace(PATIENT, search_seconds=0.01))
     assert not proof.proved
@@ -186,7 +180,6 @@ def test_proof_from_the_theorem_is_not_claimed_for_a_weaker_network(is_weaker, m
     assert (proof.reduced is None) is is_weaker
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("old", "is_safe"), [("m > n", True), ("m > n and exists k in node: k > m", False)])
 def test_one_fixed_change_is_proved_unless_it_adds_two_nodes(old, is_safe):
     protocol = api.parse((HERE / "one_more.elect").read_text().replace("m > n", old))

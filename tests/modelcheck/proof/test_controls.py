@@ -42,7 +42,6 @@ CHANGES = {
 }
 
 
-@pytest.mark.slow_except("a second vote", "a vote that is not stored", "a failing assertion")
 @pytest.mark.parametrize("change", CHANGES)
 def test_mutated_raft_is_not_proved(change: str) -> None:
     proof = proof_of(replaced(*CHANGES[change]), 3)
@@ -51,7 +50,6 @@ def test_mutated_raft_is_not_proved(change: str) -> None:
     assert "sat" in answers, "the solver finds the step that breaks it"
 
 
-@pytest.mark.slow
 def test_handler_obligations_each_fail_for_some_mutant() -> None:
     """No obligation of a handler is one that nothing could fail."""
     broken = set()
@@ -76,7 +74,6 @@ def test_half_quorum_is_rejected_with_disjoint_example() -> None:
     assert "do not intersect: {node1, node2} and {node3, node4}" in four.refused
 
 
-@pytest.mark.slow
 def test_half_quorum_is_not_proved_for_any_size() -> None:
     text = RAFT.replace("on start:", HALF + "on start:", 1)
     (any_number,) = proof_of(text, None).sizes
@@ -150,14 +147,12 @@ action go if not done: finish(level)
 """
 
 
-@pytest.mark.slow_except("nat")
 @pytest.mark.parametrize("parameter", ["int 0..2", "nat"])
 def test_negative_procedure_argument_is_not_proved(parameter: str) -> None:
     protocol = check(Source("below.elect", BELOW.replace("PARAMETER", parameter)))[0]
     assert not any(size.proved for size in prove(protocol, ProofOptions((2, None), search=False, seconds=1.0)).sizes)
 
 
-@pytest.mark.slow
 def test_false_step_property_is_not_proved() -> None:
     text = RAFT.replace("next(term) >= term", "next(term) <= term")
     proof = proof_of(text, 3)

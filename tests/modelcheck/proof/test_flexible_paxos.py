@@ -3,8 +3,6 @@
 from functools import cache
 from pathlib import Path
 
-import pytest
-
 from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
@@ -22,12 +20,10 @@ def proof_of(spec: str, clauses: str, *sizes: int | None) -> Proof:
     return prove(protocol, ProofOptions(sizes, search=False, seconds=60.0))
 
 
-@pytest.mark.slow
 def test_agreement_is_proved_for_any_size() -> None:
     assert proof_of(SPEC, CLAUSES, 4, None).proved
 
 
-@pytest.mark.slow
 def test_proof_fails_without_required_clause() -> None:
     begun = CLAUSES.index("invariant counted_tells:")
     end = CLAUSES.index("invariant ", begun + 1)

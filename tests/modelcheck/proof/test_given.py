@@ -55,7 +55,6 @@ def test_statement_lists_properties_for_rejected_sizes() -> None:
     assert "one_leader_per_token" in " ".join(describe_proof_claims(proof_of(RANKED, 5, None)))
 
 
-@pytest.mark.slow_except("3")
 @pytest.mark.parametrize("size", [3, None])
 def test_given_witness_role_is_proved_never_to_lead(size: int | None) -> None:
     """With a control: who may not lead does where nothing keeps it from that."""
@@ -73,7 +72,6 @@ def test_bmc_rejects_given_constants() -> None:
         search(Setting(protocol, (2,), protocol.network, protocol.faults), Limits(2))
 
 
-@pytest.mark.slow
 def test_ring_with_arbitrary_ids_is_proved_for_any_size() -> None:
     text = (Path("bench/elections") / "ring_ids.elect").read_text(encoding="utf-8")
     assert prove(check(Source("ring.elect", text))[0], ProofOptions((3, None))).proved
@@ -96,14 +94,12 @@ check small: 3 nodes
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("text", "is_proved"), [(PRIORITIES, True), (PRIORITIES.replace("distinct ", ""), False)])
 def test_invariant_over_given_constants_is_inferred(text: str, is_proved: bool) -> None:
     proof = prove(check(Source("p.elect", text))[0], ProofOptions((3, 4)))
     assert proof.proved == is_proved
 
 
-@pytest.mark.slow
 def test_fact_true_of_one_assignment_is_not_proved() -> None:
     """That a later node has a higher priority holds where the first of all ways to begin is looked at alone."""
     text = PRIORITIES.replace("process node:", "process node ordered:").replace("if p <= priority", "if who < self")

@@ -22,7 +22,6 @@ ENDLESS = "".join(f"(declare-const {one} Int)(assert (< 0 {one} {HOLES + 1}))" f
 ENDLESS += f"(assert (distinct {' '.join(PIGEONS)}))(check-sat)"
 
 
-@pytest.mark.slow
 def test_ctrl_c_interrupts_z3_query() -> None:
     def ask() -> None:
         with open_z3_pool() as pool:

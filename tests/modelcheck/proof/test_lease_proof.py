@@ -30,7 +30,6 @@ def proved(text: str, *sizes: int | None) -> tuple[Proof, Proof]:
     return first, beside
 
 
-@pytest.mark.slow
 def test_lease_is_proved_for_any_number_of_clients() -> None:
     tokens, belief = proved(SPEC, 2, None)
     assert tokens.is_part_proved, tokens.unproved
@@ -46,7 +45,6 @@ TOO_LONG = "timer deadline: 5 s ", "timer deadline: 15 s "
 """A lease of 20 s by a fast clock takes 15 s at least; 15 s by a slow one take up to 20 s."""
 
 
-@pytest.mark.slow
 def test_a_deadline_that_is_too_long_for_the_drift_is_not_proved() -> None:
     tokens, belief = proved(SPEC.replace(*TOO_LONG), 2)
     assert tokens.is_part_proved, "which rests on no clock"
@@ -68,7 +66,6 @@ def test_a_deadline_that_is_too_long_for_the_drift_is_not_proved() -> None:
     assert broken & {"the_lease_is_no_older_than_the_deadline", "the_lease_is_no_older_than_the_request"}
 
 
-@pytest.mark.slow
 def test_long_deadline_is_proved_without_clock_drift() -> None:
     _, belief = proved(
         SPEC.replace(*TOO_LONG).replace("restart of client, pause of client, drift", "pause of client"), 2
@@ -76,8 +73,6 @@ def test_long_deadline_is_proved_without_clock_drift() -> None:
     assert belief.is_part_proved, belief.unproved
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "left_out",
     [
@@ -97,7 +92,6 @@ def test_each_clause_is_needed(left_out: str) -> None:
     assert not (first.is_part_proved and belief.is_part_proved)
 
 
-@pytest.mark.slow
 @needs_compiler
 @pytest.mark.usefixtures("quickly_compiled")
 def test_bmc_and_explicit_search_find_equally_long_violation() -> None:

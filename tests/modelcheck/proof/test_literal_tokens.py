@@ -15,7 +15,6 @@ def proof_of(text: str, clauses: dict[str, str], *sizes: int | None) -> Proof:
     return prove(protocol, ProofOptions(sizes, search=False, seconds=0.5))
 
 
-@pytest.mark.slow
 def test_literal_token_election_is_proved_for_any_size() -> None:
     """What is known of all tokens is used for the one that there is."""
     assert proof_of(ELECTION, INVARIANT, 3, None).proved
@@ -30,7 +29,6 @@ CHANGES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("change", CHANGES)
 def test_mutated_election_is_not_proved(change: str) -> None:
     old, new = CHANGES[change]
@@ -47,7 +45,6 @@ def test_mutated_election_is_not_proved(change: str) -> None:
 QUORUM = "quorum({a in acceptor if a.promised == n})"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("clause", INVARIANT)
 def test_no_clause_can_be_left_out(clause: str) -> None:
     fewer = {name: said for name, said in INVARIANT.items() if name != clause}

@@ -47,7 +47,6 @@ def without_inference(monkeypatch):
     monkeypatch.setattr(searches, "InvariantSearch", lambda *_: pytest.fail("the search for an invariant started"))
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("without_inference")
 def test_bug_with_one_more_node_is_found_before_inference():
     result = api.prove(api.parse(FLAGS))
@@ -62,7 +61,6 @@ def test_unsupported_sum_is_reported_without_a_search():
     assert "--search-time" not in result.to_text()
 
 
-@pytest.mark.slow
 def test_liveness_violation_does_not_withhold_the_safety_proof():
     dead_end = FLAGS.replace("< 3", ">= 0") + "recovers lowered: exists n in node: not n.raised\n"
     result = api.prove(api.parse(dead_end), sizes=[2])
@@ -71,7 +69,6 @@ def test_liveness_violation_does_not_withhold_the_safety_proof():
     assert "few" not in result.not_decided
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "gap", "advice"),
     [
@@ -87,7 +84,6 @@ def test_unproved_recovery_has_a_reason_and_keeps_the_verdict(options, gap, advi
     assert advice in " ".join(result.to_text().split())
 
 
-@pytest.mark.slow
 def test_safety_is_announced_before_recovery_starts(tmp_path):
     (tmp_path / "election.elect").write_text(ELECTION)
     result = run_cli("prove", tmp_path / "election.elect", "--sizes", "3", "--progress", "--jobs", "1")

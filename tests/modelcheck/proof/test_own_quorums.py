@@ -56,7 +56,6 @@ def test_vote_that_depends_on_the_members_is_no_appointment():
     assert not any("was sent a vote" in lemma.role for lemma in iter_quorum_lemmas(load(ONE_REPLY)[0], ()))
 
 
-@pytest.mark.slow
 def test_first_invariant_for_a_majority_of_founders_holds_for_any_size():
     """With three processes, one vote would make a majority, and the invariant would rely on that."""
     lines = []
@@ -65,7 +64,6 @@ def test_first_invariant_for_a_majority_of_founders_holds_for_any_size():
     assert sum(line.startswith("found a candidate") for line in lines) == 1
 
 
-@pytest.mark.slow
 def test_nothing_is_proved_without_the_clause_that_makes_quorums_intersect():
     assert CLAUSES[0].startswith("invariant same_voters")
     three, any_number = prove_learners(CLAUSES[1:], seconds=2.0)

@@ -42,7 +42,6 @@ check small: 2 nodes, channel <= 1
 """
 
 
-@pytest.mark.slow
 def test_search_stops_when_remaining_sizes_are_unsupported() -> None:
     told: list[str] = []
     proof = prove(check(Source("counted", ONE_VOTE))[0], ProofOptions((3, None)), RunContext(report=told.append))
@@ -58,7 +57,6 @@ safety few_terms "false, but only beyond every search for a counterexample":
 """
 
 
-@pytest.mark.slow
 def test_unprovable_property_does_not_withhold_the_others(monkeypatch) -> None:
     monkeypatch.setattr(driver, "plan_searches", lambda *given: plan_searches(*given)[:1])
     monkeypatch.setattr(driver, "EXPLANATIONS", driver.EXPLANATIONS[-1:])
@@ -73,7 +71,6 @@ def test_unprovable_property_does_not_withhold_the_others(monkeypatch) -> None:
     assert any(line.lstrip().startswith("Proved") for line in describe_proof(proof, failure, 0.0, ()))
 
 
-@pytest.mark.slow
 def test_property_that_is_proved_separately_is_not_listed_as_a_problem() -> None:
     protocol = api.load("raft")
     proved = prove(protocol, ProofOptions((3,), search_seconds=3600.0))

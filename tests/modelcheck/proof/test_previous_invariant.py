@@ -140,7 +140,6 @@ def test_invariant_for_fixed_sizes_is_tried_only_briefly_for_any_number(monkeypa
     assert own_clauses.prove_from_stored(protocol, ProofOptions((None,)), previous=previous) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [ONE_REQUEST, (Path(__file__).parent / "shapes" / "paxos_lease.elect").read_text()],
@@ -158,7 +157,6 @@ def test_previous_invariant_of_a_counter_or_a_lease_replaces_the_search(text, mo
     assert compared.safety[3].status == PROVED
 
 
-@pytest.mark.slow
 def test_previous_invariant_does_not_prove_a_counter_on_a_network_that_duplicates():
     unchecked = ONE_REQUEST.partition("check small")[0]
     assert api.prove(api.parse(unchecked), sizes=[5]).answer == "proved"

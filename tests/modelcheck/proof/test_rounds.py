@@ -89,14 +89,11 @@ def test_quorum_clause_is_assumed_once_in_its_own_proof():
     assert problem.text(step, uses, ["reached"]).count("(led some/1 some/2)") == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", BROKEN)
 def test_election_is_proved_without_hints(name):
     assert prove(load(name), PATIENT).proved
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", BROKEN)
 def test_broken_election_is_not_proved(name, monkeypatch):
     monkeypatch.setattr(driver, "plan_searches", lambda *given: plan_searches(*given)[:1])

@@ -75,7 +75,6 @@ def test_timed_spec_that_mentions_messages_is_proved_on_its_own_network():
     assert all(search.assumptions == resolve_assumptions(protocol) for search in plan(protocol))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("text", [MANY_NUMBERS, MANY_FLAGS], ids=["many atoms", "many patterns"])
 def test_templates_cover_the_whole_of_a_wide_spec(text, monkeypatch):
     monkeypatch.setattr(searches, "FrameClauses", None)
@@ -96,7 +95,6 @@ def test_report_names_the_limit_if_no_search_succeeds(monkeypatch):
     assert all(limit in report for limit in proof.search_limits)
 
 
-@pytest.mark.slow
 def test_violation_on_a_weaker_network_does_not_refute_the_spec():
     """The lock server is safe only because its network never duplicates a message."""
     protocol, options = api.load(ELECTIONS / "lockserv.elect"), ProofOptions((2,))

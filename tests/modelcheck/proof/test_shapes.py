@@ -109,7 +109,6 @@ def test_wait_after_a_start_is_paired_with_a_lease_that_it_outlasts(seconds, is_
     assert (("startup", "deadline") in list_pairs(protocol, FaultKind.PAUSE)) is is_paired
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("seconds", "is_safe"), [(12, True), (6, False)])
 def test_server_with_a_startup_timer_is_proved_if_it_waits_long_enough(seconds, is_safe):
     protocol = load("lock_server", *STARTUP_TIMER, ("startup: 12 s", f"startup: {seconds} s"))
@@ -147,7 +146,6 @@ def test_delay_limits_only_a_timer_that_each_send_resets(edits, expected):
     assert [(item.message.name, item.clock.timer, item.delay) for item in timed] == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("ticks", "is_true"), [(1, True), (0, False)])
 def test_timer_of_a_sender_is_limited_by_the_delay_and_no_less(ticks, is_true):
     text = load("delayed_lease").source.text.partition("safety ")[0]
@@ -178,7 +176,6 @@ def test_terms_are_not_compared_with_round_numbers():
     assert {"term", "context"} not in compared
 
 
-@pytest.mark.slow
 def test_templates_are_not_offered_once_the_invariant_proves_some_size():
     (three,) = (proof := prove(load("quorum_lease"), replace(PATIENT, sizes=(3,)))).sizes
     timed_out = SizeProof(None, "any number of nodes", (), "not finished")
@@ -186,7 +183,6 @@ def test_templates_are_not_offered_once_the_invariant_proves_some_size():
     assert not any(describe_lease_templates(replace(proof, sizes=(three, timed_out), was_out_of_time=True)))
 
 
-@pytest.mark.slow
 def test_bug_that_needs_a_second_round_explains_a_failed_proof(monkeypatch):
     monkeypatch.setattr(driver, "plan_searches", lambda *_: [])
     protocol = load("read_lease", (" and r == round", ""))
@@ -199,14 +195,11 @@ def test_lease_gets_no_slow_search():
     assert [search.effort for search in plan_searches(protocol, resolve_assumptions(protocol))] == [None]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", BROKEN)
 def test_shape_is_proved_without_hints(name):
     assert prove(load(name), PATIENT).proved
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", BROKEN)
 def test_broken_shape_is_not_proved(name, monkeypatch):
     monkeypatch.setattr(driver, "plan_searches", lambda *given: plan_searches(*given)[:1])
@@ -214,27 +207,23 @@ def test_broken_shape_is_not_proved(name, monkeypatch):
     assert not proof.proved
 
 
-@pytest.mark.slow
 def test_inferred_lease_invariant_proves_the_spec_without_a_search():
     protocol = load("quorum_lease")
     clauses = format_clauses(prove(protocol, replace(PATIENT, sizes=(3,))).inferred)
     assert prove(api.parse(protocol.source.text + clauses), replace(PATIENT, sizes=(3,), search=False)).proved
 
 
-@pytest.mark.slow
 def test_lease_without_a_delay_is_proved_on_the_weakest_network():
     proof = prove(load("paxos_lease", ("faults:", "network: loss\nfaults:")), PATIENT)
     assert proof.proved
     assert proof.network == WEAKEST_NETWORK
 
 
-@pytest.mark.slow
 def test_lease_that_does_not_rely_on_its_delay_is_proved_for_any_size():
     protocol = load("quorum_lease", ("drift 1 in 100", "drift 1 in 100, delay 100 ms"), (", duplication", ""))
     assert prove(protocol, replace(PATIENT, sizes=(None,))).proved
 
 
-@pytest.mark.slow
 def test_search_stops_at_once_if_a_lease_relies_on_a_delay_that_a_crash_suspends():
     protocol = load("delayed_lease", ("restart of client", "crash of client"))
     lines = []
@@ -242,7 +231,6 @@ def test_search_stops_at_once_if_a_lease_relies_on_a_delay_that_a_crash_suspends
     assert any(line.endswith("one_holder does not hold there") for line in lines)
 
 
-@pytest.mark.slow
 def test_lease_that_relies_on_the_order_of_messages_gets_one_search_and_one_size():
     protocol = api.load(Path(__file__).parents[3] / "bench" / "elections" / "phxpaxos_master.elect")
     lines = []
@@ -253,7 +241,6 @@ def test_lease_that_relies_on_the_order_of_messages_gets_one_search_and_one_size
     assert len(proof.search_limits) == 1
 
 
-@pytest.mark.slow
 def test_lease_that_counts_its_grants_is_proved():
     protocol = load(
         "quorum_lease",
@@ -267,7 +254,6 @@ def test_lease_that_counts_its_grants_is_proved():
     assert prove(protocol, PATIENT).proved
 
 
-@pytest.mark.slow
 def test_solver_is_told_why_a_timer_may_count_from_another():
     protocol = load("quorum_lease")
     settings = make_search_settings(protocol, resolve_assumptions(protocol))
@@ -278,7 +264,6 @@ def test_solver_is_told_why_a_timer_may_count_from_another():
     assert (step, "clock_of_node_deadline") in needs
 
 
-@pytest.mark.slow
 def test_properties_without_pauses_are_proved_on_the_network_of_the_others():
     edits = ("faults: restart", "network: loss\nfaults: restart, pause"), ("one_owner:", "one_owner without pause:")
     proof = prove(load("paxos_lease", *edits), PATIENT)
@@ -286,7 +271,6 @@ def test_properties_without_pauses_are_proved_on_the_network_of_the_others():
     assert [part.network for part in proof.parts] == [WEAKEST_NETWORK] * 2
 
 
-@pytest.mark.slow
 def test_violation_without_pauses_on_a_weaker_network_does_not_refute_the_spec():
     protocol = api.parse(
         """protocol once
@@ -323,7 +307,6 @@ def test_templates_use_the_names_of_the_spec():
     assert "g.elapsed(promise) <= h.elapsed(asked)" in clauses["grant_is_covered"]
 
 
-@pytest.mark.slow
 def test_filled_templates_are_invariants():
     protocol = fill_templates(load("quorum_lease"))
     assert prove(protocol, replace(PATIENT, sizes=(3,))).proved

@@ -185,7 +185,6 @@ OWN_VOTE = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("spelling", OWN_VOTE)
 def test_election_that_adds_its_own_vote_is_proved(spelling):
     old, new, test = OWN_VOTE[spelling]
@@ -289,7 +288,6 @@ def test_search_sees_the_tests_inside_a_conditional_definition():
     assert {"role == candidate", "t == term"} <= tested
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("majority", "increment"),
     [("2 * size(votes) > size(node)", "1"), ("size(node) - size(votes) < size(votes)", "skip")],
@@ -302,7 +300,6 @@ def test_spelling_is_proved_for_any_number_of_nodes(majority, increment, tmp_pat
     assert api.recheck(tmp_path / "proof")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new"),
     [
@@ -318,7 +315,6 @@ def test_broken_spelling_is_not_proved(old, new):
     assert api.prove(api.parse(text), sizes=["any"], use_stored=False, search_seconds=30).answer != "proved"
 
 
-@pytest.mark.slow
 def test_election_in_which_the_collector_appoints_another_node_is_proved():
     text = ELECTION.replace(
         "        role := leader\n", "        role := follower\n        send appoint(term) to voter\n"
@@ -351,7 +347,6 @@ REWRITES = {
 """Edits that preserve the meaning of `ELECTION`. One that finds nothing to replace has no effect."""
 
 
-@pytest.mark.slow
 @settings(max_examples=examples(10))
 @given(st.lists(st.sampled_from(sorted(REWRITES)), min_size=2, unique=True), st.booleans())
 def test_rewrites_that_preserve_the_meaning_preserve_the_verdict(names, forgets_term):
@@ -362,7 +357,6 @@ def test_rewrites_that_preserve_the_meaning_preserve_the_verdict(names, forgets_
     assert result.answer == ("violated" if forgets_term else "proved"), result.to_text()
 
 
-@pytest.mark.slow
 def test_invariant_is_repaired_if_its_counterexample_needs_four_replies():
     protocol = api.load(Path(__file__).parents[3] / "bench" / "elections" / "ratis.elect")
     assert prove(protocol, ProofOptions((3, 4), seconds=120.0, search_seconds=3600.0)).proved

@@ -107,7 +107,6 @@ def test_obligation_that_fails_at_every_size_is_listed_once():
     assert " ".join(" ".join(result.summarize()).split()).count("action three") == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "name"),
     [

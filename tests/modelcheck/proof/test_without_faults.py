@@ -117,7 +117,6 @@ def test_report_and_json_list_excluded_faults(proof: Proof, certificate: Path) -
     assert (certificate / "without-pause" / "any" / "initial.smt2").is_file()
 
 
-@pytest.mark.slow
 def test_recheck_accepts_certificate_with_excluded_faults(proof: Proof, certificate: Path) -> None:
     found = rechecked(certificate, proof.original, 20.0)
     assert found.holds, (found.wrong, found.open)
@@ -125,7 +124,6 @@ def test_recheck_accepts_certificate_with_excluded_faults(proof: Proof, certific
     assert "NOT" not in found.assumptions
 
 
-@pytest.mark.slow
 def test_certificate_lists_unproved_properties(tmp_path: Path) -> None:
     """That those it claims hold says nothing of the others."""
     unshown = WATCHDOG[: WATCHDOG.index("invariant the_beat_comes_first")] + "\ncheck small: 2 nodes, turns <= 2\n"
@@ -144,7 +142,6 @@ def test_certificate_lists_unproved_properties(tmp_path: Path) -> None:
     assert "list of unproved properties is incorrect" in rechecked(tmp_path / "part").wrong[0]
 
 
-@pytest.mark.slow
 def test_recheck_detects_removed_property_group(certificate: Path) -> None:
     changed(certificate, lambda manifest: manifest.pop("stated_without"))
     found = rechecked(certificate)
@@ -185,7 +182,6 @@ CLAIMS: list[tuple[Callable[[dict[str, Any]], None], str]] = [
 ]
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize(("change", "said"), CLAIMS)
 def test_recheck_detects_overstated_claim(
     change: Callable[[dict[str, Any]], None], said: str, certificate: Path
@@ -213,7 +209,6 @@ def test_recheck_rejects_malformed_manifest(change: Callable[[dict[str, Any]], o
         rechecked(certificate)
 
 
-@pytest.mark.slow
 def test_recheck_detects_altered_without_clause(proof: Proof, tmp_path: Path) -> None:
     """The properties are those of the spec, with the faults that the spec leaves out."""
     stricter = WATCHDOG.replace("none_is_missed without pause", "none_is_missed")
@@ -259,7 +254,6 @@ check small: 3 nodes
 """
 
 
-@pytest.mark.slow
 def test_inferred_clauses_are_saved_with_their_excluded_faults(tmp_path: Path) -> None:
     found = proved(FOUND, 3, search=True)
     assert found.proved, [part.unproved for part in found.parts]

@@ -133,7 +133,6 @@ MEMBERS, DEPLOYED = (
 )
 
 
-@pytest.mark.slow
 def test_production_members_spec_refines_members_spec() -> None:
     assert check_refinement(build_refinement_mapping(protocol(DEPLOYED), protocol(MEMBERS)), [3, 4, 5], 600).proved == (
         3,
@@ -142,7 +141,6 @@ def test_production_members_spec_refines_members_spec() -> None:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "after"),
     [

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Verdict
@@ -19,7 +17,6 @@ def verdict(text: str) -> Verdict:
     return run_check(protocol, protocol.checks[0], Options())
 
 
-@pytest.mark.slow
 def test_report_distinguishes_explorations_by_faults() -> None:
     """They differ in their faults alone."""
     (with_pauses, without) = [
@@ -72,7 +69,6 @@ def test_report_rounds_limits_to_ticks_and_qualifies_timers() -> None:
     assert "the timer `client.lease` expires after 4 s, `server.lease` after 5 s" in said
 
 
-@pytest.mark.slow
 def test_report_warns_that_time_may_stop_at_a_bound() -> None:
     counts = APART.replace("    holds: bool", "    n: nat = 0\n    holds: bool").replace(
         "    holds := true", "    n := n + 1\n    holds := true"
@@ -81,7 +77,6 @@ def test_report_warns_that_time_may_stop_at_a_bound() -> None:
     assert "the bound n <= 1 was reached; runs that exceed it are not covered, and time may stop at it" in said
 
 
-@pytest.mark.slow
 def test_report_marks_violated_invariant_as_proof_helper() -> None:
     """It may be there for a proof only, and is no promise of the protocol."""
     wrong = APART.replace("reachable asleep", "invariant never: forall c in client: not c.holds\nreachable asleep")

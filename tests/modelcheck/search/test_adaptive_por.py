@@ -29,7 +29,6 @@ RIGHT = replace(
 EARLY = Options(choice=Choice(reduced_after=10))
 
 
-@pytest.mark.slow
 def test_large_search_switches_to_por_and_keeps_known_lengths() -> None:
     plain, reduced = explore(RIGHT, Options()), explore(RIGHT, EARLY)
     assert PARTIAL_ORDER in reduced.reductions and PARTIAL_ORDER not in plain.reductions
@@ -39,7 +38,6 @@ def test_large_search_switches_to_por_and_keeps_known_lengths() -> None:
     assert witnessed == {"soon": 1, "all_differ": None}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [
@@ -109,21 +107,18 @@ reachable apart: exists a, b, c in node: a.count + b.count + c.count == 100
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "states", "remarks"), [("near", 1, ()), ("low", 46**3, (ABANDONED_REMARK,))])
 def test_por_is_abandoned_if_a_state_expands_too_far(name: str, states: int, remarks: tuple[str, ...]) -> None:
     found = explore(replace(models.model(COUNTERS, (3,)), only=frozenset({name})), EARLY)
     assert (found.answer, found.outcome.states, found.remarks) == (Answer.HOLDS, states, remarks)
 
 
-@pytest.mark.slow
 def test_witnessed_property_is_not_rechecked() -> None:
     model = replace(models.model(COUNTERS.replace("== 100", "== 1"), (3,)), only=frozenset({"apart"}))
     found = explore(model, EARLY)
     assert (found.outcome.states, [hit.length for hit in found.outcome.witnesses]) == (1, [1])
 
 
-@pytest.mark.slow
 def test_por_is_retried_without_properties_it_witnessed() -> None:
     """Two who count are not too much for the property; three are."""
     text = COUNTERS.replace("= 0\n", "= 0\n    counts: bool = false\n").replace(
@@ -135,6 +130,5 @@ def test_por_is_retried_without_properties_it_witnessed() -> None:
     assert (found.outcome.states, len(found.outcome.witnesses), found.remarks) == (2**3, 1, ())
 
 
-@pytest.mark.slow
 def test_no_resume_remark_for_checkpoint_of_same_run(tmp_path) -> None:
     assert explore(WRONG, replace(EARLY, checkpoint_directory=tmp_path)).remarks == ()

@@ -78,7 +78,6 @@ def test_empty_choice_disables_step() -> None:
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("network", ["reliable", "reordering", "loss, duplication, reordering"])
 def test_engines_count_same_states_and_steps(network: str) -> None:
     counts = []

@@ -28,7 +28,6 @@ def shortest(text: str, name: str, checked: str, timed: str = "") -> int | None:
     return None if trace is None else len(trace)
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize(
     ("without", "instead", "name", "checked", "timed", "steps"),
     [
@@ -48,7 +47,6 @@ def test_each_lease_safeguard_is_needed(
     assert shortest(SPEC.replace(without, instead), name, checked, timed) == steps
 
 
-@pytest.mark.slow_except("deadline 20 s-12")
 @pytest.mark.parametrize(
     ("timed", "steps"),
     [

@@ -45,7 +45,6 @@ def protocol(claim: str) -> Protocol:
     return check(Source("beacon.elect", SPEC.replace("safety TRUTH", f"safety claim: {claim}")))[0]
 
 
-@pytest.mark.slow_except("forall n in node: not n.lit-smallest2")
 @pytest.mark.parametrize(
     ("claim", "smallest"),
     [
@@ -62,7 +61,6 @@ def test_minimal_fault_sets_are_found(claim: str, smallest: set[tuple[str, ...]]
     assert found.undecided == ()
 
 
-@pytest.mark.slow
 def test_minimal_fault_sets_match_brute_force() -> None:
     one = protocol("forall n in node: n.seen < 2")
     found = {frozenset(cause) for cause in find_minimal_faults(one, one.checks[0], Options(), "claim").smallest}
@@ -86,14 +84,12 @@ def test_summarize_causes_lists_fault_sets() -> None:
     assert said == "within the bounds, violating claim requires duplication, or restart, or crash up to 1"
 
 
-@pytest.mark.slow
 def test_reached_channel_bound_is_reported() -> None:
     more = "    broadcast on_now()\n"
     one, _ = check(Source("beacon.elect", SPEC.replace("safety TRUTH", "safety claim: true").replace(more, 3 * more)))
     assert find_minimal_faults(one, one.checks[0], Options(), "claim").channel == 2
 
 
-@pytest.mark.slow
 def test_unrelated_runtime_error_is_not_a_cause() -> None:
     text = SPEC.replace("safety TRUTH", "safety claim: forall n in node: up(n)").replace(
         "    lit := true\n", "    assert size(node) > 2\n    lit := true\n"
@@ -103,7 +99,6 @@ def test_unrelated_runtime_error_is_not_a_cause() -> None:
     assert set(found.smallest) == {("crash up to 1",)}
 
 
-@pytest.mark.slow
 def test_excluded_faults_are_not_candidates() -> None:
     text = SPEC.replace("safety TRUTH", "safety claim: forall n in node: up(n)").replace(
         "<= 2\n", "<= 2, without crash\n"

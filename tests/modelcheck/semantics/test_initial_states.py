@@ -54,7 +54,6 @@ def test_ordered_processes_are_given_distinct_values_in_every_order() -> None:
     assert given(RING, 2)[0] == ((1, 2),)
 
 
-@pytest.mark.slow
 def test_given_nat_ranges_up_to_check_bound() -> None:
     boundless = RING.replace("int 1..3", "nat")
     assert len(given(boundless, 3)) == 24

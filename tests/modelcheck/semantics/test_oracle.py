@@ -32,7 +32,6 @@ def search(of: Model, reductions: frozenset[str], threads: int) -> Outcome:
         return running.run()
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize("threads", [1, 2])
 @pytest.mark.parametrize("row", TABLE, ids=lambda row: f"{row[0]} nodes, {row[1]} terms")
 def test_state_counts_match_tlc(row: tuple[int, int, int, int, int, int, int], threads: int) -> None:
@@ -54,7 +53,6 @@ FORGET_VOTE = ("durable voted_for", "voted_for")
 HALF = ("safety one_leader_now", "define quorum(s: set of node): 2 * size(s) >= size(node)\n\nsafety one_leader_now")
 
 
-@pytest.mark.slow_beyond(3)
 @pytest.mark.parametrize("reductions", [frozenset(), frozenset({SYMMETRY}), ALL], ids=["none", "symmetry", "all"])
 @pytest.mark.parametrize(
     ("nodes", "terms", "change", "length"), [(3, 2, FORGET_VOTE, 9), (4, 2, FORGET_VOTE, 14), (4, 1, HALF, 8)]

@@ -44,7 +44,6 @@ def expected(model: Model) -> set[int]:
     return {number for number, point in enumerate(model.protocol.points) if not point.unreachable}
 
 
-@pytest.mark.slow_beyond(4)
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 def test_small_sample_covers_every_handler_and_branch(path: Path) -> None:
     """In the smallest model of a check; where members change, its rows take them together."""

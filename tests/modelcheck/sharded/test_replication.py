@@ -101,7 +101,6 @@ def test_search_gives_up_after_losses_without_progress(holding: Explorer) -> Non
     assert 0 < outcome.depth < 8
 
 
-@pytest.mark.slow
 def test_worker_loss_at_any_point_needs_no_restart(holding: Explorer) -> None:
     whole = Mortal("abc", lambda *_: ())
     searched(holding, whole)

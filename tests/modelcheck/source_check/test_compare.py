@@ -36,7 +36,6 @@ def test_nearly_every_condition_is_both_true_and_false(path):
     assert compared.largest_size == (7 if path == CLOCKS else 5)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("directory", ["spec/protocols", "spec/broken", "bench/elections"])
 def test_shipped_specs_agree_with_their_text(directory):
     assert all(compare_with_text(api.load(path)).states for path in sorted((ROOT / directory).glob("*.elect")))
@@ -133,7 +132,6 @@ def test_mismatch_matches_golden(tmp_path):
     assert_golden(HERE / "golden" / "mismatch.txt", f"{error.value}\n")
 
 
-@pytest.mark.slow
 def test_result_does_not_depend_on_hash_randomization():
     """`recheck` compares the figures in a certificate with its own."""
     program = (

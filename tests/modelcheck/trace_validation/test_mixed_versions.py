@@ -96,7 +96,6 @@ def runs(new: Protocol, of: World, files: dict[str, str]) -> Iterator[Iterator[R
         yield (run(new, processes, of, n, schedule_of(new, of, n, both), None, changing) for n in range(200))
 
 
-@pytest.mark.slow
 def test_simulation_finds_vote_lost_in_upgrade() -> None:
     def fast(begin: tuple[str, ...]) -> World:
         of = replace(world(NEW, 2.0, ("upgrade",)), every=0.004, lasting=0.001, timers={"election": (0.01, 0.02)})
@@ -114,7 +113,6 @@ def test_simulation_finds_vote_lost_in_upgrade() -> None:
         assert [next(some).problem for _ in range(wrong.counted.seed + 2)] == [None] * (wrong.counted.seed + 2)
 
 
-@pytest.mark.slow
 def test_simulation_combines_membership_change_and_upgrade(tmp_path: Path) -> None:
     old, new = (protocol(path.read_text(encoding="utf-8")) for path in (SPEC, successor(tmp_path)))
     of = world(new, faults=("members", "upgrade", "kill", "power"))
@@ -125,7 +123,6 @@ def test_simulation_combines_membership_change_and_upgrade(tmp_path: Path) -> No
     assert min(sum(one.counted.changed for one in done), sum(one.counted.upgraded for one in done)) > 3
 
 
-@pytest.mark.slow
 def test_simulation_finds_quorum_that_counts_non_members() -> None:
     text = SPEC.read_text(encoding="utf-8").replace("2 * size(s & members)", "2 * size(s)")
     broken = protocol(text)

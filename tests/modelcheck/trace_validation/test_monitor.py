@@ -38,7 +38,6 @@ def runs(protocol: Protocol, processes: Processes, of: World, seeds: range) -> I
     return (run(protocol, processes, of, seed, schedule_of(protocol, of, seed)) for seed in seeds)
 
 
-@pytest.mark.slow_except("curator_selector", "patroni", "raft", "redis_lock", "shedlock")
 @pytest.mark.parametrize("path", [path for path in SHIPPED if path.stem != "priority"], ids=lambda path: path.stem)
 def test_correct_protocol_steps_conform_to_model(path: Path) -> None:
     """The simulator does not support `priority`, which has a `given` constant."""
@@ -65,7 +64,6 @@ BREAKS = {
 """Those of the broken specs that break soon in simulation; the others need what hardly ever happens in time."""
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize("path", [path for path in BROKEN if path.stem in BREAKS], ids=lambda path: path.stem)
 def test_broken_protocol_yields_short_counterexample(path: Path) -> None:
     protocol = protocol_at(path)

@@ -56,7 +56,6 @@ def held(chosen: list[Mutant]) -> int:
     return killed
 
 
-@pytest.mark.slow
 def test_sampled_code_mutants_are_killed_or_equivalent() -> None:
     chosen = [one for one in sample(110) if not is_by_hand(one)]
     assert len(chosen) >= 60
@@ -71,7 +70,6 @@ def test_handwritten_code_mutants_are_killed() -> None:
     assert [(one.spec, one.where) for one in by_hand() if not is_killed(one)] == []
 
 
-@pytest.mark.slow
 @pytest.mark.exhaustive
 def test_all_code_mutants_are_killed_or_equivalent() -> None:
     chosen = list(mutants())

@@ -43,7 +43,6 @@ def test_renaming_durable_vote_makes_upgrade_unsafe() -> None:
     assert "--begin 'choice = ...'" in told(found)
 
 
-@pytest.mark.slow
 def test_initializers_make_renamed_vote_safe() -> None:
     found = asked(VOTES, CHOICES, "choice = voted_for", "voted_for = choice", back=True)
     assert found.answer is Answer.HOLDS
@@ -51,7 +50,6 @@ def test_initializers_make_renamed_vote_safe() -> None:
     assert "safe for a rolling upgrade and rollback, within the bounds" in told(found)
 
 
-@pytest.mark.slow
 def test_report_warns_if_old_nodes_cannot_confirm_leader() -> None:
     confirmed = VOTES.replace("message vote", "message alive(term: nat)\nmessage heard(term: nat)\nmessage vote")
     confirmed = confirmed.replace(
@@ -63,7 +61,6 @@ def test_report_warns_if_old_nodes_cannot_confirm_leader() -> None:
     assert "until a quorum runs new, because old does not send heard" in told(asked(VOTES, confirmed))
 
 
-@pytest.mark.slow
 def test_changed_message_meaning_requires_full_restart() -> None:
     found = asked(VOTES, ASKS_FIRST)
     assert get_violated_property(found.rolling) == "one_leader_per_token"
@@ -71,14 +68,12 @@ def test_changed_message_meaning_requires_full_restart() -> None:
     assert "2. stop all nodes" in told(found)
 
 
-@pytest.mark.slow
 def test_incompatible_messages_prevent_election() -> None:
     found = asked(VOTES, PLEAS)
     assert get_violated_property(found.rolling) == SOMEBODY_CAN_LEAD
     assert "no leader can be elected" in told(found)
 
 
-@pytest.mark.slow
 def test_spec_violated_without_upgrade_is_named() -> None:
     forgetful = VOTES.replace("durable voted_for", "voted_for")
     found = asked(VOTES, forgetful)
@@ -92,14 +87,12 @@ def states(of: Protocol) -> int:
     return outcome.states
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mode", [UpgradeMode.ONCE, UpgradeMode.FREELY])
 def test_upgrade_to_same_spec_keeps_state_count(mode: UpgradeMode) -> None:
     spec = protocol(VOTES)
     assert states(build_mixed_cluster(spec, spec, World(), mode).protocol) == states(spec)
 
 
-@pytest.mark.slow
 def test_equivalent_specs_add_only_version_assignment_states() -> None:
     """Each of three nodes runs either: up to symmetry, there are four to eight times as many states."""
     old, new = protocol(VOTES), protocol(VOTES.replace("on start:\n", "on start:\n    assert size(node) > 0\n"))
@@ -156,7 +149,6 @@ def test_full_restart_that_prevents_election_is_violation() -> None:
     assert get_violated_property(found.rolling) == "somebody_can_lead"
 
 
-@pytest.mark.slow
 def test_recovery_proof_assumes_only_invariants_that_hold_in_the_mixed_cluster() -> None:
     old = protocol(VOTES + "\ninvariant untrue: term == 0\n")
     new = protocol(VOTES + "\ninvariant leaders_have_a_term: leads implies term > 0\n")

@@ -115,14 +115,12 @@ def test_incompatible_specs_are_rejected_with_fix(before: str, after: str, why: 
     assert why in str(problem.value) and ";" in str(problem.value)
 
 
-@pytest.mark.slow_for("lease", "paxos")
 @pytest.mark.parametrize("name", ["lease", "paxos", "raft_log", "witness", "client_go"])
 def test_builtin_specs_can_be_mixed_with_themselves(name: str) -> None:
     spec, _ = load(list_builtin_specs()[name])
     build_mixed_cluster(spec, spec, World(), UpgradeMode.FREELY)
 
 
-@pytest.mark.slow
 def test_specs_with_membership_change_can_be_mixed(tmp_path: Path) -> None:
     """Each has a quorum of its own; and the new one is called as something of the language is."""
     old, new = (protocol(path.read_text(encoding="utf-8")) for path in (SPEC, successor(tmp_path)))

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.upgrades.mixed_cluster import World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.proof import prove_upgrade
@@ -21,7 +19,6 @@ def provable(text: str) -> Protocol:
     )
 
 
-@pytest.mark.slow
 def test_shared_invariants_prove_mixed_cluster() -> None:
     old, new = provable(VOTES), provable(CHOICES)
     world = World(begun=parse_initializers(["choice = voted_for", "voted_for = choice"], old, new))
@@ -30,7 +27,6 @@ def test_shared_invariants_prove_mixed_cluster() -> None:
     assert prove(found.protocol, ProofOptions(sizes=(None,), search=False)).proved
 
 
-@pytest.mark.slow
 def test_mixed_cluster_with_vote_counters_is_proved() -> None:
     old, new = protocol(ONE_REQUEST), protocol(ONE_REQUEST.replace("protocol counted", "protocol renamed"))
     found = prove_upgrade(build_mixed_cluster(old, new, World(), UpgradeMode.FREELY))

@@ -127,7 +127,7 @@ def hosting_group(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
         *(pytest.param(name, marks=pytest.mark.external(name)) for name in ("etcd", "zookeeper", "redis")),
         pytest.param("postgresql", marks=pytest.mark.external("postgresql")),
         pytest.param("pgbouncer", marks=pytest.mark.external("postgresql", "pgbouncer")),
-        pytest.param("file_server", marks=pytest.mark.slow),
+        "file_server",
         "kubernetes",
         "consul",
         "hosted",

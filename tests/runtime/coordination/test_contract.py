@@ -193,7 +193,6 @@ async def test_tokens_increase_across_short_lived_clients(world: World) -> None:
         assert tokens == sorted(set(tokens))
 
 
-@pytest.mark.slow_for("consul")
 async def test_concurrent_acquires_have_one_winner(world: World) -> None:
     async with world.lock() as client:
         both = client(), client()
@@ -304,7 +303,6 @@ async def test_acquire_after_unsent_release_gets_new_token(world: World) -> None
         assert await answered(lambda: one.renew(second.token)) is not None
 
 
-@pytest.mark.slow_except("hosted")
 async def test_failed_release_can_be_retried(world: World) -> None:
     async with world.lock() as client, proxy_to(world.server.port) as proxy:
         one, other = client(proxy.port, timeout=IMPATIENT), client()
@@ -333,7 +331,6 @@ async def test_acquire_recovers_grant_after_lost_response(world: World) -> None:
         assert await answered(lambda: one.renew(grant.token)) is not None
 
 
-@pytest.mark.slow_for("hosted")
 async def test_unanswered_request_for_shorter_ttl_keeps_grant(world: World) -> None:
     """It counts on what it was granted before."""
     async with world.lock() as client, proxy_to(world.server.port) as proxy:

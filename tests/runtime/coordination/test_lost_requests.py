@@ -55,7 +55,6 @@ class Believed:
             self.over.add(self.token)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("backend", BACKENDS)
 async def test_lock_stays_exclusive_and_tokens_increase_under_request_loss(backend: str, seed: int) -> None:

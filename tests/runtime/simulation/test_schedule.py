@@ -49,7 +49,6 @@ def test_fault_independent_failure_shrinks_to_empty_schedule() -> None:
     assert shrink_schedule(generate_faults(1, NAMES, 5.0), lambda _: True) == ()
 
 
-@pytest.mark.slow
 def test_a_failing_run_is_shrunk_to_a_few_faults(monkeypatch: pytest.MonkeyPatch) -> None:
     """A node that does not store its vote needs one restart at the right moment."""
     forget_the_vote(monkeypatch)
@@ -67,7 +66,6 @@ def test_a_failing_run_is_shrunk_to_a_few_faults(monkeypatch: pytest.MonkeyPatch
     assert {Fault.KILL, Fault.START} <= {one.fault for one in left}
 
 
-@pytest.mark.slow
 def test_scheduled_kills_and_pauses_are_followed_by_recovery() -> None:
     schedule = generate_faults(1, NAMES, 500.0)
     count = Counter(one.fault for one in schedule)

@@ -25,7 +25,6 @@ def test_address_round_trips(text: str, address: Address) -> None:
     assert str(address) == text
 
 
-@pytest.mark.slow_except("-the port is missing", "node1-the port is missing")
 @pytest.mark.parametrize(
     ("text", "why"),
     [

@@ -128,7 +128,6 @@ def test_responder_must_be_the_dialled_node() -> None:
     assert turn.then.reason is Reason.ADDRESSEE
 
 
-@pytest.mark.slow_for("more1")
 @pytest.mark.parametrize("more", [[], ["of", {"another": "shape"}]])
 def test_other_wire_version_is_rejected(more: list[object]) -> None:
     turn = advance_handshake(Handshake(TERMS, None, None), msgspec.msgpack.encode(["hello", 2, *more]))

@@ -157,7 +157,6 @@ def test_percentages_counts_and_partitions_are_formatted() -> None:
     assert partition(RAFT, tolerance(RAFT, 3, 1, 1).partitions[0]) == "[2] | 1"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("case", "form"), [("bare", "svg"), ("endless", "png")])
 def test_figure_renders_as_svg_and_png(case: str, form: str) -> None:
     """Also where much is missing."""
@@ -170,7 +169,6 @@ def test_figure_renders_as_svg_and_png(case: str, form: str) -> None:
         assert drawn.startswith(b"\x89PNG")
 
 
-@pytest.mark.slow
 def test_figure_is_deterministic() -> None:
     from oneleader.tools.compare.plot import render_figure
 

@@ -75,7 +75,6 @@ def test_availability_of_majorities_is_binomial(nodes: int, each: float) -> None
     assert found.most == found.least
 
 
-@pytest.mark.slow
 def test_availability_of_a_single_lock_service() -> None:
     row = check_from("2 clients, 1 lock_service, 1 storage, last_token <= 1, channel <= 1", LOCKS, "test").rows[0]
     reference = ReferenceEngine(LOCKS, row)

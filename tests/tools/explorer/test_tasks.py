@@ -24,7 +24,6 @@ def test_check_task_returns_replayable_counterexample() -> None:
     assert last.holds is False and last.clauses[0].reasons
 
 
-@pytest.mark.slow
 def test_passing_check_task_returns_no_run() -> None:
     found = answer("check", "raft", within="3 nodes, term <= 2")
     assert isinstance(found, SearchResult) and (found.answer, found.run) == ("holds within bounds", None)
@@ -57,14 +56,12 @@ def test_goal_error_has_location_within_expression() -> None:
     assert "term" in problem.help
 
 
-@pytest.mark.slow
 def test_causes_task_finds_minimal_fault_set() -> None:
     found = answer("causes", "vote_forgotten", "one_leader_per_token")
     assert isinstance(found, SearchResult)
     assert found.headline.endswith("one_leader_per_token requires restart")
 
 
-@pytest.mark.slow
 def test_state_map_groups_states_by_chosen_variable() -> None:
     keys = ("node1: timeout election",)
     few = answer("map", "ring", "role", within="2 nodes")

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
-
 from oneleader.tools.fault_injection.activity import Line, evaluate_activity
 from oneleader.tools.fault_injection.counterexample import explain_cause, find_split_brain_order
 from oneleader.tools.fault_injection.write_order import Order, Turn
@@ -14,13 +12,11 @@ from tests.compiler import needs_compiler
 LATE = (Turn(1, False), Turn(2, False), Turn(2, True), Turn(1, True))
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_split_brain_order_delays_reply_until_takeover() -> None:
     assert find_split_brain_order(15, 2, 60) == LATE
 
 
-@pytest.mark.slow
 @needs_compiler
 def test_no_split_brain_order_if_no_request_outlasts_lease() -> None:
     assert find_split_brain_order(60, 10, 20) == ()

@@ -51,7 +51,6 @@ def test_random_scenario_round_trips_through_its_name(reasons) -> None:
     assert generate_scenario(reasons, 7, 1) != generate_scenario(reasons, 8, 1)
 
 
-@pytest.mark.slow_except("busy-invalid fault", "storm@1-2-unknown fault 'storm'")
 @pytest.mark.parametrize(
     ("text", "said"),
     [

@@ -66,7 +66,6 @@ def test_derived_scenario_note_lists_untestable_faults(monkeypatch: pytest.Monke
     assert note.endswith("; not tested: redis losing its data in a restart, which a proxy cannot cause")
 
 
-@pytest.mark.slow
 def test_derived_scenario_falls_back_to_pause(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(try_specs, "TICKS_PER_LEASE", 5)
     run = derive_scenario(stage_of("shedlock"))

@@ -1,4 +1,4 @@
-"""A fence in PostgreSQL: the text everywhere, what it does where a server is installed (slow)."""
+"""A fence in PostgreSQL: the text everywhere, what it does where a server is installed."""
 
 from __future__ import annotations
 

@@ -95,7 +95,6 @@ def test_fraction_of_a_second_adds_no_margin() -> None:
     assert analyze_client_go(replace(settings, duration=10_900)).unsafe_pause == 500
 
 
-@pytest.mark.slow
 def test_late_acquisition_causes_split_brain() -> None:
     analysis = analyze_client_go(LATE_ACQUISITION)
     assert (analysis.split_brain, analysis.safe_duration, analysis.overlap) == (True, 6_000, TimeBound(1_560))
@@ -110,8 +109,6 @@ def test_slow_reply_to_acquisition_causes_split_brain() -> None:
     assert "verdict model-checked" in analysis.method
 
 
-@pytest.mark.sampled(12)
-@pytest.mark.slow
 @pytest.mark.parametrize("settings", GRID, ids=lambda item: f"{item.renew}-{item.retry}-{item.delay}-{item.drain}")
 def test_formula_and_model_agree_on_shortest_safe_lease(settings: Settings) -> None:
     """The model's lease is not truncated here, so that the two must agree to within one time step."""
@@ -144,7 +141,6 @@ def test_counterexample_that_rounding_explains_is_reported_as_such() -> None:
     assert "NOT model-checked" in analysis.method
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
@@ -162,7 +158,6 @@ def test_rounded_formula_covers_rounded_model(settings: Settings) -> None:
     assert run_query(load_spec(RENEWAL_SPEC), safe, make_query(safe, query.tick)).holds
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("settings", VARIED)
 def test_advised_lease_and_pause_margin_match_model(settings: Settings) -> None:
     lease = analyze_client_go(settings).safe_duration
@@ -178,7 +173,6 @@ def test_advised_lease_and_pause_margin_match_model(settings: Settings) -> None:
     assert not model_is_safe(roomy, pause, read_spec(roomy.retry))
 
 
-@pytest.mark.slow
 def test_advised_lease_under_drift_matches_model() -> None:
     """The durations are chosen so that the drifted ones are whole ticks."""
     settings = Settings(6_000, 3_000, 1_500, 750, 1_000, (1, 4))
@@ -187,7 +181,6 @@ def test_advised_lease_under_drift_matches_model() -> None:
     assert not model_is_safe(replace(settings, duration=15_000))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("settings", [SMALL, VARIED[3], Settings(6_000, 1_000, 500, 500, 1_000)])
 def test_overlap_matches_model(settings: Settings) -> None:
     # Losses end when the clock for `recovers` starts, so the server drops requests by an action instead.
@@ -199,7 +192,6 @@ def test_overlap_matches_model(settings: Settings) -> None:
     assert run_query(check(Source("changed", text))[0], settings, query).latest == timing.compute_overlap(settings)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("settings", [SMALL, VARIED[1], VARIED[3]])
 def test_plain_partition_bound_matches_model(settings: Settings) -> None:
     """Without retries, and with the first renewal visible, the model has only the runs that the bound covers."""
@@ -213,7 +205,6 @@ def test_plain_partition_bound_matches_model(settings: Settings) -> None:
     assert not model_is_safe(replace(settings, duration=lease - 1_000), spec_text=text)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings", [Settings(9_000, 8_000, 5_000, 1_000, 1_000), Settings(5_000, 4_000, 2_500, 500, 500)]
 )
@@ -227,7 +218,6 @@ def test_failover_matches_model(settings: Settings) -> None:
     assert run_query(load_spec(HERE / "failover.elect"), settings, query).latest == timing.compute_failover(settings)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("renew", "delay"), [(10_000, 1_000), (6_000, 1_000), (8_000, 1_000), (4_000, 1_000), (800, 100), (1_600, 100)]
 )

@@ -67,11 +67,8 @@ def test_safe_ttl_is_exact_to_the_finest_tick(monkeypatch: pytest.MonkeyPatch) -
         assert search._find_safe_ttl(case) == needed
 
 
-@pytest.mark.slow_for("1000-1000")
 @needs_compiler
-@pytest.mark.parametrize(
-    ("drain", "delay"), [(1_000, 1_000), (3_000, 1_000), pytest.param(1_000, 2_000, marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize(("drain", "delay"), [(1_000, 1_000), (3_000, 1_000), (1_000, 2_000)])
 def test_etcd_overlap_is_the_lateness_of_its_client(drain: int, delay: int) -> None:
     """The client counts the TTL from a delayed reply, and checks it once a second."""
     case = make_case(ETCD, Settings(6_000, 0, 0, drain, delay))
@@ -80,7 +77,6 @@ def test_etcd_overlap_is_the_lateness_of_its_client(drain: int, delay: int) -> N
 
 
 @needs_compiler
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("elector", "ttl", "drain"),
     [(ETCD, 2_000, 0), (ETCD, 6_000, 1_000), (ZOOKEEPER, 9_000, 4_000), (REDIS, 6_000, 3_000)],
@@ -114,7 +110,7 @@ def test_zookeeper_leaves_a_third_of_the_timeout(drain: int) -> None:
 
 
 @needs_compiler
-@pytest.mark.parametrize("drain", [1_000, pytest.param(5_000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("drain", [1_000, 5_000])
 def test_redis_leaves_a_third_of_the_ttl(drain: int) -> None:
     """The drain and the delays of one renewal and two replies must fit into it."""
     case = make_case(REDIS, Settings(18_000, 0, 0, drain, 1_000))
@@ -122,7 +118,6 @@ def test_redis_leaves_a_third_of_the_ttl(drain: int) -> None:
 
 
 @needs_compiler
-@pytest.mark.slow
 @pytest.mark.parametrize("timeout", [9_000, 18_000])
 def test_zookeeper_fatal_stall(timeout: int) -> None:
     """The ping sent after a third of the timeout must be answered within two thirds."""

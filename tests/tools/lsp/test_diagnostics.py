@@ -18,13 +18,11 @@ def told(text: str) -> list[str]:
     return [f"{one.code} {one.span.line}: {one.message}" for one in collect_diagnostics(read(text))]
 
 
-@pytest.mark.slow_beyond(12)
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 def test_diagnostics_match_check_for_builtin_specs(path: Path) -> None:
     assert collect_diagnostics(read(path.read_text(encoding="utf-8"))) == load(path)[1]
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize("spec", EXAMPLES, ids=lambda block: block.name)
 def test_documented_error_examples_are_diagnosed(spec: Block) -> None:
     codes = {one.code for one in collect_diagnostics(read(spec.text))}

@@ -71,7 +71,6 @@ def test_rename_rejects_spec_with_syntax_errors() -> None:
         changed(f"t > {CURSOR}term", "x", SMALL.replace("term := t\n", "term = = t\n"))
 
 
-@pytest.mark.slow_beyond(6)
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 def test_renaming_every_symbol_preserves_meaning(path: Path) -> None:
     """All names at once: one that was overlooked somewhere would be unknown there."""

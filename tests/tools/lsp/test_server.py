@@ -77,7 +77,6 @@ def run(editor: Editor, uri: str, title: str) -> None:
     editor.ask("workspace/executeCommand", {"command": command["command"], "arguments": command["arguments"]})
 
 
-@pytest.mark.slow
 def test_a_check_finds_the_counterexample_and_opens_it(tmp_path: Path) -> None:
     """Or says why it does not run."""
     uri = (tmp_path / "vote_forgotten.elect").as_uri()
@@ -110,7 +109,6 @@ def test_a_check_finds_the_counterexample_and_opens_it(tmp_path: Path) -> None:
         urlopen(shown["uri"], timeout=PATIENCE)
 
 
-@pytest.mark.slow
 def test_running_check_can_be_stopped(tmp_path: Path) -> None:
     """From the editor's own display, and by the lens."""
     uri = (tmp_path / "endless.elect").as_uri()

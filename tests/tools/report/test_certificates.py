@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
-import pytest
 from msgspec import structs
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
@@ -27,7 +26,6 @@ def _silent(_: str) -> None:
     pass
 
 
-@pytest.mark.slow
 def test_certificate_without_the_spec_faults_is_rejected(tmp_path: Path) -> None:
     protocol = check(Source("one_vote.elect", SPEC.replace("\ncheck small", "\nfaults: restart\ncheck small")))[0]
     for faults, wrong in (((), (OTHER_WORLD,)), (None, ())):

@@ -105,13 +105,11 @@ def test_format_1_report_with_omitted_sections_holds(name: str, tmp_path: Path) 
     assert status == 0, output
 
 
-@pytest.mark.slow
 def test_version_4_certificate_holds(tmp_path: Path) -> None:
     status, result = recheck(unpack(FORMATS / "certificate-v4.tar.xz", tmp_path))
     assert (status, len(result["guarantees"])) == (0, 2)
 
 
-@pytest.mark.slow
 def test_format_3_report_holds_once_its_assets_are_released(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     html = read_fixture("report-v3")
     monkeypatch.setitem(RELEASED_ASSETS, parse_report(html).report.made_by, _hash_assets(html))

@@ -31,7 +31,6 @@ faults: restart
 """
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("quickly_compiled")
 def test_surviving_mutant_is_listed_first_with_trace() -> None:
     protocol = check(Source("keeper.elect", SPEC))[0]

@@ -55,7 +55,6 @@ def get_outcome(measure: Callable[[Processes], object], processes: Processes) ->
         return str(error)
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize(("world_name", "nodes"), [("rough", 3), ("calm", 3), ("seen", 5), ("zones", 5)])
 @pytest.mark.parametrize("spec", SPECS)
 def test_compiled_trials_equal_those_of_replicas(spec: str, world_name: str, nodes: int) -> None:

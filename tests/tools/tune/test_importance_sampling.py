@@ -36,7 +36,6 @@ def by_hand(nodes: int, shortest: float, longest: float, period: float, loss: fl
     return (nodes - 1) * (1 - loss) / period * runs_out
 
 
-@pytest.mark.slow_except("3-timers0-0.05")
 @pytest.mark.parametrize(
     ("nodes", "timers", "loss"),
     [
@@ -55,13 +54,12 @@ def test_spurious_election_rate_under_loss_matches_formula(
     assert found == pytest.approx(wanted, rel=4 * deviation)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "world",
     [
         World(FIXED, pauses=Pauses(5.0, Exponential(0.1))),
         World(FIXED, loss=0.15, pauses=Pauses(20.0, Uniform(0.0, 0.5))),
-        pytest.param(World(Exponential(0.05), loss=0.05), marks=pytest.mark.slow),
+        World(Exponential(0.05), loss=0.05),
     ],
 )
 def test_importance_sampling_agrees_with_direct_simulation(world: World) -> None:
@@ -82,7 +80,6 @@ def test_weights_are_bounded_by_inverse_unbiased_fraction() -> None:
     assert max(found.weights) <= 1 / UNBIASED_FRACTION
 
 
-@pytest.mark.slow
 def test_sample_windows_is_deterministic_per_seed() -> None:
     timers = {"election": (0.15, 0.3), "heartbeat": (0.05, 0.05)}
     world = World(loss=0.05, pauses=Pauses(5.0, Exponential(0.1)))

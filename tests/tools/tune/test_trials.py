@@ -109,13 +109,11 @@ def test_pauses_and_message_loss_cause_spurious_elections() -> None:
     assert lossy.false_elections > 3
 
 
-@pytest.mark.slow
 def test_idle_run_raises_without_stable_leader() -> None:
     with pytest.raises(NoStableLeaderError, match="no stable leader"):
         measure_idle_run(RAFT, {"node": 3}, World(loss=1.0), TIMERS, 1, 1.0)
 
 
-@pytest.mark.slow
 def test_disable_logging_silences_trials(caplog: pytest.LogCaptureFixture) -> None:
     with disable_logging():
         measure_failover(RAFT, {"node": 3}, World(), TIMERS, 1)

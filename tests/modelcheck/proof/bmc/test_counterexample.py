@@ -60,7 +60,6 @@ def of_raft() -> list[Counterexample]:
     return found(setting_of("raft"))
 
 
-@pytest.mark.slow
 def test_induction_counterexample_breaks_a_clause(of_raft: list[Counterexample]) -> None:
     assert of_raft, "Raft's properties are no inductive invariant"
     setting = setting_of("raft")
@@ -93,16 +92,15 @@ def test_rendering_marks_start_as_possibly_unreachable(of_raft: list[Counterexam
         assert render_itf(one.trace)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "network"),
     [
         ("ring", None),
         ("lock_service", None),
-        pytest.param("raft", "reliable", marks=pytest.mark.slow),
-        pytest.param("raft", "loss, reordering", marks=pytest.mark.slow),
-        pytest.param("raft", "duplication", marks=pytest.mark.slow),
-        pytest.param("prevote", None, marks=pytest.mark.slow),
+        ("raft", "reliable"),
+        ("raft", "loss, reordering"),
+        ("raft", "duplication"),
+        ("prevote", None),
     ],
 )
 def test_counterexamples_are_valid_for_other_specs_and_networks(name: str, network: str | None) -> None:

@@ -50,14 +50,12 @@ def shipped(name: str) -> Protocol:
 # What is known --------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow_except("ballot_not_unique", "lock_token_reused", "takeover")
 @pytest.mark.parametrize("name", [name for name in names() if name not in DEEP | LONGEST])
 def test_finds_the_shortest_violation_of_a_broken_spec(name: str) -> None:
     assert_finds_shortest_violation(name)
 
 
 @pytest.mark.exhaustive
-@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(LONGEST))
 def test_finds_the_shortest_violation_of_a_long_broken_spec(name: str) -> None:
     assert_finds_shortest_violation(name)
@@ -74,7 +72,6 @@ def assert_finds_shortest_violation(name: str) -> None:
     assert is_behaviour(outcome.trace)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(DEEP))
 def test_finds_nothing_sooner_than_the_shortest_violation(name: str) -> None:
     assert promised(name).length > 12
@@ -82,7 +79,6 @@ def test_finds_nothing_sooner_than_the_shortest_violation(name: str) -> None:
     assert (outcome.ended, outcome.steps) == (BmcStatus.CLEAN, 12)
 
 
-@pytest.mark.slow_beyond(7)
 @pytest.mark.parametrize("name", names())
 def test_finds_no_violation_in_fixed_spec(name: str) -> None:
     protocol, _ = check(Source(f"{name}.elect", fixed_text(name)))
@@ -164,15 +160,12 @@ def compare_violations(protocol: Protocol, max_depth: int = 5, max_states: int =
         assert outcome.trace is None or is_behaviour(outcome.trace)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("block", range(3))
 def test_violation_length_matches_reference_on_random_specs(block: int) -> None:
     for seed in range(8 * block, 8 * block + 8):
         agree(seed)
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.slow
 @pytest.mark.parametrize("block", range(10))
 def test_violation_length_matches_reference_on_many_specs(block: int) -> None:
     for seed in range(1000 + 40 * block, 1040 + 40 * block):

@@ -23,7 +23,6 @@ def certify(text, directory, guarantees=(Guarantee.EXCLUSIVE,)):
     save_certificate(proof, directory, "1", DEFAULT_RUN, CertificateOptions())
 
 
-@pytest.mark.slow
 def test_cvc5_confirms_both_guarantees(tmp_path):
     certify(RAFT, tmp_path, tuple(Guarantee))
     result = api.recheck(tmp_path)
@@ -40,14 +39,12 @@ def test_only_changing_members_get_a_certificate_without_a_proved_size(largest, 
     assert proof.is_certifiable is is_certifiable
 
 
-@pytest.mark.slow
 def test_guarantee_for_a_spec_that_misses_an_obligation_is_not_confirmed(tmp_path):
     certify(RAFT.replace("durable term:", "term:"), tmp_path)
     verdict = rechecked(tmp_path)
     assert any("the token never decreases" in problem for problem in (*verdict.wrong, *verdict.open))
 
 
-@pytest.mark.slow
 def test_forged_guarantees_are_rejected(tmp_path):
     certify(RAFT.replace("    durable term:", "    durable restarts: nat = 0\n    durable term:"), tmp_path)
     forged = [{"name": "one-leader-at-a-time", "largest_size": 7}, {"name": "rejoin", "largest_size": None}]

@@ -42,7 +42,6 @@ FORGERIES = {
 }
 
 
-@pytest.mark.slow_except("shorter schedule", "no schedule")
 @pytest.mark.parametrize("forgery", FORGERIES)
 def test_forged_recovery_is_rejected_even_from_another_build(certificate, forgery, tmp_path):
     folder = shutil.copytree(certificate, tmp_path / "forged")

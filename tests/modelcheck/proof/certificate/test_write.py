@@ -57,7 +57,6 @@ def _silent(_: str) -> None:
     pass
 
 
-@pytest.mark.slow
 def test_recheck_accepts_valid_certificate(certificate: Path, protocol: Protocol) -> None:
     found = rechecked(certificate, protocol, 20.0)
     assert found.holds, (found.wrong, found.open)
@@ -67,7 +66,6 @@ def test_recheck_accepts_valid_certificate(certificate: Path, protocol: Protocol
     assert "NOT" not in found.assumptions
 
 
-@pytest.mark.slow
 def test_cvc5_gives_its_own_proof_of_every_goal(certificate: Path, tmp_path: Path) -> None:
     found = recheck(certificate, None, Cvc5Options(20.0, DEFAULT_RUN, tmp_path / "proofs"), unheard)
     assert found.holds, (found.wrong, found.open)
@@ -78,7 +76,6 @@ def test_cvc5_gives_its_own_proof_of_every_goal(certificate: Path, tmp_path: Pat
         recheck(certificate, None, Cvc5Options(1.0, DEFAULT_RUN, tmp_path / "proofs"), unheard)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["spec.elect", "proof.elect", "report.md", "3/initial.smt2", "any/step-01.smt2"])
 def test_recheck_detects_modified_file(certificate: Path, name: str) -> None:
     path = certificate / name
@@ -110,7 +107,6 @@ def through_windows(certificate: Path) -> None:
         (certificate / name).write_bytes(b"\0")
 
 
-@pytest.mark.slow
 def test_recheck_accepts_certificate_copied_through_windows(certificate: Path, protocol: Protocol) -> None:
     through_windows(certificate)
     found = rechecked(certificate, protocol, 20.0)
@@ -138,7 +134,6 @@ def test_tampering_is_detected_after_copy_through_windows(
     assert [*verify_file_hashes(certificate, files)] == [f"{name} does not match its hash in the manifest"]
 
 
-@pytest.mark.slow
 def test_recheck_detects_missing_and_extra_files(certificate: Path) -> None:
     (certificate / "3" / "initial.smt2").unlink()
     (certificate / "3" / "more.smt2").write_text("(check-sat)\n")
@@ -147,7 +142,6 @@ def test_recheck_detects_missing_and_extra_files(certificate: Path) -> None:
     assert "3/more.smt2 is not in the manifest" in wrong
 
 
-@pytest.mark.slow
 def test_recheck_detects_dropped_obligation_with_valid_hashes(certificate: Path) -> None:
     (certificate / "3" / "step-01.smt2").unlink()
 
@@ -159,7 +153,6 @@ def test_recheck_detects_dropped_obligation_with_valid_hashes(certificate: Path)
     assert any("3/step-01.smt2: the obligation is missing" in one for one in rechecked(certificate).wrong)
 
 
-@pytest.mark.slow
 def test_recheck_detects_trivialized_obligation(certificate: Path) -> None:
     path = certificate / "3" / "step-01.smt2"
     path.write_text(path.read_text().replace("(check-sat)", "(assert false)\n(check-sat)"))
@@ -167,7 +160,6 @@ def test_recheck_detects_trivialized_obligation(certificate: Path) -> None:
     assert any("is not the obligation that follows from the spec" in one for one in rechecked(certificate).wrong)
 
 
-@pytest.mark.slow
 def test_recheck_detects_dropped_goal(certificate: Path) -> None:
     def drop(manifest: dict[str, Any]) -> None:
         size = next(size for size in manifest["sizes"] if size["size"] == "3")
@@ -177,7 +169,6 @@ def test_recheck_detects_dropped_goal(certificate: Path) -> None:
     assert any("lists different obligations than the spec has" in one for one in rechecked(certificate).wrong)
 
 
-@pytest.mark.slow
 def test_recheck_detects_insufficient_hypotheses(certificate: Path) -> None:
     def drop(manifest: dict[str, Any]) -> None:
         for size in manifest["sizes"]:
@@ -192,7 +183,6 @@ def test_recheck_detects_insufficient_hypotheses(certificate: Path) -> None:
     assert any("is not the obligation that follows from the spec" in one for one in found.wrong)
 
 
-@pytest.mark.slow
 def test_recheck_detects_dropped_invariant_clause(certificate: Path) -> None:
     changed(certificate, lambda manifest: manifest["invariant"].remove("counted"))
     assert not rechecked(certificate).holds
@@ -203,7 +193,6 @@ def test_recheck_rejects_certificate_of_another_spec(certificate: Path) -> None:
     assert any("is about another spec" in one for one in rechecked(certificate, other).wrong)
 
 
-@pytest.mark.slow
 def test_recheck_ignores_changed_comments_and_checks(certificate: Path) -> None:
     text = (certificate / "spec.elect").read_text(encoding="utf-8")
     other = check(Source("other.elect", f"# Another comment.\n{text}\ncheck another: 2 nodes\n"))[0]
@@ -220,7 +209,6 @@ def test_certificate_is_specific_to_server_count() -> None:
     assert not is_about(of("2 servers"), of("1 server"))
 
 
-@pytest.mark.slow
 def test_recheck_detects_proof_of_modified_protocol(certificate: Path) -> None:
     path = certificate / "proof.elect"
     path.write_text(path.read_text().replace("if quorum(votes):", "if votes == node:"))
@@ -242,7 +230,6 @@ safety small: x < 2
 """
 
 
-@pytest.mark.slow_for("  implies false\\n")
 @pytest.mark.parametrize(
     "more", ["    or true\n", "\n# no\n    or true\n\ninvariant fine: true\n", "  implies false\n"]
 )
@@ -256,7 +243,6 @@ def test_recheck_detects_text_appended_to_last_property(more: str, tmp_path: Pat
     assert any(one.startswith("proof.elect") for one in rechecked(tmp_path / "forged").wrong)
 
 
-@pytest.mark.slow
 def test_unicode_line_separators_in_comment_are_ignored(tmp_path: Path) -> None:
     text = ENDS_IN_A_PROPERTY.replace("x < 2", "x < 4  # a\u2028b\u2028c\x0cd")
     proof = prove(check(Source("tiny.elect", text))[0], ProofOptions((2, None), search=True))
@@ -291,19 +277,16 @@ def test_recheck_rejects_malformed_manifest(change: Callable[[dict[str, Any]], o
         rechecked(certificate)
 
 
-@pytest.mark.slow
 def test_recheck_detects_claim_with_unproved_goals(certificate: Path) -> None:
     changed(certificate, lambda m: m["sizes"][0]["obligations"][0]["goals"][0].update(answer="sat"))
     assert any("but lists unproved goals" in one for one in rechecked(certificate).wrong)
 
 
-@pytest.mark.slow
 def test_a_certificate_that_claims_nothing_does_not_hold(certificate: Path) -> None:
     changed(certificate, lambda manifest: manifest.update(proved=[]))
     assert "the certificate claims no proof for any size" in rechecked(certificate).wrong
 
 
-@pytest.mark.slow
 def test_certificate_contains_only_proved_sizes(tmp_path: Path) -> None:
     text = SPEC.replace("invariant led:", "invariant few: forall n in node: size(n.votes) <= 9\n\ninvariant led:")
     proof = prove(check(Source("one_vote.elect", text))[0], ProofOptions((3, None), search=False))
@@ -323,7 +306,6 @@ def test_proofs_of_cvc5_are_not_put_into_the_certificate(certificate: Path) -> N
     assert not (certificate / "proofs").exists()
 
 
-@pytest.mark.slow
 def test_recheck_flags_weakened_network_assumptions(certificate: Path) -> None:
     changed(certificate, lambda manifest: manifest["network"].update(duplication=False))
     found = rechecked(certificate)
@@ -331,7 +313,6 @@ def test_recheck_flags_weakened_network_assumptions(certificate: Path) -> None:
     assert not found.holds  # the obligations are other ones, too
 
 
-@pytest.mark.slow
 def test_recheck_detects_claimed_size_without_proof(certificate: Path) -> None:
     changed(certificate, lambda manifest: manifest["proved"].append("7"))
     assert any("claims a proof for 7" in one for one in rechecked(certificate).wrong)
@@ -344,7 +325,6 @@ def test_recheck_rejects_certificate_without_obligations(certificate: Path) -> N
     assert "the certificate has no obligations" in rechecked(certificate).wrong
 
 
-@pytest.mark.slow
 def test_recheck_detects_invalid_refutation(certificate: Path) -> None:
     path = next(p for p in sorted((certificate / "3").glob("step*.drup")) if p.read_text().count("\n") > 3)
     path.write_text("0\n")
@@ -352,7 +332,6 @@ def test_recheck_detects_invalid_refutation(certificate: Path) -> None:
     assert any(path.name in one and "is not a valid refutation" in one for one in rechecked(certificate).wrong)
 
 
-@pytest.mark.slow
 def test_recheck_detects_dropped_refutation(certificate: Path) -> None:
     path = min((certificate / "3").glob("step-02.*.drup"))
     path.unlink()
@@ -380,7 +359,6 @@ def test_save_does_not_overwrite_unrelated_directory(tmp_path: Path, protocol: P
     assert [p.name for p in tmp_path.iterdir()] == ["precious"]
 
 
-@pytest.mark.slow
 def test_stored_raft_invariant_is_inductive() -> None:
     path = ROOT / "tests/modelcheck/proof/raft_with_invariant.elect"
     proof = prove(load(path)[0], ProofOptions((3, None), search=False))
@@ -424,7 +402,6 @@ def mark_as_another_build(manifest):
     manifest["made_by"] = "oneleader 9.9 (build 000000000000)"
 
 
-@pytest.mark.slow
 def test_edited_title_of_an_obligation_is_rejected_or_named_as_unverified(certificate):
     changed(certificate, lambda manifest: manifest["sizes"][0]["obligations"][0].update(title="no node ever lies"))
     assert ["incorrect title" in problem for problem in rechecked(certificate).wrong] == [True]
@@ -432,7 +409,6 @@ def test_edited_title_of_an_obligation_is_rejected_or_named_as_unverified(certif
     assert rechecked(certificate).method[-1].startswith("NOT verified: the titles")
 
 
-@pytest.mark.slow
 def test_certificate_survives_a_changed_encoder(certificate):
     """Simulate an encoder that prints other text, numbers its steps differently and renames its hypotheses."""
     for path in [*certificate.rglob("*.smt2"), *certificate.rglob("*.drup")]:
@@ -452,14 +428,12 @@ def test_certificate_survives_a_changed_encoder(certificate):
     assert not found.matches_stored
 
 
-@pytest.mark.slow
 def test_other_build_certificate_with_weak_invariant_is_rejected(certificate):
     changed(certificate, mark_as_another_build)
     changed(certificate, lambda manifest: manifest["invariant"].remove("counted"))
     assert any("does not hold" in problem for problem in rechecked(certificate).wrong)
 
 
-@pytest.mark.slow
 def test_another_builds_certificate_is_rejected_if_it_claims_more_faults(certificate):
     changed(certificate, mark_as_another_build)
     changed(certificate, lambda manifest: manifest.update(proved=["3"], sizes=manifest["sizes"][:1]))
@@ -467,7 +441,6 @@ def test_another_builds_certificate_is_rejected_if_it_claims_more_faults(certifi
     assert any("does not hold" in problem for problem in rechecked(certificate).wrong)
 
 
-@pytest.mark.slow_for("None")
 @pytest.mark.parametrize("text", ["(set-logic ALL)\n(check-sat)\n", None])
 def test_other_build_certificate_with_bad_obligation_is_rejected(certificate, text):
     path = certificate / "3" / "step-01.smt2"

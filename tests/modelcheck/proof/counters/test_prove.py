@@ -14,8 +14,6 @@ from oneleader.modelcheck.proof.counters.prove import prove_with_counters
 from tests.modelcheck.proof.counters import specs
 from tests.support.commands import run_cli
 
-pytestmark = pytest.mark.slow
-
 
 def prove(text, **options):
     return api.prove(api.parse(text), **{"sizes": ["any"], "use_stored": False, "search_seconds": 1800, **options})

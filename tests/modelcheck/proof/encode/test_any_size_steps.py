@@ -137,9 +137,7 @@ def is_proved(text):
         return None
 
 
-@pytest.mark.parametrize(
-    "seeds", [range(12), pytest.param(range(12, 200), marks=pytest.mark.slow)], ids=["few", "many"]
-)
+@pytest.mark.parametrize("seeds", [range(12), range(12, 200)], ids=["few", "many"])
 def test_real_step_is_never_proved_impossible(seeds):
     answers = {seed: is_proved(write_case(seed)) for seed in seeds}
     assert [write_case(seed) for seed, answer in answers.items() if answer] == []
@@ -152,7 +150,7 @@ def test_impossible_step_can_be_proved_impossible():
     assert any(is_proved(text.replace("hit := a ==", "hit := a !=")) for text in texts)
 
 
-@pytest.mark.parametrize("seeds", [range(4), pytest.param(range(4, 60), marks=pytest.mark.slow)], ids=["few", "many"])
+@pytest.mark.parametrize("seeds", [range(4), range(4, 60)], ids=["few", "many"])
 def test_rewrites_of_random_arithmetic_agree_with_the_text(seeds):
     specs = (
         api.parse(f"{HEAD.replace(' ORDERED', '')}action go:\n{write_body(Random(seed), False)}") for seed in seeds

@@ -30,7 +30,6 @@ def test_true_comparison_of_a_difference_is_proved(condition):
     assert prove_any_size(f"safety claim: {condition}\n").proved
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("condition", ["x - 1 >= 0", "y - 1 < x - 1", "min(x - 1, y) >= 0"])
 def test_false_comparison_of_a_difference_is_not_proved(condition):
     size = prove_any_size(f"safety claim: {condition}\n")
@@ -38,14 +37,12 @@ def test_false_comparison_of_a_difference_is_not_proved(condition):
     assert not size.refused
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("guard", "is_safe"), [("x > 0", True), ("x >= 0", False)])
 def test_negative_message_field_is_a_runtime_error(guard, is_safe):
     size = prove_any_size(f"action tell if {guard}: broadcast note(x - 1)\nsafety claim: x >= 0\n")
     assert (size.proved, size.refused) == (is_safe, "")
 
 
-@pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize(
     ("action", "claim", "is_safe"),
     [

@@ -90,12 +90,10 @@ def _open(text: str, about: str = "") -> set[str]:
     return found
 
 
-@pytest.mark.slow
 def test_matching_discharges_goals_about_sets_in_messages() -> None:
     assert not _open(PASSED_ON)
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize("old", BROKEN)
 def test_matching_leaves_goal_of_broken_spec_open(old: str) -> None:
     new, goal = BROKEN[old]
@@ -112,7 +110,6 @@ def test_hypotheses_used_by_solver_suffice() -> None:
             assert asked.answer(key, {held.name for held in one.hypotheses} - set(names)) == "unsat"
 
 
-@pytest.mark.slow
 def test_goal_is_retried_after_guided_attempt_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("oneleader.modelcheck.proof.size_solver.GUIDED_SECONDS", 0.001)
     protocol = check(Source("passed_on.elect", PASSED_ON))[0]

@@ -8,7 +8,6 @@ from oneleader.modelcheck.proof.scope import make_untimed_setting
 from tests.modelcheck.proof.encode.concrete_view import Evaluation, structure
 
 
-@pytest.mark.slow_for("4")
 @pytest.mark.parametrize("size", [1, 2, 3, 4])
 def test_near_majorities_intersect(size):
     setting = make_untimed_setting(api.load("raft"), size)

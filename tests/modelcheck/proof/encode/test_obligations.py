@@ -60,7 +60,6 @@ action b at node_x: y := 1
     assert len(set(names)) == len(names) == 2
 
 
-@pytest.mark.slow
 def test_changed_increment_is_not_proved() -> None:
     wrong = AWKWARD.replace("counted + 1", "counted + 2")
     proof = prove(check(Source("awkward.elect", wrong))[0], ProofOptions((2, None), search=False, seconds=2.0))
@@ -88,7 +87,6 @@ def test_solver_error_is_not_treated_as_answer(broken: str) -> None:
     assert all(answer.startswith("error") for answer in cvc5_answers(text, 1))
 
 
-@pytest.mark.slow_for("type_of_node_x", "tokens_are_numbers")
 @pytest.mark.parametrize(
     "name", ["minority_cannot_elect", "leaders_are_recorded", "type_of_node_x", "tokens_are_numbers"]
 )

@@ -159,7 +159,6 @@ network: {network}
 """
 
 
-@pytest.mark.slow
 def test_none_option_has_canonical_encoding() -> None:
     """An input that is given `none` is given nothing beside it, which would be stored and sent."""
     for network in ("reliable", "duplication, reordering"):
@@ -321,7 +320,6 @@ def test_messages_are_queued_in_send_order() -> None:
     assert queues == {(node, server): ["ask"], (server, node): ["also", "granted", "also"]}
 
 
-@pytest.mark.slow_beyond(9)
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.stem)
 def test_builtin_spec_steps_match_reference(path: Path) -> None:
     found = encoded(path.read_text(encoding="utf-8"))
@@ -339,7 +337,6 @@ def twice_bound(term: Term, bound: frozenset[Term] = frozenset()) -> bool:
     return any(twice_bound(part, bound) for part in term.arguments if free_variables(part) or part.operator != "apply")
 
 
-@pytest.mark.slow_beyond(3)
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.stem)
 def test_no_variable_is_captured(path: Path) -> None:
     """Also of any number of processes, and where what a step changes is written out."""

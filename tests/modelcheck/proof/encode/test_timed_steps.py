@@ -42,7 +42,6 @@ def any_states(found: Encoded) -> set[State]:
     return passed_through(found) | {state for seed in range(8) for state in states_of(replace(found, seed=seed), 4)}
 
 
-@pytest.mark.slow_beyond(2)
 @every_spec
 @in_every_form
 def test_timed_transition_relation_matches_reference(name: str, form: str) -> None:
@@ -77,7 +76,6 @@ def agree(found: Encoded, states: set[State]) -> None:
         compared(found, state)
 
 
-@pytest.mark.slow_beyond(6)
 @every_spec
 @in_every_form
 def test_initial_state_and_assumptions_match_reference(name: str, form: str) -> None:
@@ -98,7 +96,6 @@ def test_initial_state_and_assumptions_match_reference(name: str, form: str) -> 
             assert evaluation.is_true(claim.holds(base_view(found.meant))), (claim.name, state)
 
 
-@pytest.mark.slow_beyond(7)
 @every_spec
 @in_every_form
 def test_encoded_property_matches_reference(name: str, form: str) -> None:

@@ -20,7 +20,6 @@ def list_unproved(text: str) -> set[str]:
     return {part for part in invariant.parts if all(part != goal for step, goal in invariant.needs)}
 
 
-@pytest.mark.slow
 def test_backward_search_finds_invariant() -> None:
     protocol = check(Source("election.elect", ELECTION))[0]
     proof = prove(protocol, ProofOptions((3, None)))
@@ -28,7 +27,6 @@ def test_backward_search_finds_invariant() -> None:
     assert proof.inferred
 
 
-@pytest.mark.slow
 def test_backward_search_does_not_prove_broken_spec() -> None:
     assert "one_leader" in list_unproved(VOTES_TWICE)
 

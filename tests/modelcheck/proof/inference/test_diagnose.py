@@ -46,7 +46,6 @@ def proof_of(text: str, clauses: str = "") -> Proof:
     return prove(protocol, ProofOptions((3, None)))
 
 
-@pytest.mark.slow
 def test_failed_search_names_the_step_and_suggests_the_missing_clause() -> None:
     result = api.prove(api.parse(FIVE), sizes=[3, "any"])
     assert result.answer == "unknown"
@@ -60,7 +59,6 @@ def test_handwritten_clause_completes_proof() -> None:
     assert proof_of(FIVE, "invariant not_all_five: not (a and b and c and d and e)\n").proved
 
 
-@pytest.mark.slow
 def test_suggested_clause_leads_to_the_next_missing_clause() -> None:
     text = FIVE.replace("all: bool", "ready: bool = false\n    all: bool").replace(
         "action see if a and b and c and d and e: all",

@@ -22,8 +22,6 @@ def proof_of(protocol: Protocol) -> Proof:
     return prove(protocol, ProofOptions((3, None)))
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [
@@ -39,7 +37,6 @@ def test_protocols_needing_longer_clauses_are_proved(name: str) -> None:
     assert proof_of(read(name)).is_part_proved
 
 
-@pytest.mark.slow
 def test_duplicated_lock_handoff_is_not_proved() -> None:
     """The holder keeps it when it sends it on."""
     text = (ELECTIONS / "decentralized_lock.elect").read_text(encoding="utf-8")
@@ -47,7 +44,6 @@ def test_duplicated_lock_handoff_is_not_proved() -> None:
     assert not prove(wrong, ProofOptions((3, None), search_seconds=20.0, seconds=0.5)).is_part_proved
 
 
-@pytest.mark.slow
 def test_proof_falls_back_to_reordering_network() -> None:
     text = (ELECTIONS / "ricart_agrawala.elect").read_text(encoding="utf-8")
     in_order = check(Source("in_order", text.replace("network: reordering", "network: reliable")))[0]
@@ -56,27 +52,23 @@ def test_proof_falls_back_to_reordering_network() -> None:
     assert proof.network.reordering
 
 
-@pytest.mark.slow
 def test_lock_on_duplicating_network_is_not_proved() -> None:
     text = (ELECTIONS / "lockserv.elect").read_text(encoding="utf-8")
     doubled = check(Source("doubled", text.replace("network: reordering", "network: reordering, duplication")))[0]
     assert not prove(doubled, ProofOptions((3,), search_seconds=10.0, seconds=0.5)).is_part_proved
 
 
-@pytest.mark.slow
 def test_suzuki_kasami_is_proved_despite_stale_tokens() -> None:
     """Old tokens stay in the network forever."""
     assert proof_of(read("suzuki_kasami")).is_part_proved
 
 
-@pytest.mark.slow
 def test_allocator_is_proved_with_message_uniqueness_clause() -> None:
     proof = proof_of(read("simple_allocator"))
     assert proof.is_part_proved
     assert any(" beside grant(" in clause.text for clause in proof.inferred)
 
 
-@pytest.mark.slow
 def test_lamport_mutex_is_proved_with_fifo_and_definitions() -> None:
     proof = proof_of(read("lamport_mutex"))
     assert proof.is_part_proved
@@ -85,15 +77,12 @@ def test_lamport_mutex_is_proved_with_fifo_and_definitions() -> None:
     ]
 
 
-@pytest.mark.slow
 def test_a_mutex_that_does_not_wait_for_all_answers_is_not_proved() -> None:
     text = (ELECTIONS / "lamport_mutex.elect").read_text(encoding="utf-8")
     hasty = check(Source("hasty", text.replace("answered == node and is_first()", "is_first()")))[0]
     assert not prove(hasty, ProofOptions((3,), search_seconds=20.0, seconds=0.5)).is_part_proved
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["raymond", "sharded_kv"])
 def test_token_passing_protocols_are_proved(name: str) -> None:
     """Of two messages four processes would have to be spoken of, so it is left open from whom one is, or to whom."""

@@ -33,7 +33,6 @@ leader if role == leader with token term
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("entry", "empty", "counted", "reset", "is_safe"),
     [

@@ -48,7 +48,6 @@ def is_inductive(world, clause, hypotheses):
     return all(world.core(violation, hypotheses) is not None for _, _, violation in world.iter_violations(clause))
 
 
-@pytest.mark.slow
 def test_clause_atoms_can_refer_to_different_messages():
     """Two grants may follow each other, and an atom about one of them must not fix which one another atom means."""
     world, _, shape = make_lock_service_world()
@@ -56,7 +55,6 @@ def test_clause_atoms_can_refer_to_different_messages():
     assert not is_inductive(world, clause, [clause])
 
 
-@pytest.mark.slow
 def test_grants_stay_in_order_only_if_none_exceeds_the_last_token():
     world, source, shape = make_lock_service_world()
     ordered = make_clause(shape, (AHEAD, False), ("t < u", True))
@@ -66,7 +64,6 @@ def test_grants_stay_in_order_only_if_none_exceeds_the_last_token():
     assert is_inductive(world, ordered, [ordered, bounded])
 
 
-@pytest.mark.slow
 def test_sampled_states_refute_only_the_wrong_order_of_grants():
     _, source, shape = make_lock_service_world()
     assert source.holds(make_clause(shape, (AHEAD, False), ("t < u", True)))
@@ -80,7 +77,6 @@ def test_clauses_are_equal_up_to_renaming():
     assert clause != make_clause(shape, ("p2.role == leader", False), ("p1.term < p2.term", True))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("low", "high"), [(0, 1000), (-9, 0)])
 def test_small_world_has_the_large_and_negative_constants_of_the_spec(low, high):
     invariant = make_search(api.parse(COUNTER.format(low=low, high=high)), SHORT_TEMPLATES).find_invariant()

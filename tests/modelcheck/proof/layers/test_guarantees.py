@@ -18,7 +18,6 @@ def list_unmet(name, old="", new=""):
     return {result.guarantee: result.unmet for result in prove_guarantees(protocol, with_models=False)}
 
 
-@pytest.mark.slow_for("production_members-expected4")
 @pytest.mark.parametrize(
     ("name", "expected"),
     [
@@ -34,7 +33,6 @@ def test_built_in_spec_gets_its_guarantees(name, expected):
     assert {guarantee for guarantee, unmet in list_unmet(name).items() if not unmet} == expected
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize(
     "name",
     [
@@ -61,7 +59,6 @@ FAULTS = {
 }
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize("fault", FAULTS)
 def test_spec_that_breaks_the_lease_is_not_exclusive(fault):
     old, new, obligation = FAULTS[fault]
@@ -110,7 +107,6 @@ RESPELLINGS = {
 }
 
 
-@pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize("respelling", RESPELLINGS)
 def test_respelled_spec_keeps_its_guarantees(respelling):
     text = list_builtin_specs()["production"].read_text(encoding="utf-8")
@@ -132,15 +128,12 @@ MEMBERSHIP_FAULTS = {
 }
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("fault", MEMBERSHIP_FAULTS)
 def test_unsafe_membership_change_is_not_exclusive(fault):
     old, new, obligation = MEMBERSHIP_FAULTS[fault]
     assert obligation in list_unmet("production_members", old, new)[EXCLUSIVE]
 
 
-@pytest.mark.slow
 def test_cvc5_proves_exclusivity_for_changing_members():
     protocol, _ = load(list_builtin_specs()["production_members"])
     for file in build_guarantee_obligations(protocol, EXCLUSIVE):

@@ -117,7 +117,6 @@ def test_negative_control_has_a_run_that_the_correct_model_excludes(model, flaw)
         RUNS[model]().play(script)
 
 
-@pytest.mark.slow_beyond(3)
 @pytest.mark.parametrize(("model", "flaw"), CONTROLS)
 def test_negative_control_is_not_proved(model, flaw):
     proved = set(build_model_obligations(model()))

@@ -66,7 +66,6 @@ def get_property(protocol, name):
     return next(claim for claim in protocol.properties if claim.name == name)
 
 
-@pytest.mark.slow_for("production")
 @pytest.mark.parametrize("name", ["raft", "production"])
 def test_quorum_can_elect_at_every_size(name):
     assert proved_sizes(api.load(name), CAN_ELECT, [2, 3, 4, 5, 7, None]) == [2, 3, 4, 5, 7, None]
@@ -219,7 +218,6 @@ def test_ordered_network_gets_no_recovery_proof():
     assert add_recovery(proof, ordered).recovery == ()
 
 
-@pytest.mark.slow
 def test_renamed_edit_is_proved_without_help():
     text = api.load("raft").source.text.replace("voted_for", "choice").replace("protocol raft", "protocol mine")
     result = api.prove(api.parse(text, "mine.elect"), sizes=[3, "any"], query_seconds=SECONDS).to_json()
@@ -229,8 +227,6 @@ def test_renamed_edit_is_proved_without_help():
 
 
 @needs_compiler
-@pytest.mark.slow
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize("part", range(8))
 def test_no_mutant_with_a_dead_end_is_proved(part):
     proved = 0

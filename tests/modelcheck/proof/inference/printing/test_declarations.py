@@ -207,7 +207,6 @@ def states_for(setting: Setting, dice: random.Random, count: int) -> list[State]
     return [perturbed(setting.model, dice.choice(walk), dice) for _ in range(count)]
 
 
-@pytest.mark.slow_beyond(3)
 @pytest.mark.parametrize("size", [1, 2, 3])
 @pytest.mark.parametrize("name", PROVED)
 def test_printing_preserves_meaning_of_inferred_clauses(name: str, size: int) -> None:

@@ -88,7 +88,6 @@ def test_inclusions_hold_in_the_samples_and_justify_each_counted_vote():
     assert "q.state == candidate" in map(show, by_flags[False, True].premises)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["ceph", "kraft", "kudu", "learners", "omnipaxos", "rabbitmq_ra", "request_id", "tarantool", "zen2"]
 )
@@ -96,20 +95,17 @@ def test_ported_election_is_proved_for_any_size(name):
     assert prove(load_election(name), PATIENT).proved
 
 
-@pytest.mark.slow
 def test_election_that_needs_a_clause_with_four_literals_is_proved():
     resigning = "    granted := {self}\n    broadcast vote_request(epoch, true)\n\nleader"
     harmless_vote = resigning.replace("\n", "\n    send vote_response(epoch, false, true) to self\n", 1)
     assert prove(load_election("kraft", (resigning, harmless_vote)), PATIENT).proved
 
 
-@pytest.mark.slow
 def test_invariant_that_fails_only_at_five_nodes_is_repaired():
     protocol = check(Source("variant.elect", generate_variant(63).text))[0]
     assert prove(protocol, replace(PATIENT, sizes=(5,))).proved
 
 
-@pytest.mark.slow
 def test_election_with_a_pair_token_is_proved():
     protocol = load_election("zen2", ("process node:", "process node ordered:"), ("token term", "token (term, self)"))
     proof = prove(protocol, PATIENT)
@@ -117,8 +113,6 @@ def test_election_with_a_pair_token_is_proved():
     assert "tokens_only_rise" in proof.clauses
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("name", "right", "wrong"),
     [
@@ -133,7 +127,6 @@ def test_no_invariant_is_found_for_a_broken_election(name, right, wrong):
     assert make_search(protocol).find_invariant() is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("votes_twice", [False, True])
 def test_election_with_logs_is_proved_unless_nodes_vote_twice(votes_twice):
     text = (ROOT / "bench" / "elections" / "raft_log.elect").read_text(encoding="utf-8")
@@ -145,7 +138,6 @@ def test_election_with_logs_is_proved_unless_nodes_vote_twice(votes_twice):
     assert (invariant is None) == votes_twice
 
 
-@pytest.mark.slow
 def test_chain_of_quorum_lemmas_is_replaced_by_a_single_lemma():
     """In this variant, votes and acknowledgements of heartbeats share a message type."""
     protocol = check(Source("variant.elect", generate_variant(54).text))[0]
@@ -154,7 +146,6 @@ def test_chain_of_quorum_lemmas_is_replaced_by_a_single_lemma():
     assert sum("_has_vote_quorum" in name for name in proof.clauses) == 1
 
 
-@pytest.mark.slow
 def test_whole_hypotheses_are_retried_if_the_brief_attempt_times_out(monkeypatch):
     is_proved_from = size_solver.is_proved_from
 

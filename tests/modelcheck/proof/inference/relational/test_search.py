@@ -24,24 +24,20 @@ def test_relational_search_applies_only_to_value_passing_specs():
     assert not has_paxos_acceptors(load(ROOT / "spec/protocols/raft.elect")[0])
 
 
-@pytest.mark.slow
 def test_inferred_invariant_is_proved_for_any_size():
     proof = prove(PROTOCOL, PATIENT)
     assert proof.proved
     assert "done_so_enough_keepers" in proof.clauses
 
 
-@pytest.mark.slow
 def test_no_invariant_is_found_if_ballot_can_decrease():
     assert found_in(TEXT.replace(" if b > kept_in", "")) is None
 
 
-@pytest.mark.slow
 def test_flexible_paxos_is_proved_without_help():
     assert prove(load(ELECTIONS / "flexible_paxos.elect")[0], PATIENT).proved
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("right", "wrong"),
     [(" and best in {0, v}", ""), ("2 * size(s) >= size(node)", "4 * size(s) >= size(node)")],
@@ -68,12 +64,10 @@ def test_own_numbers_resolves_let_bindings(named, is_own):
     assert bool([evaluate(one.expression, scope) for one in iter_ownership_lemmas(protocol)]) == is_own
 
 
-@pytest.mark.slow
 def test_search_gives_up_when_numbers_overflow_tables():
     assert found_in(TEXT.replace(" if offered == 0", "").replace("kept_in + 1", "ballot * 100 + 1")) is None
 
 
-@pytest.mark.slow
 def test_too_few_distinct_values_leave_spec_unproved():
     protocol = changed(("    done:", "    given id: distinct int 1..2\n    done:"))
     (size,) = prove(protocol, ProofOptions((2,), seconds=60.0)).sizes
@@ -81,7 +75,6 @@ def test_too_few_distinct_values_leave_spec_unproved():
     assert not size.refused
 
 
-@pytest.mark.slow
 def test_search_supports_optional_enum_values():
     was_offered = "forall n in node: n.kept != none implies exists o in node: o.offered == n.kept"
     protocol = changed(
@@ -96,7 +89,6 @@ def test_search_supports_optional_enum_values():
     assert "kept_from_v_of_offer" in proof.clauses
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("sent", "is_safe"), [("kept_in + 1", True), ("kept_in", False)])
 def test_search_sees_a_failure_that_sends_a_value_out_of_range(sent, is_safe):
     text = TEXT.replace("kept_in + 1", sent).replace("network:", "message earlier(ballot: nat)\nnetwork:")

@@ -1,0 +1,1 @@
+"""Measure the tests, and assign each to the suite that runs it."""
