@@ -39,7 +39,8 @@ def test_tlc_confirms_invariant_inferred_by_prove(tmp_path: Path) -> None:
     spec = tmp_path / "proof" / "proof.elect"
     done = run(str(spec), "--to", "tla", "--inductive", "--out", str(tmp_path))
     assert done.returncode == 0, done.stderr
-    module = (tmp_path / "duel_inductive.tla").read_text(encoding="utf-8")
+    # The comments name the spec, and a recorded result needs the same text in every run.
+    module = (tmp_path / "duel_inductive.tla").read_text(encoding="utf-8").replace(str(tmp_path), "")
     found = re.findall(r"^invariant (\w+)", spec.read_text(encoding="utf-8"), re.MULTILINE)
     assert found
     assert all(f"invariant {name}" in module for name in found)

@@ -230,7 +230,7 @@ def test_lean_accepts_inferred_invariant(tmp_path: Path) -> None:
     result = run_lean(done.stdout)
     assert result.accepted, result.errors
     assert result.axioms
-    assert result.axioms <= LEANS_OWN
+    assert set(result.axioms) <= LEANS_OWN
 
 
 @pytest.mark.external("lean")

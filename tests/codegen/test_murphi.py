@@ -12,10 +12,9 @@ from oneleader.codegen.instance import InexpressibleError
 from oneleader.codegen.murphi.program import export_murphi
 from oneleader.modelcheck.base.outcome import Limits, Outcome
 from oneleader.modelcheck.search.python_engine import PythonSearch
-from oneleader.modelcheck.semantics.explore import explore_reachable
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.semantics.renaming import count_orbits
 from oneleader.spec.protocol import Fault, FaultKind
+from tests.codegen.reference_support import count_reference_states
 from tests.exported import (
     BAG,
     FAILURES,
@@ -61,10 +60,9 @@ def searched(model: Model) -> Outcome:
 
 
 def assert_same_states(model: Model, symmetry: bool) -> RumurResult:
-    states = list(explore_reachable(model).successors)
     result = run_rumur(export_murphi(model, symmetry), symmetry)
     assert not result.violated or result.uncovered, result.message
-    assert result.states == (count_orbits(model, states) if symmetry else len(states)), result.message
+    assert result.states == count_reference_states(model, symmetry), result.message
     return result
 
 

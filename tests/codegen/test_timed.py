@@ -188,7 +188,7 @@ def test_tlc_confirms_timed_inductive_invariant(network: str) -> None:
     assert not run_tlc(found.module, found.start).violated
     result = run_tlc(found.module, found.step)
     assert not result.violated, result.output
-    assert "The depth of the complete state graph search is 1." in result.output
+    assert result.depth == 1
 
 
 @pytest.mark.external("tlc")

@@ -11,11 +11,10 @@ from oneleader.codegen.instance import InexpressibleError
 from oneleader.codegen.tla.module import export_tla
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.search.python_engine import PythonSearch
-from oneleader.modelcheck.semantics.explore import explore_reachable
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.semantics.renaming import count_orbits
 from oneleader.spec.protocol import For, Self, Send
 from oneleader.spec.types import ProcessType
+from tests.codegen.reference_support import count_reference_states
 from tests.codegen.tla_support import AGREEING, ORACLE
 from tests.exported import (
     FAILURES,
@@ -33,10 +32,9 @@ GOLDEN = Path(__file__).parent / "golden"
 
 
 def assert_same(model: Model, symmetry: bool) -> None:
-    states = list(explore_reachable(model).successors)
     result = run_tlc(*export_tla(model, symmetry))
     assert not result.violated, result.output
-    assert result.states == (count_orbits(model, states) if symmetry else len(states)), result.output
+    assert result.states == count_reference_states(model, symmetry), result.output
 
 
 @pytest.mark.external("tlc")

@@ -11,9 +11,9 @@ import pytest
 from oneleader.codegen.tla.inductive import InductionCheck, export_induction_check
 from oneleader.codegen.tla.module import export_tla
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
-from oneleader.modelcheck.semantics.explore import explore_reachable
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Fault, FaultKind, PropertyKind
+from tests.codegen.reference_support import count_reference_states
 from tests.codegen.tla_support import AGREEING
 from tests.exported import BAG, LOCKS, PARTS, RING, model_of, model_of_file, with_network
 from tests.golden import assert_golden
@@ -64,7 +64,7 @@ def test_tlc_confirms_inductive_invariant(symmetry: bool) -> None:
     result = run_tlc(found.module, found.step)
     assert not result.violated, result.output
     assert result.states == (2886 if symmetry else 5712)
-    assert "The depth of the complete state graph search is 1." in result.output
+    assert result.depth == 1
 
 
 @pytest.mark.external("tlc")
@@ -123,7 +123,7 @@ def test_type_invariant_holds_in_all_reachable_states(name: str) -> None:
     found = of(model)
     result = run_tlc(found.module, found.start.replace("NEXT Stay", "NEXT Next"))
     assert not result.violated, result.output
-    assert result.states == len(list(explore_reachable(model).successors))
+    assert result.states == count_reference_states(model)
 
 
 # The text ------------------------------------------------------------------------------------------------------------

@@ -18,15 +18,15 @@ def register_profiles() -> None:
     settings.register_profile("thorough", base, max_examples=THOROUGH_EXAMPLES)
     settings.register_profile("fast", base, max_examples=FAST_EXAMPLES)
     settings.load_profile("fast")
+    # Hypothesis also draws constants from the modules that are imported, so a test that runs alone would get other
+    # examples than it got in the whole suite. No public setting turns this off.
+    providers._get_local_constants = Constants
 
 
 def follow_seed() -> None:
     """Make the current profile's examples depend on `--hypothesis-seed`, which `derandomize` would override."""
     settings.register_profile("seeded", settings(), derandomize=False)
     settings.load_profile("seeded")
-    # Hypothesis also draws constants from the modules that are imported, so a test that runs alone would get other
-    # examples than it got in the whole suite. No public setting turns this off.
-    providers._get_local_constants = Constants
 
 
 def examples(thorough: int) -> int:

@@ -7,14 +7,14 @@ import re
 import subprocess
 import tempfile
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 
-SECONDS = 300
-"""How long one verifier may run."""
+from tests.support.records import ToolResult, recall, strip_root
 
 
 @dataclass(frozen=True)
-class RumurResult:
+class RumurResult(ToolResult):
     """What Rumur's verifier found. `violated` is the message of the first violation, without where it is in the text
     ("" where there is none); `length` is its number of steps, counting the step that fails; `uncovered` are the cover
     properties with no witness. `states` are all states only where nothing is violated."""
@@ -23,7 +23,6 @@ class RumurResult:
     violated: str
     length: int
     uncovered: tuple[str, ...]
-    output: str
 
     @property
     def message(self) -> str:
@@ -32,25 +31,36 @@ class RumurResult:
 
 
 def run_rumur(text: str, symmetry: bool = False) -> RumurResult:
-    """Checks a Murphi model breadth first, with one thread; with `symmetry`, it counts orbits.
+    """Check a Murphi model breadth first, unless the result is recorded. With `symmetry`, count orbits.
 
     Raises AssertionError where Rumur, or the C compiler, refuses the text."""
+    settings = {
+        "threads": "1",
+        "deadlock-detection": "off",
+        "colour": "off",
+        "set-capacity": "1048576",
+        "symmetry-reduction": "exhaustive" if symmetry else "off",
+        "output": "model.c",
+    }
+    options = [part for name, setting in settings.items() for part in (f"--{name}", setting)]
+    text = strip_root(text)
+    return recall(RumurResult, [_read_version(), options, text], lambda: _check(text, options))
+
+
+@cache
+def _read_version() -> str:
+    return subprocess.check_output(["rumur", "--version"], text=True).strip()
+
+
+def _check(text: str, options: list[str]) -> RumurResult:
     with tempfile.TemporaryDirectory(prefix="rumur-") as folder:
         (Path(folder) / "model.m").write_text(text)
-        settings = {
-            "threads": "1",
-            "deadlock-detection": "off",
-            "colour": "off",
-            "set-capacity": "1048576",
-            "symmetry-reduction": "exhaustive" if symmetry else "off",
-            "output": "model.c",
-        }
-        options = [part for name, setting in settings.items() for part in (f"--{name}", setting)]
         _run(["rumur", "--quiet", *options, "model.m"], folder, text)
         # The verifier's lock-free set compares and swaps 16 bytes at once.
         wide = ["-mcx16"] if platform.machine() in {"x86_64", "AMD64"} else []
         _run(["cc", "-O1", "-w", *wide, "-o", "verifier", "model.c", "-lpthread"], folder, text)
-        done = subprocess.run(["./verifier"], cwd=folder, capture_output=True, text=True, check=False, timeout=SECONDS)
+        done = subprocess.run(["./verifier"], cwd=folder, capture_output=True, text=True, check=False)
+    assert done.returncode in (0, 1), f"the verifier crashed with status {done.returncode}:\n{done.stderr}"
     return read_result(done.stdout + done.stderr)
 
 
@@ -66,7 +76,7 @@ def read_result(output: str) -> RumurResult:
         violated = re.sub(r'^invariant "(.*)" failed$', r"\1", violated)
         length = len(re.findall(r'^Rule ".*" fired\.|^Rule ".*", .* fired\.', output, re.MULTILINE))
     uncovered = tuple(re.findall(r'^\s*cover "(.*)" not hit', output, re.MULTILINE))
-    return RumurResult(int(states[1]), violated, length, uncovered, output)
+    return RumurResult(int(states[1]), violated, length, uncovered, output=output)
 
 
 def _run(command: list[str], folder: str, text: str) -> None:
