@@ -67,9 +67,12 @@ def freeze_surviving_objects() -> Iterator[None]:
 @pytest.fixture(scope="module")
 def quickly_compiled(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Compile without optimization, for modules whose searches take less time than the compiler does."""
+    # All modules and workers of a run share one cache. In the user's own cache, random specs would evict the others.
+    base = tmp_path_factory.getbasetemp()
+    shared = base.parent if "PYTEST_XDIST_WORKER" in os.environ else base
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(build, "MAX_LEVEL", build.UNOPTIMISED)
-        patch.setenv("ONELEADER_CACHE", str(tmp_path_factory.mktemp("cache")))
+        patch.setenv("ONELEADER_CACHE", str(shared / "quickly-compiled"))
         yield
 
 
