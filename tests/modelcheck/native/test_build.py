@@ -33,6 +33,7 @@ from oneleader.spec.typecheck import load
 from tests.modelcheck.native.build_support import with_goals
 from tests.modelcheck.native.emit_support import CASES
 from tests.paths import PYTHONPATH, ROOT
+from tests.support.c_programs import run_program
 
 RAFT = ROOT / "spec" / "protocols" / "raft.elect"
 ORACLE = ROOT / "tests" / "oracles" / "raft_election.elect"
@@ -128,44 +129,21 @@ def test_model_cross_compiles_without_warnings(target: str, tmp_path: Path) -> N
 
 @needs_compiler
 @pytest.mark.parametrize("sanitizer", ["address,undefined", "thread"])
-def test_safety_search_passes_sanitizers(sanitizer: str, tmp_path: Path) -> None:
-    flags = ["-std=gnu11", "-O1", "-g", "-fno-strict-aliasing", "-w", "-pthread"]
+def test_safety_search_passes_sanitizers(sanitizer: str) -> None:
     reduced = with_partial_order(RAFT.with_name("raft_log.elect"))
     for name, text in (("reduced", reduced.text), *((name, text_of(of)) for name, of in every_feature())):
-        (tmp_path / "program.c").write_text(text + DRIVER.read_text(encoding="utf-8"), encoding="utf-8")
-        build = ["cc", *flags, f"-fsanitize={sanitizer}", "-fno-sanitize-recover=all", "-o", "program", "program.c"]
-        built = subprocess.run(build, cwd=tmp_path, capture_output=True, text=True, check=False)
-        if "cannot find" in built.stderr:
-            pytest.skip(f"the compiler comes without the {sanitizer} sanitizer")
-        assert built.returncode == 0, built.stderr
-        said = set()
-        for threads in (1, 2, 4):
-            done = subprocess.run(
-                [tmp_path / "program", str(threads)], capture_output=True, text=True, check=False, timeout=300
-            )
-            assert (done.returncode, done.stderr) == (0, ""), name
-            said.add(done.stdout)
-        assert len(said) == 1, f"{name}: what is found depends on the threads"
+        result = run_program([text + DRIVER.read_text(encoding="utf-8")], sanitizer, [["1"], ["2"], ["4"]])
+        assert len(set(result.digests)) == 1, f"{name}: what is found depends on the threads"
 
 
 @needs_compiler
-def test_liveness_and_election_searches_pass_sanitizers(tmp_path: Path) -> None:
-    flags = ["-std=gnu11", "-O1", "-g", "-fno-strict-aliasing", "-w", "-pthread"]
-    sanitize = ["-fsanitize=address,undefined", "-fno-sanitize-recover=all"]
+def test_liveness_and_election_searches_pass_sanitizers() -> None:
+    main = DRIVER.with_name("driver_future.c").read_text(encoding="utf-8")
     for name, of in every_feature():
         if name == "failing":
             continue
         for text in (text_with_goals(of), *([text_about_elections(of)] if of.protocol.leader is not None else [])):
-            program = text + DRIVER.with_name("driver_future.c").read_text(encoding="utf-8")
-            (tmp_path / "program.c").write_text(program, encoding="utf-8")
-            build = ["cc", *flags, *sanitize, "-o", "program", "program.c"]
-            built = subprocess.run(build, cwd=tmp_path, capture_output=True, text=True, check=False)
-            if "cannot find" in built.stderr:
-                pytest.skip("the compiler comes without these sanitizers")
-            assert built.returncode == 0, built.stderr
-            done = subprocess.run([tmp_path / "program"], capture_output=True, text=True, check=False, timeout=300)
-            assert (done.returncode, done.stderr) == (0, ""), name
-            assert done.stdout.count("steps: ") == 4
+            assert run_program([text + main], "address,undefined", [[]]).searches == 4, name
 
 
 @needs_compiler
@@ -173,33 +151,17 @@ def test_liveness_and_election_searches_pass_sanitizers(tmp_path: Path) -> None:
     ("sanitizer", "driver"),
     [("address,undefined", "driver.c"), ("thread", "driver.c"), ("address,undefined", "driver_future.c")],
 )
-def test_separate_engine_passes_sanitizers_and_matches_single_unit(sanitizer: str, driver: str, tmp_path: Path) -> None:
-    flags = ["-std=gnu11", "-O1", "-g", "-fno-strict-aliasing", "-w", "-pthread"]
-    sanitize = [f"-fsanitize={sanitizer}", "-fno-sanitize-recover=all"]
+def test_separate_engine_passes_sanitizers_and_matches_single_unit(sanitizer: str, driver: str) -> None:
     main = DRIVER.with_name(driver).read_text(encoding="utf-8")
-
-    def output_of(options: list[str], *units: str) -> str:
-        paths = [tmp_path / f"{number}.c" for number in range(len(units))]
-        for path, unit in zip(paths, units, strict=True):
-            path.write_text(unit, encoding="utf-8")
-        command = ["cc", *options, "-o", tmp_path / "program", *paths]
-        built = subprocess.run(command, capture_output=True, text=True, check=False)
-        if "cannot find" in built.stderr:
-            pytest.skip(f"the compiler has no {sanitizer} sanitizer")
-        assert built.returncode == 0, built.stderr
-        done = subprocess.run([tmp_path / "program", "2"], capture_output=True, text=True, check=False, timeout=300)
-        assert (done.returncode, done.stderr) == (0, "")
-        return done.stdout
-
     for of in (model(RAFT, "3 nodes, term <= 2"), CASES["lock"]):
         program = (emit(of, compute_reductions(of, ALL)) if driver == "driver.c" else with_goals(of)).program
-        expected = output_of(flags, program.text + main)
+        expected = run_program([program.text + main], None, [["2"]])
         text, parameters = program.shared_unit
         values = ", ".join(f"{value}u" for value in memoryview(parameters).cast("Q"))
         configure = f"static const int64_t data[] = {{{values}}}; model_configure(data);"
         for unit, setup in ((program.model_unit, ""), (text, configure)):
             initializer = f"__attribute__((constructor)) static void set_up(void) {{ {setup} model_code_init(); }}"
-            assert output_of([*flags, *sanitize], unit + initializer, program.engine_unit + main) == expected
+            assert run_program([unit + initializer, program.engine_unit + main], sanitizer, [["2"]]) == expected
 
 
 # No compiler, and bad ones --------------------------------------------------------------------------------------------
