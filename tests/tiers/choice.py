@@ -1,72 +1,72 @@
-"""Choose the tier of each measured test, so that the default suites keep all coverage and fit their budgets."""
+"""Choose the tier of each measured test, so that the default suites reach every line and branch that any test does."""
 
 from __future__ import annotations
 
 import heapq
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from functools import reduce
 from operator import or_
 
+from tests.support.profiles import FAST_EXAMPLES, THOROUGH_EXAMPLES
 from tests.tiers.lists import Tier
 from tests.tiers.measurements import Measurement
 
-CHEAP_SECONDS = 0.15
-"""A test that needs less CPU time always runs by default."""
-FAST_SECONDS = 0.5
+SLOW_SECONDS = 0.5
 """The CPU time from which a test is slow."""
-WAIT_SECONDS = 5.0
-"""The wall time from which a test is slow even if it only waits."""
+OPTIONAL_SECONDS = 1.0
+"""The CPU time from which a case of a parametrized test runs by default only if it is needed."""
 
 
 def unite_coverage(measurements: Iterable[Measurement]) -> int:
     return reduce(or_, (measurement.covered for measurement in measurements), 0)
 
 
-def _rank(
-    candidates: Iterable[Measurement], kept: Iterable[Measurement], group: Callable[[Measurement], str]
-) -> Iterator[Measurement]:
-    """Yield candidates by the locations per CPU second that each adds to its group, as long as one adds any."""
-    covered: defaultdict[str, int] = defaultdict(int)
-    for measurement in kept:
-        covered[group(measurement)] |= measurement.covered
+def assign_tiers(measurements: Sequence[Measurement]) -> dict[str, Tier]:
+    """Return the tier of each test. Every test function keeps at least one case in the default suites."""
+    cases = defaultdict(list)
+    for measurement in sorted(measurements, key=lambda item: item.test):
+        cases[measurement.function].append(measurement)
+    kept, optional = [], []
+    for group in cases.values():
+        for case in group:
+            # A test that failed may have stopped early, so its coverage is unknown.
+            is_optional = len(group) > 1 and case.cpu_seconds >= OPTIONAL_SECONDS and case.has_passed
+            (optional if is_optional else kept).append(case)
+    kept += _cover_rest(optional, unite_coverage(kept))
+    represented = {measurement.function for measurement in kept}
+    for function, group in cases.items():
+        if function not in represented:
+            kept.append(max(group, key=lambda case: (case.covered.bit_count() + 1) / case.cpu_seconds))
+    tiers = dict.fromkeys((measurement.test for measurement in measurements), Tier.EXHAUSTIVE)
+    return tiers | {measurement.test: _choose_default_tier(measurement) for measurement in kept}
 
-    def rate(measurement: Measurement) -> tuple[float, str, Measurement]:
-        gain = (measurement.covered & ~covered[group(measurement)]).bit_count()
-        return -gain / measurement.cpu_seconds, measurement.test, measurement
 
-    # A rate can only get worse, so only the best candidate needs to be rated again.
+def _choose_default_tier(measurement: Measurement) -> Tier:
+    """`make test` runs a property test with fewer examples than were measured."""
+    share = FAST_EXAMPLES / THOROUGH_EXAMPLES if measurement.is_property_test else 1
+    return Tier.SLOW if share * measurement.cpu_seconds >= SLOW_SECONDS else Tier.FAST
+
+
+def _cover_rest(candidates: Sequence[Measurement], covered: int) -> list[Measurement]:
+    """Return cheap candidates that together reach all that the candidates add to `covered` (greedy set cover)."""
+    chosen, reached = [], covered
+
+    def rate(candidate: Measurement) -> tuple[float, str, Measurement]:
+        return -(candidate.covered & ~reached).bit_count() / candidate.cpu_seconds, candidate.test, candidate
+
+    # A candidate's gain can only shrink, so only the best one needs to be rated again.
     queue = sorted(map(rate, candidates))
     while queue:
         entry = rate(heapq.heappop(queue)[2])
         if queue and entry > queue[0]:
             heapq.heappush(queue, entry)
         elif entry[0] < 0:
-            covered[group(entry[2])] |= entry[2].covered
-            yield entry[2]
-
-
-def choose_required(measurements: Sequence[Measurement]) -> list[Measurement]:
-    """Return tests that include every cheap one and a case of every function, and that reach every location."""
-    kept = [measurement for measurement in measurements if measurement.cpu_seconds < CHEAP_SECONDS]
-    cases = defaultdict(list)
-    for measurement in measurements:
-        cases[measurement.function].append(measurement)
-    kept += [only for only, *others in cases.values() if not others and only.cpu_seconds >= CHEAP_SECONDS]
-    covering = list(_rank(_subtract(measurements, kept), kept, lambda _: ""))
-    # An early choice can be redundant after the later ones.
-    base = unite_coverage(kept)
-    for measurement in sorted(covering, key=lambda item: -item.cpu_seconds):
-        others = _subtract(covering, [measurement])
-        if not measurement.covered & ~(base | unite_coverage(others)):
-            covering = others
-    kept += covering
-    represented = {measurement.function for measurement in kept}
-    for function in cases.keys() - represented:
-        kept.append(max(cases[function], key=lambda item: (item.covered.bit_count() + 1) / item.cpu_seconds))
-    return kept
-
-
-def _subtract(measurements: Iterable[Measurement], removed: Iterable[Measurement]) -> list[Measurement]:
-    tests = {measurement.test for measurement in removed}
-    return [measurement for measurement in measurements if measurement.test not in tests]
+            chosen.append(entry[2])
+            reached |= entry[2].covered
+    # Later choices can make an earlier one redundant.
+    for candidate in sorted(chosen, key=lambda item: -item.cpu_seconds):
+        others = [other for other in chosen if other is not candidate]
+        if covered | unite_coverage(others) == reached:
+            chosen = others
+    return chosen

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from enum import StrEnum
+from functools import cache
 from pathlib import Path
 
 DIRECTORY = Path("tests/tiers")
@@ -35,3 +37,14 @@ def write_tiers(directory: Path, tiers: Mapping[str, Tier]) -> None:
     for tier in LISTED_TIERS:
         lines = sorted(f"{test}\n" for test in tiers if tiers[test] is tier)
         (directory / f"{tier}.txt").write_text("".join(lines), encoding="utf-8")
+
+
+def is_defined(root: Path, test: str) -> bool:
+    """Return whether a test's module still names its function. This is much faster than collecting the module."""
+    module, *_, function = test.partition("[")[0].split("::")
+    return function in _read_words(root / module)
+
+
+@cache
+def _read_words(path: Path) -> frozenset[str]:
+    return frozenset(re.findall(r"\w+", path.read_text(encoding="utf-8")) if path.exists() else ())

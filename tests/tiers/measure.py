@@ -18,11 +18,20 @@ from pathlib import Path
 import pytest
 
 from tests.tiers import tracer
+from tests.tiers.measurements import pack_bits
 
-OUTPUT = Path(os.environ.get("ONELEADER_TEST_MEASUREMENTS", f"{tracer.ROOT}/build/tiers"))
+OUTPUT = Path(tracer.ROOT, "build", "tiers")
 CHEAP_SECONDS = 0.15
-"""A test that needs less CPU time always runs by default, so its locations need not be reported for other tests."""
+"""A test that needs less CPU time always runs by default, so the next test need not report its locations again."""
 STARTUP_FILE = Path(sysconfig.get_path("purelib"), "oneleader_tracer.pth")
+STARTUP_CODE = f"""
+from importlib.machinery import SourceFileLoader
+tracer = type(os)("tracer")
+tracer.__file__ = {tracer.__file__!r}
+SourceFileLoader("tracer", tracer.__file__).exec_module(tracer)
+tracer.start()
+"""
+"""Starts the tracer in a child process, which may be unable to import the package `tests`."""
 
 
 def _get_cpu_seconds() -> tuple[float, float]:
@@ -39,7 +48,6 @@ class Recorder:
         self._reached: list[bytes] = []
         self._numbers: dict[bytes, int] = {}
         self._read_bytes: dict[Path, int] = {}
-        self._setup_seconds = 0.0
         self._outcome = "passed"
         os.environ[tracer.LOG_VARIABLE] = self._directory.name
         tracer.start(self._reached.append)
@@ -66,20 +74,12 @@ class Recorder:
         new = sorted(locations - self._numbers.keys())
         self._numbers.update(zip(new, range(len(self._numbers), len(self._numbers) + len(new)), strict=True))
         measurement["new"] = [location.decode() for location in new]
-        measurement["covered"] = f"{_pack([self._numbers[location] for location in locations]):x}"
+        measurement["covered"] = f"{pack_bits([self._numbers[location] for location in locations]):x}"
         with self._path.open("a", encoding="utf-8") as file:
             file.write(json.dumps(measurement) + "\n")
 
     def pytest_collection_finish(self) -> None:
         self._write(test=None)
-
-    @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_setup(self) -> Generator[None]:
-        start = sum(_get_cpu_seconds())
-        try:
-            return (yield)
-        finally:
-            self._setup_seconds = sum(_get_cpu_seconds()) - start
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if not report.passed:
@@ -96,7 +96,6 @@ class Recorder:
             outcome=self._outcome,
             own=round(own, 3),
             children=round(children, 3),
-            setup=round(self._setup_seconds, 3),
             wall=round(time.monotonic() - started, 3),
             markers=sorted({marker.name for marker in item.iter_markers()}),
         )
@@ -108,24 +107,13 @@ class Recorder:
         self._directory.cleanup()
 
 
-def _pack(numbers: list[int]) -> int:
-    bits = bytearray(max(numbers, default=0) // 8 + 1)
-    for number in numbers:
-        bits[number >> 3] |= 1 << (number & 7)
-    return int.from_bytes(bits, "little")
-
-
 def pytest_configure(config: pytest.Config) -> None:
     if sys.version_info < (3, 14):
-        raise pytest.UsageError("measuring the tests needs Python 3.14 (make clean tiers PYTHON=python3.14)")
+        raise pytest.UsageError("measuring the tests needs Python 3.14 (run `make clean`, then add PYTHON=python3.14)")
     is_worker = hasattr(config, "workerinput")
     if not is_worker:
         OUTPUT.mkdir(parents=True, exist_ok=True)
-        load = "from importlib.machinery import SourceFileLoader as Loader; tracer = type(os)('tracer'); "
-        load += f"tracer.__file__ = {tracer.__file__!r}; Loader('tracer', tracer.__file__).exec_module(tracer); "
-        STARTUP_FILE.write_text(
-            f"import os; {tracer.LOG_VARIABLE!r} in os.environ and exec({load + 'tracer.start()'!r})\n"
-        )
+        STARTUP_FILE.write_text(f"import os; {tracer.LOG_VARIABLE!r} in os.environ and exec({STARTUP_CODE!r})\n")
         config.add_cleanup(lambda: STARTUP_FILE.unlink(missing_ok=True))
     if is_worker or not config.getoption("numprocesses", None):
         config.pluginmanager.register(Recorder())

@@ -16,9 +16,9 @@ class Measurement:
 
     test: str
     cpu_seconds: float
-    wall_seconds: float
     covered: int
     has_passed: bool = True
+    is_property_test: bool = False
 
     @property
     def function(self) -> str:
@@ -49,6 +49,7 @@ def load_measurements(directory: Path, positions: dict[str, int]) -> list[Measur
                 translation = np.concatenate((translation, added))
             if entry["test"] is not None:
                 covered = pack_bits(translation[unpack_bits(int(entry["covered"], 16))])
-                cpu_seconds, has_passed = entry["own"] + entry["children"], entry["outcome"] == "passed"
-                measurements.append(Measurement(entry["test"], cpu_seconds, entry["wall"], covered, has_passed))
+                cpu_seconds, has_passed = entry["own"] + entry["children"], entry["outcome"] != "failed"
+                is_property_test = "hypothesis" in entry["markers"]
+                measurements.append(Measurement(entry["test"], cpu_seconds, covered, has_passed, is_property_test))
     return measurements
