@@ -67,6 +67,11 @@ def _wrap(process: Process, cluster: Cluster) -> Process:
     return names[process.number % len(names)]
 
 
+def _clamp(number: int, type_: Type) -> int:
+    """Return the closest number of a range or of `nat`."""
+    return min(max(number, type_.low), type_.high) if isinstance(type_, syntax.RangeType) else max(number, 0)
+
+
 class Sampler:
     """A source of random values and states for one cluster, under some faults."""
 
@@ -151,16 +156,20 @@ class Sampler:
         if isinstance(value, Map):
             key = rng.choice(list(value))
             return Map({**value, key: self.change(value[key], value.type.value, step, models)}.items(), value.type)
+        if isinstance(value, List) and rng.random() < 0.5:
+            # An unused entry reads as 0, so a list that ends in 0 differs from a shorter one only in its size.
+            grows = len(value) < value.type.high and (not value or rng.random() < 0.6)
+            return List((*value, _clamp(0, value.type.of)) if grows else value[:-1], type_)
         if isinstance(value, Record | List) and value and rng.random() < 0.7:
             position = rng.randrange(len(value))
             is_list = isinstance(value, List)
             part_type = value.type.of if is_list else self.cluster.spec.list_parts(type_)[position][1]
             part = self.change(value[position], part_type, step)
             return type(value)((*value[:position], part, *value[position + 1 :]), type_)
+        if isinstance(type_, syntax.SetOfType) and rng.random() < 0.5:
+            return value ^ {self.draw(type_.of)}
         if type(value) is int and step:
-            inner = type_.of if isinstance(type_, syntax.OptionOf) else type_
-            low, high = (inner.low, inner.high) if isinstance(inner, syntax.RangeType) else (0, value + abs(step))
-            return min(max(value + step, low), high)
+            return _clamp(value + step, type_.of if isinstance(type_, syntax.OptionOf) else type_)
         return not value if isinstance(value, bool) else self.draw(type_)
 
     def _has_type(self, value: Value, type_: Type) -> bool:

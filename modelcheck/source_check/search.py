@@ -2,7 +2,11 @@
 
 Random states rarely pass a long guard. The search therefore notes what each condition has read, and changes those
 values in a state that has reached the condition. Two numbers that are compared should also be equal, one apart
-either way and further apart. Each part of two records or lists should be the first that differs.
+either way and further apart. An argument should be both inside and outside its range.
+
+Each part of two tuples, records or lists should be the first that differs, and an ordered `none` should meet the first
+and the last process. A call on another process should fail and succeed, whether or not it would for the caller. These
+outcomes are rare, so they count only in a state where no other element of a quantifier *masks* them.
 
 An outcome can still be hidden by the code around it. A second phase therefore looks for new *paths*, which are
 combinations of outcomes, as a coverage-guided fuzzer does.
@@ -12,16 +16,27 @@ All limits count work and not time, so every run compares the same states.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 from random import Random
 from typing import NamedTuple
 
 from oneleader.modelcheck.source_check.sampling import Sample, Sampler
 from oneleader.modelcheck.source_check.subjects import Event, Subject
 from oneleader.modelcheck.source_check.text.declarations import Cluster
-from oneleader.modelcheck.source_check.text.expressions import Evaluator, Scope
-from oneleader.modelcheck.source_check.text.values import List, MeaninglessError, Process, Record, Value, World
+from oneleader.modelcheck.source_check.text.expressions import Binder, Evaluator, Scope
+from oneleader.modelcheck.source_check.text.values import (
+    List,
+    MeaninglessError,
+    Process,
+    Record,
+    SpecRuntimeError,
+    Value,
+    World,
+    are_equal,
+    is_below,
+)
 from oneleader.spec import syntax
 
 RANDOM_STATES = 6
@@ -31,7 +46,9 @@ REPEATS = 4
 CONDITION_TRIES = 60
 COMPARISON_TRIES = 8
 PARTS_TRIES = 40
-"""How often the search tries for another outcome of a condition, or of a comparison of numbers, or of parts."""
+"""How often the search tries for another outcome of a condition, of a number or range, and of parts or a call."""
+TRY_COST = 20
+"""The cost that counts as one try for a range, parts or a call, many of whose outcomes are impossible."""
 SIZE_WORK = 400
 STATE_WORK = 5_000
 SUBJECT_WORK = 12_000
@@ -64,7 +81,8 @@ class _Witness(NamedTuple):
     """A state in which something had some outcome, and what it read.
 
     `gap` is the difference of the numbers that it compared, and `operands` holds the sets, records and lists.
-    `recent_reads` includes those of the conditions that led to it.
+    `recent_reads` includes those of the conditions that led to it. `elements` holds the processes that the quantifiers
+    around it had reached.
     """
 
     sample: Sample
@@ -72,32 +90,46 @@ class _Witness(NamedTuple):
     gap: int = 0
     operands: Sequence[Value] = ()
     recent_reads: Sequence[_Read] = ()
+    elements: Iterable[Value] = ()
 
 
 @dataclass
 class Decision:
-    """A condition or a comparison in the text, with the witnesses of each outcome that it has had."""
+    """Something in the text whose outcomes are goals of the search, with the witnesses of each that it has had.
+
+    `masked` holds the outcomes that have so far occurred only where they could not affect the result.
+    """
 
     line: int
-    is_condition: bool
+    aspect: Hashable
     possible_outcomes: int
-    tries_left: int
-    witnesses: dict[int, list[_Witness]] = field(default_factory=dict)
+    tries_left: float
+    witnesses: dict[Hashable, list[_Witness]] = field(default_factory=dict)
+    masked: list[Hashable] = field(default_factory=list)
+
+    @property
+    def is_condition(self) -> bool:
+        return self.aspect == "condition"
 
     @property
     def is_done(self) -> bool:
-        is_complete = len(self.witnesses) == self.possible_outcomes
+        is_complete = len(self.witnesses) == self.possible_outcomes and not self.masked
         if is_complete and all(len(witnesses) >= REPEATS for witnesses in self.witnesses.values()):
             return True
         return self.tries_left <= 0
 
 
-Decisions = dict[tuple[int, bool], Decision]
-"""Decisions by the identity of their syntax node, and by whether they are conditions."""
+_Node = syntax.Expression | syntax.Parameter | syntax.DefinitionItem
+Key = tuple[int, Hashable]
+"""The identity of a decision's syntax node, and which of that node's decisions it is."""
+Decisions = dict[Key, Decision]
 
 
 class _Observer(Evaluator):
-    """An evaluator for one state that records the outcome of each decision."""
+    """An evaluator for one state that records the outcome of each decision.
+
+    `exposed` holds the outcomes of parts and calls that nothing has masked.
+    """
 
     def __init__(self, sample: Sample, decisions: Decisions) -> None:
         super().__init__(sample.cluster)
@@ -106,6 +138,9 @@ class _Observer(Evaluator):
         self.reads: list[_Read] = []
         self.path: set[object] = set()
         self.operands: list[Value] = []
+        self.exposed: list[tuple[Decision, Hashable]] = []
+        self._elements: Iterable[Value] = ()
+        self._start = 0
         self._gap = 0
         self.work = 0
 
@@ -113,46 +148,111 @@ class _Observer(Evaluator):
         self.work += 1
         if self.work > STATE_WORK and len(self._sample.world.processes) > len(self.cluster.processes):
             raise _TooMuchWorkError
-        start, self._gap = len(self.reads), 0
+        outer_start, start = self._start, len(self.reads)
+        self._start, self._gap = start, 0
         result = bool(self.evaluate(condition, scope))
-        self._record(condition, True, 2, result, start, CONDITION_TRIES)
+        self._start = outer_start
+        self._record(condition, "condition", 2, result, start, CONDITION_TRIES)
         return result
+
+    def test_each(self, binder: Binder, scopes: Iterator[Scope]) -> list[bool]:
+        """An element that decides a quantifier, or has a runtime error, masks the outcomes in all the others."""
+        outside, deciding_value = self.exposed, binder.quantifier == "exists"
+        results, inside = [], []
+        try:
+            for scope in scopes:
+                self.exposed, self._elements = [], scope.locals.values()
+                results.append(self.test(binder.body, scope))
+                inside.append(self.exposed)
+            deciding = [own for own, result in zip(inside, results, strict=True) if result == deciding_value]
+            self.exposed = [] if len(deciding) > 1 else list(chain(*(deciding or inside)))
+        finally:
+            self.exposed = outside + self.exposed
+        return results
 
     def compare(self, comparison: syntax.Binary, left: Value, right: Value) -> bool:
         if type(left) is int and type(right) is int:
             self._gap = gap = left - right
-            self._record(comparison, False, 4, gap if abs(gap) <= 1 else 2, -3, COMPARISON_TRIES)
-        elif isinstance(left, Record | List) and type(left) is type(right):
-            self.operands += left, right
-            pairs = list(zip(self.spec.split(left), self.spec.split(right), strict=False))
-            first = next((index for index, (ours, theirs) in enumerate(pairs) if ours != theirs), len(pairs))
-            self._record(comparison, False, len(pairs) + 1, first, -6, PARTS_TRIES)
-        elif isinstance(left, tuple) and isinstance(right, tuple):
-            self.path.add((id(comparison), *(ours == theirs for ours, theirs in zip(left, right, strict=False))))
+            self._record(comparison, "numbers", 4, gap if abs(gap) <= 1 else 2, -3, COMPARISON_TRIES)
         else:
-            self.operands += (left, right) if isinstance(left, frozenset) else ()
-            self.path.add((id(comparison), left is None, right is None, left == right))
+            left, right = self.decode_tokens(left, right), self.decode_tokens(right, left)
+            self.operands += (left, right) if isinstance(left, frozenset | Record | List) else ()
+            if all(isinstance(side, tuple) and not isinstance(side, Process) for side in (left, right)):
+                self._record_parts(comparison, list(zip(self.spec.split(left), self.spec.split(right), strict=False)))
+            else:
+                self.path.add((id(comparison), left is None, right is None, left == right))
         return super().compare(comparison, left, right)
 
-    def _record(
-        self, node: syntax.Expression, is_condition: bool, count: int, outcome: int, start: int, tries: int
-    ) -> None:
-        key = id(node), is_condition
-        decision = self._decisions.get(key) or self._decisions.setdefault(
-            key, Decision(node.span.line, is_condition, count, tries)
-        )
-        witnesses = decision.witnesses.setdefault(outcome, [])
-        if not witnesses or witnesses[-1].sample is not self._sample:
-            self.path.add((key, outcome))
-            witnesses.append(
-                _Witness(self._sample, self.reads[start:][-20:], self._gap, self.operands[-2:], self.reads[-30:])
-            )
+    def _record_parts(self, comparison: syntax.Binary, pairs: Sequence[tuple[Value, Value]]) -> None:
+        """Record the first part that differs: for an equality whether it is the only one, and else which is less."""
+        differing = [index for index, pair in enumerate(pairs) if not are_equal(*pair)]
+        first = differing[0] if differing else len(pairs)
+        ours, theirs = pairs[first] if differing else (0, 0)
+        self._gap = ours - theirs if type(ours) is int and type(theirs) is int else 0
+        if comparison.operator in ("==", "!="):
+            self._record_maskable(comparison, "parts", 2 * len(pairs), (first, len(differing) == 1))
+            return
+        self._record_maskable(comparison, "parts", 2 * len(pairs) + 1, (first, is_below(ours, theirs)))
+        for index, (ours, theirs) in enumerate(pairs):
+            other = theirs if ours is None else ours
+            if (ours is None or theirs is None) and isinstance(other, Process):
+                is_last = other == self.cluster.processes[other.kind][-1]
+                place = "first" if other.number == 0 else "last" if is_last else "between"
+                self._record_maskable(comparison, (index, ours is None), 3, place, is_masked=index > first)
+
+    def apply(
+        self, item: syntax.DefinitionItem, values: Sequence[Value], process: Process | None, scope: Scope
+    ) -> Value:
+        """If a call on another process can fail, each of its results should occur whether or not the caller's would."""
+        if process is None or scope.me is None or process == scope.me or process.kind != scope.me.kind:
+            return super().apply(item, values, process, scope)
+        try:
+            result = super().apply(item, values, process, scope)
+        except SpecRuntimeError:
+            self._record_maskable(item, "call", 6, (None, self._fails_for_caller(item, values, scope)))
+            raise
+        if (id(item), "call") in self._decisions:
+            self._record_maskable(item, "call", 6, (bool(result), self._fails_for_caller(item, values, scope)))
+        return result
+
+    def _fails_for_caller(self, item: syntax.DefinitionItem, values: Sequence[Value], scope: Scope) -> bool:
+        observer = _Observer(self._sample, {})  # The text does not make this call, so it must not count as coverage.
+        observer.reads = self.reads
+        try:
+            observer.apply(item, values, scope.me, scope)
+        except (SpecRuntimeError, MeaninglessError):
+            return True
+        return False
 
     def pass_values(self, values: Sequence[Value], parameters: Sequence[syntax.Parameter]) -> dict[str, Value]:
         for value, parameter in zip(values, parameters, strict=True):
             if isinstance(limits := parameter.type, syntax.RangeType):
                 self.path.add((id(parameter), value < limits.low, value == limits.high, value > limits.high))
+                self._gap = min(value - limits.low, value - limits.high, key=abs)
+                self._record(parameter, "range", 2, limits.low <= value <= limits.high, -3, COMPARISON_TRIES)
         return super().pass_values(values, parameters)
+
+    def _record(self, node: _Node, aspect: Hashable, count: int, outcome: Hashable, start: int, tries: int) -> Decision:
+        key = id(node), aspect
+        decision = self._decisions.get(key) or self._decisions.setdefault(
+            key, Decision(node.span.line, aspect, count, tries)
+        )
+        witnesses = decision.witnesses.setdefault(outcome, [])
+        if not witnesses or witnesses[-1].sample is not self._sample:
+            self.path.add((key, outcome))
+            reads, recent_reads = self.reads[start:][-20:], self.reads[-30:]
+            witnesses.append(_Witness(self._sample, reads, self._gap, self.operands[-2:], recent_reads, self._elements))
+        return decision
+
+    def _record_maskable(
+        self, node: _Node, aspect: Hashable, count: int, outcome: Hashable, *, is_masked: bool = False
+    ) -> None:
+        """Record an outcome that is too rare to be exposed by chance. It counts as masked until it has been exposed."""
+        known = self._decisions.get((id(node), aspect))
+        is_new = known is None or outcome not in known.witnesses
+        decision = self._record(node, aspect, count, outcome, max(self._start, len(self.reads) - 8), PARTS_TRIES)
+        decision.masked += [outcome] if is_new else []
+        self.exposed += [] if is_masked else [(decision, outcome)]
 
     def look_up(self, name: str, scope: Scope) -> Value:
         if name in scope.locals:
@@ -208,19 +308,23 @@ class Search:
                 if self._work > limit:
                     return
                 if not decision.is_done:
-                    decision.tries_left -= 1
+                    before = self.cost
                     self._try(self._resize_sometimes(self._aim_at(decision)))
+                    is_basic = decision.aspect in ("condition", "numbers")
+                    decision.tries_left -= 1 if is_basic else (self.cost - before) / TRY_COST
 
     @property
     def is_exhausted(self) -> bool:
         return self.states >= STATES_PER_PATH * len(self._corpus)
 
     def explore(self) -> None:
-        """Try one more state: a new one, or a neighbour of the first state that took some path."""
+        """Try one more state: one that may expose an outcome, a new one, or a neighbour of one that took a new path."""
         rng = self._rng
         witness = self._pick_small(self._corpus)
         sample = witness.sample
-        if rng.random() < 0.3:
+        if (masked := [decision for decision in self.decisions.values() if decision.masked]) and rng.random() < 0.5:
+            sample = self._aim_at(rng.choice(masked))
+        elif rng.random() < 0.3:
             sample = self._subject.draw(self._samplers[sample.cluster])
         else:
             for _ in range(rng.choice((1, 2, 3))):
@@ -261,6 +365,9 @@ class Search:
             self._work += observer.work + 1
             self.cost += len(observer.reads) + STATE_COST
         self._compare(sample, meaning)
+        for decision, outcome in observer.exposed:
+            if outcome in decision.masked:
+                decision.masked.remove(outcome)
         size = max(map(len, sample.cluster.processes.values()))
         if (path := frozenset((*observer.path, min(size, 3)))) not in self._paths:
             self._paths.add(path)
@@ -272,6 +379,8 @@ class Search:
     def _aim_at(self, decision: Decision) -> Sample:
         """Return a state in which a decision may have a new outcome, or else repeat its rarest one."""
         rng = self._rng
+        if decision.masked and rng.random() < 0.6:
+            return self._aim_to_expose(self._pick_small(decision.witnesses[rng.choice(decision.masked)]))
         witness = self._pick_small(min(decision.witnesses.values(), key=len))
         sample, is_repeat = witness.sample, len(decision.witnesses) == decision.possible_outcomes
         if is_repeat and isinstance(self._subject, Event) and rng.random() < 0.5:
@@ -285,8 +394,29 @@ class Search:
         for _ in range(rng.choice((1, 2, 3) if is_repeat else (1, 1, 2))):
             is_aimed = witness.reads and (witness.operands or not is_repeat) and rng.random() < 0.8
             step = rng.choice((-1, 1)) * (witness.gap - rng.choice(missing_gaps or (-1, 0, 0, 1)))
-            sample = self._change(sample, rng.choice(witness.reads) if is_aimed else None, step, witness.operands)
+            sample = self._change(
+                sample, self._pick_read(witness.reads, sample) if is_aimed else None, step, witness.operands
+            )
         return sample
+
+    def _aim_to_expose(self, witness: _Witness) -> Sample:
+        """Return a state in which the outcome of a witness may occur again, without what has masked it."""
+        rng, sample = self._rng, witness.sample
+        variables = sample.cluster.spec.variables
+        members = ((read, variables[read.process.kind].get(read.name)) for read in witness.recent_reads if read.process)
+        sets = [read for read, member in members if member and isinstance(member.type, syntax.SetOfType)]
+        if sets and rng.random() < 0.6:  # A quantifier over only this element masks nothing.
+            elements = frozenset(value for value in witness.elements if isinstance(value, Process))
+            return self._change(sample, rng.choice(sets), 0, [elements])
+        step = rng.choice((-1, 1)) * witness.gap
+        return self._change(sample, self._pick_read(witness.recent_reads, sample), step, ())
+
+    def _pick_read(self, reads: Sequence[_Read], sample: Sample) -> _Read | None:
+        """Pick a read that can be changed directly, which a `let` or the parameter of a definition cannot."""
+        has_history = sample.world.messages or sample.world.past_leaders
+        is_argument = self._subject.find_arguments
+        direct = [read for read in dict.fromkeys(reads) if read.process or has_history or is_argument(read.name)]
+        return self._rng.choice(direct) if direct else None
 
     def _change(self, sample: Sample, read: _Read | None, step: int, operands: Sequence[Value]) -> Sample:
         """Change something that a decision has read, or anything if `read` is None or names a `let`.

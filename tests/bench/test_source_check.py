@@ -1,9 +1,13 @@
 """Every mutant of the front end can still be built, and the saved results describe these mutants."""
 
+from random import Random
+
 import pytest
 
 from bench import saved, source_check
 from bench.tables import RESULTS, read_block
+from oneleader.modelcheck.source_check import compare
+from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.parser import parse
 from oneleader.spec.source import Source
 
@@ -11,7 +15,7 @@ FAULTS = source_check.read_faults()
 
 
 def translate(name):
-    (path,) = source_check.SPECS.rglob(f"{name}.elect")
+    (path,) = [*source_check.SPECS.rglob(f"{name}.elect")] or [list_builtin_specs()[name]]
     return source_check.translate(parse(Source(name, path.read_text(encoding="utf-8"))))
 
 
@@ -53,6 +57,21 @@ def test_fault_is_caught_and_then_removed(fault, spec):
     with source_check.mutate_front_end(FAULTS[fault]):
         assert source_check.is_mismatch(translate(spec)[0])
     assert translate(spec) == correct
+
+
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize(
+    ("fault", "spec"),
+    [
+        ("token_above_none_is_strict", "rare_values"),
+        ("requirement_of_wrong_process", "rare_values"),
+        ("first_can_grow", "raft_log"),
+    ],
+)
+def test_fault_in_a_rare_state_is_caught_with_several_seeds(fault, spec, seed, monkeypatch):
+    monkeypatch.setattr(compare, "Random", lambda _: Random(seed))
+    with source_check.mutate_front_end(FAULTS[fault]):
+        assert source_check.is_mismatch(translate(spec)[0])
 
 
 @pytest.mark.parametrize("path", sorted(source_check.SPECS.glob("*/*.elect")), ids=lambda path: path.stem)

@@ -57,6 +57,10 @@ class Evaluator:
         """Evaluate a condition that decides something."""
         return bool(self.evaluate(condition, scope))
 
+    def test_each(self, binder: Binder, scopes: Iterator[Scope]) -> list[bool]:
+        """Evaluate the body of a quantifier for each element."""
+        return [self.test(binder.body, scope) for scope in scopes]
+
     def evaluate(self, expression: syntax.Expression, scope: Scope) -> Value:
         """Return the value of an expression. Raises SpecRuntimeError and MeaninglessError."""
         match expression:
@@ -100,7 +104,7 @@ class Evaluator:
                 members = sorted(self.evaluate(domain, scope))
                 return frozenset(item for item in members if self.test(condition, scope.bind({variable.text: item})))
             case syntax.QuantifiedOver() | syntax.MessagesOver() | syntax.LeadersOver():
-                results = [self.test(expression.body, inner) for inner in self._iter_scopes(expression, scope)]
+                results = self.test_each(expression, self._iter_scopes(expression, scope))
                 return any(results) if expression.quantifier == "exists" else all(results)
             case syntax.IfThenElse(condition, yes, no):
                 return self._adopt_type(
@@ -198,7 +202,7 @@ class Evaluator:
     def compare(self, comparison: syntax.Binary, left: Value, right: Value) -> bool:
         """Apply a comparison to the values of its operands."""
         if isinstance(left, tuple) or isinstance(right, tuple):
-            left, right = self._decode_tokens(left, right), self._decode_tokens(right, left)
+            left, right = self.decode_tokens(left, right), self.decode_tokens(right, left)
         operator = comparison.operator
         if are_equal(left, right):
             return operator in ("==", "<=", ">=")
@@ -206,13 +210,13 @@ class Evaluator:
             return operator == "!="
         return is_below(left, right) if operator in ("<", "<=") else is_below(right, left)
 
-    def _decode_tokens(self, value: Value, other: Value) -> Value:
+    def decode_tokens(self, value: Value, other: Value) -> Value:
         """Replace each number that is compared with a pair, and so is a past token, with the pair that it encodes."""
         if isinstance(other, Process) or not isinstance(other, tuple):
             return value
         if isinstance(value, int):
             return self.cluster.decode_token(value)
-        return tuple(map(self._decode_tokens, value, other)) if type(value) is tuple else value
+        return tuple(map(self.decode_tokens, value, other)) if type(value) is tuple else value
 
     # Calls
 
