@@ -79,7 +79,7 @@ def _compare_state(
         expected = None if is_meaningless else subject.encode(meaning, form, sample)
         try:
             actual = subject.run_form(form, sample)
-        except (AssertionError, LookupError, TypeError, ValueError, StopIteration) as problem:
+        except subjects.FORM_ERRORS as problem:
             actual, by_form = problem, f"no value ({problem!r})"
         else:
             if actual == expected and not is_meaningless:
@@ -87,7 +87,8 @@ def _compare_state(
             by_form = subject.describe(actual, expected, form, sample)
         by_text = f"no value, because {meaning}" if is_meaningless else subject.describe(expected, actual, form, sample)
         state = sample.describe([name for name, _ in subject.arguments])
-        raise report_mismatch(form.protocol.source, subject.find_line(meaning), by_text, by_form, state, form_name)
+        line = subject.find_line(meaning, form, sample)
+        raise report_mismatch(form.protocol.source, line, by_text, by_form, state, form_name)
 
 
 def _summarize(searches: Sequence[Search]) -> SourceCheck:
@@ -138,7 +139,8 @@ def _list_named_sizes(spec: Declarations) -> list[int]:
 def _group_subjects(spec: Declarations, protocol: ir.Protocol) -> dict[frozenset[str], list[Subject]]:
     """Group all subjects by the faults that they exclude, if that changes the clocks."""
     groups: dict[frozenset[str], list[Subject]] = {
-        frozenset(): [*_list_events(spec, protocol), *_list_clauses(spec, protocol)]
+        # A wrong quorum also changes the code that uses it, but should be reported at its definition.
+        frozenset(): [*_list_quorums(protocol), *_list_events(spec, protocol), *_list_clauses(spec, protocol)]
     }
     about = {claim.name: claim.about for claim in protocol.properties}
     for item in spec.select(syntax.PropertyItem):
@@ -179,6 +181,9 @@ def _list_clauses(spec: Declarations, protocol: ir.Protocol) -> Iterator[Subject
         elif isinstance(item, syntax.RefinesItem) and protocol.refines is not None:
             for entry, typed in zip(item.seen, protocol.refines.seen, strict=True):
                 yield subjects.Mapping(entry, spec.resolve_kind(entry.kind) or typed.kind)
+
+
+def _list_quorums(protocol: ir.Protocol) -> Iterator[Subject]:
     for definition in protocol.definitions:
         if definition.name.partition(":")[0] == "quorum":
             counted = kind_of(definition.parameters[0].type)

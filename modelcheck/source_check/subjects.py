@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from oneleader.modelcheck.semantics import model as typed
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
-from oneleader.modelcheck.semantics.handlers import match_handlers, match_receivers, run_handlers
+from oneleader.modelcheck.semantics.handlers import Candidate, match_handlers, match_receivers, run_handlers
 from oneleader.modelcheck.semantics.properties import holds_quorum
 from oneleader.modelcheck.semantics.reference import get_leader_token, resolve_choices
 from oneleader.modelcheck.source_check.forms import Form, encode
@@ -23,6 +24,8 @@ from oneleader.spec.show import show_value
 
 FAILS = NoEffect.FAILS.value
 WRITES_FOLLOW_TOKENS = "writes_follow_tokens"
+FORM_ERRORS = (AssertionError, LookupError, TypeError, ValueError, StopIteration)
+"""What the reference semantics may raise for a malformed typed form."""
 
 
 class Subject(ABC):
@@ -56,7 +59,7 @@ class Subject(ABC):
         """Describe a result of `run_form` or `encode`, or the part of it that differs from the `other` one."""
         return str(result).lower() if isinstance(result, bool) else str(result)
 
-    def find_line(self, meaning: Value) -> int:
+    def find_line(self, meaning: Value, form: Form, sample: Sample) -> int:
         return self.line
 
     def is_on(self, lines: frozenset[int]) -> bool:
@@ -110,7 +113,8 @@ class Event(Subject):
             effects[key] = result if isinstance(result, NoEffect) else (form.encode_state(self.kind, result), packets)
         return effects
 
-    def run_form(self, form: Form, sample: Sample) -> Effects:
+    def _match(self, form: Form, sample: Sample) -> tuple[typed.Name, typed.ProcessState, list[Candidate]]:
+        """Return the process, its state and the handlers of the event in a typed form."""
         assert sample.me is not None
         model, me = form.model, typed.Name(*sample.me)
         state = form.encode_state(self.kind, self._get_state(sample))
@@ -125,9 +129,13 @@ class Event(Subject):
             event = next((event for event in events if name_event(event) == (self.sort, self.name)), None)
             arguments = tuple(form.encode_all(sample.arguments))
             candidates = [] if event is None else match_handlers(model, me, event, arguments)
+        return me, state, candidates
+
+    def run_form(self, form: Form, sample: Sample) -> Effects:
+        me, state, candidates = self._match(form, sample)
         effects: Effects = {}
-        for chosen, bound in resolve_choices(model, me, state, candidates):
-            after, sent, _, _ = run_handlers(model, me, state, bound)
+        for chosen, bound in resolve_choices(form.model, me, state, candidates):
+            after, sent, _, _ = run_handlers(form.model, me, state, bound)
             if after is None:
                 effects[None] = NoEffect.FAILS
             else:
@@ -162,9 +170,15 @@ class Event(Subject):
         if sent != other_sent:
             yield f"sends {' and '.join(_format_packet(packet, form) for packet in sent) or 'nothing'}"
 
-    def find_line(self, meaning: Value) -> int:
+    def find_line(self, meaning: Value, form: Form, sample: Sample) -> int:
+        """If the text and the typed form run different handlers, the guard of the earlier one differs."""
         handler = meaning[0].handler if isinstance(meaning, list) and meaning else None
-        return self.line if handler is None else int(handler.head.line)
+        lines: set[int] = set() if handler is None else {handler.head.line}
+        with suppress(*FORM_ERRORS):
+            me, state, candidates = self._match(form, sample)
+            choices = resolve_choices(form.model, me, state, candidates)
+            lines |= {bound[0][0].span.line for _, bound in choices if bound is not candidates}
+        return min(lines & {item.head.line for item in self.handlers}, default=self.line)
 
     def is_on(self, lines: frozenset[int]) -> bool:
         return any(handler.head.line in lines for handler in self.handlers)
