@@ -4,7 +4,7 @@ Every engine starts from the typed form, so comparing engines cannot reveal a fa
 runs before each verdict, on the user's own spec. `text` interprets the syntax tree directly, and the reference
 semantics evaluates the typed form. If they differ in any state, there is no verdict.
 
-- `declarations` compares everything that is not code: variables, messages, assumptions, clock limits and bounds.
+- `declarations` compares everything that is not code: variables, messages, process types, assumptions and bounds.
 - `type_claims` checks that each typed expression stays within its type, on which the back ends rely.
 - `subjects` evaluates an event, a property or the leader's clauses in both ways.
 - `sampling` draws states, and `search` changes them until each condition has been both true and false.

@@ -7,7 +7,7 @@ from functools import partial
 from random import Random
 
 from oneleader.modelcheck.source_check import subjects
-from oneleader.modelcheck.source_check.declarations import compare_declarations, find_kind
+from oneleader.modelcheck.source_check.declarations import check_inferred_kinds, compare_declarations, find_kind
 from oneleader.modelcheck.source_check.forms import Form
 from oneleader.modelcheck.source_check.result import TYPED_FORM, SourceCheck, report_mismatch
 from oneleader.modelcheck.source_check.sampling import Sample, Sampler
@@ -48,6 +48,7 @@ def compare_with_text(
     spec = Declarations(parse(protocol.source))
     compare_declarations(spec, protocol)
     if form_name == TYPED_FORM:
+        check_inferred_kinds(spec, protocol)
         check_type_claims(protocol)
     rng, leader_kind = Random(0), protocol.leader.kind if protocol.leader else None
     clusters = list(_make_clusters(spec, protocol))

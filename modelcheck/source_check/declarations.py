@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction
+from typing import assert_never
 
 from oneleader.modelcheck.source_check.forms import encode
 from oneleader.modelcheck.source_check.result import report_mismatch
@@ -12,6 +13,7 @@ from oneleader.modelcheck.source_check.subjects import WRITES_FOLLOW_TOKENS, nam
 from oneleader.modelcheck.source_check.text import settings
 from oneleader.modelcheck.source_check.text.declarations import Cluster, Declarations, Type
 from oneleader.modelcheck.source_check.text.expressions import Evaluator, Scope
+from oneleader.modelcheck.source_check.text.process_types import Declaration, Place, find_fitting_kinds
 from oneleader.modelcheck.source_check.text.values import World
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax, types
@@ -39,11 +41,55 @@ def compare_declarations(spec: Declarations, protocol: ir.Protocol) -> None:
 
 
 def find_kind(item: syntax.HandlerItem, spec: Declarations, protocol: ir.Protocol) -> str | None:
-    """Return the process type of a handler. If the text leaves it open, any that has its names will do."""
+    """Return the process type of a handler. If the text names none, `check_inferred_kinds` checks the choice."""
     if item.event == "message":
         return protocol.message(str(item.name)).receiver
     inferred = next((handler.kind for handler in protocol.handlers if handler.span == item.head), None)
     return spec.resolve_kind(item.kind) or inferred
+
+
+def check_inferred_kinds(spec: Declarations, protocol: ir.Protocol) -> None:
+    """Raise SourceMismatchError unless each inferred process type is the only one that fits the text.
+
+    If none seems to fit, that is no error here, because a name may be an enumeration value and also another type's
+    variable. The interpreter reports a variable that is really missing.
+    """
+    if len(spec.kinds) < 2:
+        return
+    fitting = find_fitting_kinds(spec)
+    places: list[tuple[int, str, Place, str | None]] = []
+    for message in protocol.messages:
+        for end, typed in (("sender", message.sender), ("receiver", message.receiver)):
+            places.append((spec.messages[message.name].span.line, f"the {end}", (end, message.name), typed))
+    for item in (node for node in spec.nodes if isinstance(node, Declaration)):
+        places += [(item.span.line, "the process type", id(item), kind) for kind in _list_kinds(item, spec, protocol)]
+    for line, role, place, kind in places:
+        if kind is not None and fitting[place] - {kind}:
+            choices = " or ".join(f"`{name}`" for name in sorted(fitting[place]))
+            raise report_mismatch(protocol.source, line, f"{role}: {choices}", f"{role}: `{kind}`")
+
+
+def _list_kinds(item: Declaration, spec: Declarations, protocol: ir.Protocol) -> list[str | None]:
+    """Return the process type of each part of the typed form that comes from a declaration."""
+    match item:
+        case syntax.HandlerItem():
+            return [find_kind(item, spec, protocol)]
+        case syntax.ProcedureItem(name):
+            return [typed.kind for typed in protocol.procedures if typed.name == name.text]
+        case syntax.DefinitionItem(name):
+            return [typed.kind for typed in protocol.definitions if typed.span == name.span]
+        case syntax.PropertyItem(name=name):
+            return [claim.about for claim in protocol.properties if claim.name == name.text]
+        case syntax.WritesItem():
+            return [claim.about for claim in protocol.properties if claim.name == WRITES_FOLLOW_TOKENS]
+        case syntax.LeaderItem():
+            return [protocol.leader.kind] if protocol.leader else []
+        case syntax.MappingPart():
+            (refines,) = spec.select(syntax.RefinesItem)
+            entries = zip(refines.seen, protocol.refines.seen if protocol.refines else (), strict=False)
+            return [typed.kind for written, typed in entries if written is item]
+        case _:
+            assert_never(item)
 
 
 # The text ------------------------------------------------------------------------------------------------------------

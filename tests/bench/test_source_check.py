@@ -50,6 +50,7 @@ def test_outdated_replacement_is_rejected():
         ("majority_is_at_most_three", "takeover"),
         ("option_in_next", "values"),
         ("equality_skips_third_part", "values"),
+        ("ambiguous_type_guessed", "ambiguous_type"),
     ],
 )
 def test_fault_is_caught_and_then_removed(fault, spec):

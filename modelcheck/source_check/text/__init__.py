@@ -5,5 +5,5 @@ runtime error is an exception. The package imports only the syntax tree, so it s
 
 Read `values`, `declarations`, `expressions`, `statements` and `settings`, in this order. They define one process's
 reaction to an event, and the value of a condition. `modelcheck.semantics` defines how the network, faults and time
-combine these reactions into runs.
+combine these reactions into runs. `process_types` defines the process type of a declaration that names none.
 """

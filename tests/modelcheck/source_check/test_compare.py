@@ -13,7 +13,9 @@ from oneleader import api
 from oneleader.modelcheck.source_check.compare import compare_with_text
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.parser import parse
 from oneleader.spec.source import Source
+from oneleader.spec.syntax import HandlerItem
 from tests.golden import assert_golden
 from tests.paths import ROOT
 
@@ -112,6 +114,73 @@ leader at node if best.is_set with token (vote, self)
 )
 def test_unusual_spec_is_no_false_alarm(declaration):
     assert compare_with_text(api.parse(f"{UNUSUAL}{declaration}\n")).states
+
+
+TWO_TYPES = """protocol two_types
+process client:
+    is_busy: bool = false
+    asked: nat = 0
+    timer pace: 1 s
+process server:
+    is_busy: bool = false
+    newest: nat = 0
+    timer pace: 1 s
+    timer retry: 1 s
+"""
+
+
+@pytest.mark.parametrize(
+    ("declarations", "clause"),
+    [
+        ("action work{}: is_busy := true", " at client"),
+        ("on start{}: pass", " at server"),
+        ("on timeout pace{}: pass", " at server"),
+        ("procedure rest(){}: is_busy := false", " at client"),
+        ("define is_idle(){}: not is_busy", " at client"),
+        ("define as_pair(){}: (1, is_busy)", " at client"),
+        ("safety idle{}: not is_busy", " at server"),
+        ("safety idle{}: is_busy or forall n in server: n.armed(retry)", " at server"),
+        ("leader{} if is_busy with token 1", " at server"),
+        ("refines other, is_busy{} = true", " at server"),
+        ("input set(newest: bool){}: is_busy := newest", " at client"),
+        ("message ask(){}\naction go at client: broadcast ask()", " from client to server"),
+        ("define two(): 2\naction a: asked := two()\naction b{}: is_busy := two() > 1", " at client"),
+    ],
+)
+def test_ambiguous_process_type_is_reported(declarations, clause):
+    written, omitted = (f"{TWO_TYPES}{declarations.format(text)}\n" for text in (clause, ""))
+    protocol, source = api.parse(written), Source("omitted.elect", omitted)
+    heads = {item.head.line: item.head for item in parse(source).items if isinstance(item, HandlerItem)}
+    handlers = tuple(replace(handler, span=heads[handler.span.line]) for handler in protocol.handlers)
+    with pytest.raises(SourceMismatchError, match="`client` or `server`"):
+        compare_with_text(replace(protocol, source=source, handlers=handlers))
+
+
+def test_process_type_that_contradicts_a_call_is_reported():
+    text = TWO_TYPES + "define is_idle(){}: not is_busy\naction go if is_idle(): asked := 1\n"
+    protocol = api.parse(text.format(""))
+    definitions = tuple(replace(definition, kind="server") for definition in protocol.definitions)
+    with pytest.raises(SourceMismatchError, match="gives: the process type: `client`"):
+        compare_with_text(replace(protocol, definitions=definitions))
+
+
+@pytest.mark.parametrize(
+    "declarations",
+    [
+        "procedure rest(): is_busy := false\naction a:\n    asked := 1\n    rest()\naction b: rest()",
+        "define is_new(): newest > 0\ndefine is_old(): not is_new()\nsafety old: is_old()",
+        "define me(): self\naction a if me() in client: asked := 1\nreachable busy: me() == self and is_busy",
+        "message ask()\naction a: broadcast ask()\non ask() from c: newest := 1\non start:\n    asked := 0\n"
+        "    broadcast ask()",
+        "define two() at server: 2\naction a: asked := two()\naction b: newest := two()",
+        "input set(newest: int 0..1): asked := newest",
+        "safety waits: asked == 0 or forall n in server: n.armed(retry)",
+        "message poll(answer: yes | newest) from client to client\non poll(a) from c if a == newest: asked := 1",
+        "on timeout retry: pass\nwrites with token newest\nleader if asked > 0 with token asked",
+    ],
+)
+def test_inferred_process_type_is_no_false_alarm(declarations):
+    assert compare_with_text(api.parse(f"{TWO_TYPES}{declarations}\n")).states
 
 
 def test_size_that_the_spec_mentions_is_compared(tmp_path):
