@@ -286,6 +286,7 @@ class Search:
         self._compare = compare
         self._rng = rng
         self._work = 0
+        self._work_limit = 0
         self._paths: set[frozenset[object]] = set()
         self._corpus: list[_Witness] = []
         self.decisions: Decisions = {}
@@ -300,12 +301,16 @@ class Search:
             for count in range(factor * RANDOM_STATES):
                 if not self._try(self._subject.draw(sampler)) or (count and self._work > limit):
                     break
-        limit = self._work + SUBJECT_WORK
+        self._work_limit = self._work + SUBJECT_WORK
+        self._pursue_goals()
+
+    def _pursue_goals(self) -> None:
+        """Aim at each decision that has been reached, until it has had all its outcomes or all its tries."""
         while pending := [decision for decision in self.decisions.values() if not decision.is_done]:
             # The budget may run out, so a condition that has gone only one way gets more turns.
             one_way = [decision for decision in pending if decision.is_condition and len(decision.witnesses) < 2]
             for decision in (*one_way * 4, *pending):
-                if self._work > limit:
+                if self._work > self._work_limit:
                     return
                 if not decision.is_done:
                     before = self.cost
@@ -332,7 +337,10 @@ class Search:
                 reads = witness.reads[-2:] if rng.random() < 0.3 else witness.reads
                 read = rng.choice(reads) if reads and rng.random() < 0.8 else None
                 sample = self._change(sample, read, rng.choice((-1, 0, 1)), witness.operands)
+        known = len(self.decisions)
         self._try(self._resize_sometimes(sample))
+        if len(self.decisions) > known:
+            self._pursue_goals()
 
     def _resize_sometimes(self, sample: Sample) -> Sample:
         """Occasionally move a state to another small cluster, because some outcomes need a certain size."""
