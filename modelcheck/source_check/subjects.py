@@ -5,7 +5,8 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from itertools import count
 
 from oneleader.modelcheck.semantics import model as typed
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
@@ -423,10 +424,14 @@ class Quorum(Subject):
     kind: str | None
     line: int
     arguments: Sequence[tuple[str, Type]] = ()
+    _draws: Iterator[int] = field(default_factory=count)
 
     def draw(self, sampler: Sampler) -> Sample:
+        """Draw a set of each size in turn, because a wrong threshold shows at only one of them."""
         me = None if self.kind is None else sampler.rng.choice(sampler.cluster.processes[self.kind])
-        return Sample(sampler.cluster, sampler.draw_world(()), me, (sampler.draw(self.arguments[0][1]),))
+        processes = sampler.cluster.processes[self.counted]
+        members = frozenset(sampler.rng.sample(processes, next(self._draws) % (len(processes) + 1)))
+        return Sample(sampler.cluster, sampler.draw_world(()), me, (members,))
 
     def run_text(self, evaluator: Evaluator, sample: Sample) -> Value:
         return _is_quorum(evaluator, sample.arguments[0], self.counted, sample)
