@@ -8,11 +8,11 @@ against it. See `spec.clocks` for time.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from enum import Enum
 
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Fault, FaultKind, Network
+from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 
 
 class Flag(Enum):
@@ -156,6 +156,17 @@ def may_be_down(faults: Iterable[Fault], kind: str | None = None) -> bool:
 def may_be_split(faults: Iterable[Fault]) -> bool:
     """Return whether the network can be partitioned. May raise `UnknownFaultError`."""
     return any(isinstance(step, NetworkStep) for _, step in steps_of_faults(faults, timed=True))
+
+
+def covers_partitions(protocol: Protocol, network: Network, without: Collection[FaultKind]) -> bool:
+    """Return whether a claim about `network` that excludes the faults `without` also holds in runs with partitions.
+
+    A partition drops the messages that cross it, or holds them back until it heals. The network must therefore be free
+    to lose any message, and to delay any message without limit.
+    """
+    has_delay_limit = protocol.timing is not None and protocol.timing.delay is not None
+    is_excluded = FaultKind.PARTITION in without or FaultKind.CUT in without
+    return (network.loss or network.is_growing_set) and not has_delay_limit and not is_excluded
 
 
 def find_state_losses(faults: Iterable[Fault], kind: str | None = None) -> frozenset[StateLoss]:

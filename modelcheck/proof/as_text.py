@@ -16,7 +16,7 @@ from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_un
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.layers.membership_theorem import THEOREM_TEXT
 from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, iter_clock_advice, lacks_invariant
-from oneleader.modelcheck.proof.networks import includes_own_network
+from oneleader.modelcheck.proof.networks import covers_unlisted_partitions, includes_own_network
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
 from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS, find_unsupported
 from oneleader.modelcheck.proof.result import Proof, RecoveryGap, describe_proof_claims
@@ -39,6 +39,7 @@ MAX_PROBLEMS = 20
 """The number of problems of a certificate that are listed."""
 NEEDS_CHECK = "these liveness properties and sanity checks, which need `oneleader check`:"
 OUTCOMES = {"sat": "is false", **dict.fromkeys(UNDECIDED, "timed out")}
+PARTITIONS = "partitions: covered for safety, because any message may be lost or delayed"
 RECHECK_VERDICTS = {
     HOLDS: "the certificate holds",
     WRONG: "the certificate does NOT hold",
@@ -155,6 +156,9 @@ def _list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[st
     if proof.counters is not None and proof.counters.lemma is not None and not proof.claimed_network.duplication:
         yield f"no message is duplicated, which the proof for {_name_counters(proof.counters.rewriting.sets)} needs"
     yield f"faults: {describe_faults(faults, timed=proof.original.timed)}"
+    excluded = {kind for part in proof.parts for kind in part.without}
+    if proof.proved and covers_unlisted_partitions(proof.original, proof.claimed_network, faults, excluded):
+        yield PARTITIONS
     common = time_to_json(clocks, faults)
     yield from common
     for part in () if failure is not None and failure.is_real and not proof.proved else proof.restricted:
@@ -415,7 +419,8 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
     yield from format_section("Recovery", map(sanitize_line, recovery))
     yield from format_section("At run time", _list_guarantees(result.guarantees))
     timing = (line for claim in result.claims for line in claim.time)
-    yield from format_section("Assumptions", [result.assumptions, *timing, *result.trusted])
+    partitions = [PARTITIONS] if result.holds and result.claims and result.covers_partitions else []
+    yield from format_section("Assumptions", [result.assumptions, *partitions, *timing, *result.trusted])
     yield from format_section("Not claimed", _list_unclaimed(result))
     obligations, sat_proofs = count(counted.obligations, "obligation"), count(counted.refutations, "SAT proof")
     method = [

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.scope import Assumptions
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
-from oneleader.spec.protocol import FaultKind, MessageQuantification, Network, PropertyKind, Protocol
+from oneleader.spec.environment import covers_partitions
+from oneleader.spec.protocol import Fault, FaultKind, MessageQuantification, Network, PropertyKind, Protocol
 from oneleader.spec.traversal import walk_nodes
 
 WEAKEST_NETWORK = Network(loss=True, duplication=True, reordering=True)
@@ -30,6 +32,14 @@ def with_weakest_network(settings: dict[int, Setting]) -> dict[int, Setting]:
 def with_reordering(network: Network) -> Network:
     """Return a network that also reorders messages. It has every behaviour of `network`, and simpler formulas."""
     return replace(network, reordering=True)
+
+
+def covers_unlisted_partitions(
+    protocol: Protocol, network: Network, faults: Iterable[Fault], without: Collection[FaultKind]
+) -> bool:
+    """Return whether a proof covers partitions although `faults` has no entry for them."""
+    is_listed = any(fault.kind is FaultKind.PARTITION for fault in faults)
+    return not is_listed and covers_partitions(protocol, network, without)
 
 
 def holds_on_any_network(protocol: Protocol, assumptions: Assumptions) -> bool:

@@ -41,6 +41,7 @@ from oneleader.modelcheck.proof.certificate.write import (
 )
 from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
+from oneleader.modelcheck.proof.networks import covers_unlisted_partitions
 from oneleader.modelcheck.proof.rewrite_checks import check_rewrites
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.proof.solvers import cvc5_version
@@ -110,6 +111,8 @@ class CertificateVerdict:
     """The guarantees of the runtime that the certificate claims."""
     trusted: tuple[str, ...]
     """A sentence for each model of a protocol that the proof relies on."""
+    covers_partitions: bool
+    """Whether the network covers partitions for every claim, although they are not among the faults."""
     spec: Protocol | None = field(compare=False, repr=False)
     """The spec in the certificate, or None if it could not be loaded."""
 
@@ -211,6 +214,7 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
         recovery=recovery,
         guarantees=tuple(GuaranteeResult(entry.name, "", entry.largest_size) for entry in claimed.manifest.guarantees),
         trusted=(TRUSTS_MEMBERSHIP,) if _uses_membership_model(claimed) else (),
+        covers_partitions=specs.original is not None and _covers_partitions(claimed, specs.original),
         spec=specs.original,
         protocol=claimed.manifest.protocol,
         spec_sha256=claimed.manifest.spec_sha256,
@@ -293,6 +297,11 @@ def _describe_assumptions(claimed: CertificateContents, whole: Protocol | None) 
     description = f"network: {describe_network(claimed.network)}; faults: {faults}"
     is_other = whole is not None and (claimed.network, claimed.faults) != (whole.network, whole.faults)
     return f"{description} (NOT the spec's own assumptions)" if is_other else description
+
+
+def _covers_partitions(claimed: CertificateContents, original: Protocol) -> bool:
+    excluded = {kind for group in claimed.groups for kind in group.assumptions.without}
+    return covers_unlisted_partitions(original, claimed.network, claimed.faults, excluded)
 
 
 def _iter_claims(claimed: CertificateContents) -> Iterator[Claim]:

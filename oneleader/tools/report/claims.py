@@ -20,6 +20,7 @@ from oneleader.modelcheck.semantics.properties import (
     QUORUMS_INTERSECT,
     TOKEN_NEVER_GOES_BACKWARDS,
 )
+from oneleader.spec.environment import covers_partitions
 from oneleader.spec.lint_writes import WRITES_FOLLOW_TOKENS
 from oneleader.spec.protocol import IN_EVERY_STATE, LIVENESS_KINDS, FaultKind, PropertyKind, Protocol
 from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProperties, RefutedProperty
@@ -27,7 +28,6 @@ from oneleader.tools.report.guarantees import claim_exclusivity, claim_rejoining
 from oneleader.tools.report.model import Claim, ClaimStatus, Statement, state
 from oneleader.tools.report.phrases import (
     NETWORK_FAULTS,
-    covers_partitions,
     describe_bounded_sizes,
     describe_conditions,
     describe_count,
@@ -121,8 +121,7 @@ def _describe_proofs(evidence: Evidence) -> Iterator[Statement]:
     for proof in evidence.believed:
         if not proof.sizes or not (guarantee := _describe_guarantee(protocol, proof.properties)):
             continue
-        excludes_partitions = not proof.without.isdisjoint((FaultKind.PARTITION, FaultKind.CUT))
-        with_partitions = covers_partitions(protocol, proof.network) and not excludes_partitions
+        with_partitions = covers_partitions(protocol, proof.network, proof.without)
         world = describe_environment(proof.network, proof.faults, timed=protocol.timed, with_partitions=with_partitions)
         if proof.without:
             excluded = tuple(map(name_fault, _sort_faults(proof.without)))

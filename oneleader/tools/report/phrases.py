@@ -136,16 +136,6 @@ def _is_within(model: Model, other: Model) -> bool:
     )
 
 
-def covers_partitions(protocol: Protocol, network: Network) -> bool:
-    """Return whether every run with partitions is also a run of `network` without them.
-
-    A partition drops the messages that cross it, or holds them back until it heals. The network must therefore be free
-    to lose any message, and to delay any message without limit.
-    """
-    has_delay_limit = protocol.timing is not None and protocol.timing.delay is not None
-    return (network.loss or network.is_growing_set) and not has_delay_limit
-
-
 def describe_environment(
     network: Network, faults: Sequence[Fault], *, timed: bool, with_partitions: bool = False
 ) -> Statement:

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.proof.as_text import PARTITIONS, describe_proof, describe_recheck
 from oneleader.modelcheck.proof.certificate.consistency import is_about, verify_file_hashes
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.certificate.recheck import recheck
@@ -214,6 +215,30 @@ def test_recheck_detects_proof_of_modified_protocol(certificate: Path) -> None:
     path.write_text(path.read_text().replace("if quorum(votes):", "if votes == node:"))
     changed(certificate, lambda _: None)
     assert any("proof.elect" in one for one in rechecked(certificate).wrong)
+
+
+@pytest.mark.parametrize(
+    ("declarations", "is_named"),
+    [
+        ("safety s: not lit\nnetwork: loss, duplication, reordering", True),
+        ("safety s: not lit\nnetwork: reordering", False),
+        ("safety s: not lit\nnetwork: loss, reordering\ntimed: tick 1 s, delay 1 s", False),
+        ("safety s: not lit\nfaults: partition up to 1", False),
+        ("safety s without cut: not lit\nfaults: cut", False),
+    ],
+    ids=["lossy", "lossless", "delay_limit", "listed", "excluded"],
+)
+def test_partitions_are_named_only_if_covered(declarations: str, is_named: bool, tmp_path: Path) -> None:
+    text = "protocol idle\nprocess node:\n    lit: bool = false\nmessage ping()\naction go: broadcast ping()\n"
+    text += (
+        f"on ping() from other: lit := false\ninvariant any_order: forall ping() from a to b: true\n{declarations}\n"
+    )
+    proof = prove(check(Source("idle.elect", text))[0], ProofOptions((2,), search=False))
+    save_certificate(proof, tmp_path / "certificate", "0", DEFAULT_RUN)
+    verdict = rechecked(tmp_path / "certificate")
+    assert proof.proved and verdict.holds
+    for lines in (describe_proof(proof, None, 0.0, ()), describe_recheck(verdict, 0.0)):
+        assert any(PARTITIONS in line for line in lines) == is_named
 
 
 ENDS_IN_A_PROPERTY = """protocol tiny
