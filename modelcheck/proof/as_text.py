@@ -40,6 +40,8 @@ MAX_PROBLEMS = 20
 NEEDS_CHECK = "these liveness properties and sanity checks, which need `oneleader check`:"
 OUTCOMES = {"sat": "is false", **dict.fromkeys(UNDECIDED, "timed out")}
 PARTITIONS = "partitions: covered for safety, because any message may be lost or delayed"
+NOTHING_CHECKED = "The certificate was rejected before any obligation was checked."
+FOR_OTHER_SPEC = "the certificate is for another spec, and was not verified"
 RECHECK_VERDICTS = {
     HOLDS: "the certificate holds",
     WRONG: "the certificate does NOT hold",
@@ -428,12 +430,15 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
         f"Oneleader's own checker verified {sat_proofs} step by step (DRUP format).",
         *(() if result.wrong else result.method),
     ]
-    yield from format_section("Method", map(sanitize_line, method))
+    is_unchecked = result.wrong and not counted.obligations and not counted.refutations
+    yield from format_section("Method", [NOTHING_CHECKED] if is_unchecked else map(sanitize_line, method))
     problems = (*result.wrong, *result.open)
     more = [f"and {len(problems) - MAX_PROBLEMS} more"] if len(problems) > MAX_PROBLEMS else []
     yield from format_section("Problems", [*problems[:MAX_PROBLEMS], *more])
     verdict = f"{result.protocol}: {RECHECK_VERDICTS[recheck_answer(result)]}"
-    if result.holds and not result.claims:
+    if result.is_for_other_spec:
+        verdict = f"{result.protocol}: {FOR_OTHER_SPEC}"
+    elif result.holds and not result.claims:
         verdict += ", but covers none of the spec's own properties"
     elif result.holds and result.left_open:
         verdict += ", but covers only some properties"

@@ -111,6 +111,8 @@ class CertificateVerdict:
     """The guarantees of the runtime that the certificate claims."""
     trusted: tuple[str, ...]
     """A sentence for each model of a protocol that the proof relies on."""
+    is_for_other_spec: bool
+    """Whether the only reason to reject it is that it is not about the given spec."""
     covers_partitions: bool
     """Whether the network covers partitions for every claim, although they are not among the faults."""
     spec: Protocol | None = field(compare=False, repr=False)
@@ -214,6 +216,7 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
         recovery=recovery,
         guarantees=tuple(GuaranteeResult(entry.name, "", entry.largest_size) for entry in claimed.manifest.guarantees),
         trusted=(TRUSTS_MEMBERSHIP,) if _uses_membership_model(claimed) else (),
+        is_for_other_spec=len(wrong) == 1 and specs.original is not None and not is_about(specs.original, spec),
         covers_partitions=specs.original is not None and _covers_partitions(claimed, specs.original),
         spec=specs.original,
         protocol=claimed.manifest.protocol,

@@ -12,7 +12,13 @@ from typing import Any
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.proof.as_text import PARTITIONS, describe_proof, describe_recheck
+from oneleader.modelcheck.proof.as_text import (
+    FOR_OTHER_SPEC,
+    NOTHING_CHECKED,
+    PARTITIONS,
+    describe_proof,
+    describe_recheck,
+)
 from oneleader.modelcheck.proof.certificate.consistency import is_about, verify_file_hashes
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.certificate.recheck import recheck
@@ -192,6 +198,16 @@ def test_recheck_detects_dropped_invariant_clause(certificate: Path) -> None:
 def test_recheck_rejects_certificate_of_another_spec(certificate: Path) -> None:
     other = check(Source("other.elect", SPEC + faults))[0]
     assert any("is about another spec" in one for one in rechecked(certificate, other).wrong)
+
+
+def test_certificate_of_another_spec_is_called_wrong_only_if_it_is(certificate: Path) -> None:
+    other = check(Source("other.elect", SPEC + faults))[0]
+    verdict = rechecked(certificate, other)
+    lines = list(describe_recheck(verdict, 0.0))
+    assert not verdict.holds and lines[-1].endswith(FOR_OTHER_SPEC)
+    assert any(NOTHING_CHECKED in line for line in lines) and not any("0 obligations" in line for line in lines)
+    (certificate / "report.md").write_text("Everything is proved.")
+    assert list(describe_recheck(rechecked(certificate, other), 0.0))[-1].endswith("does NOT hold")
 
 
 def test_recheck_ignores_changed_comments_and_checks(certificate: Path) -> None:
