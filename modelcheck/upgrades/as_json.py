@@ -20,6 +20,7 @@ from oneleader.modelcheck.render.verdict_json import verdict_to_json
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
+from oneleader.modelcheck.upgrades.timing import list_differing_limits
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import SpecChange, find_missing_confirmation
 
@@ -44,6 +45,14 @@ class CarriedPart(Part):
     ]
 
 
+class TimingPart(Part):
+    """The limits on drift, offset, delay and pause, which come from the spec that the nodes switch to."""
+
+    taken_from: Literal["old", "new"]
+    assumed: Annotated[list[str], with_description("The limits of that spec that differ from the other's, as text.")]
+    not_checked: Annotated[list[str], with_description("The limits that the other spec has instead, as text.")]
+
+
 class ClusterPart(Part):
     """The result of checking one upgrade scenario."""
 
@@ -52,6 +61,7 @@ class ClusterPart(Part):
     spec: Annotated[str, with_description("The combined spec of the mixed cluster.")]
     verdict: VerdictFile
     needs: Needs
+    timing: Annotated[TimingPart | None, with_description("null unless both specs are timed.")]
 
 
 class ProofPart(Part):
@@ -98,7 +108,7 @@ def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
     if upgrade.violated_alone is not None:
         alone = "old" if upgrade.violated_alone is upgrade.old else "new"
     back, freely, stopped = (
-        None if scenario is None else _convert_scenario(scenario)
+        None if scenario is None else _convert_scenario(scenario, is_rollback=scenario is upgrade.back)
         for scenario in (upgrade.back, upgrade.freely, upgrade.stopped)
     )
     return to_builtins(
@@ -132,11 +142,15 @@ def _convert_succession(succession: SpecChange) -> CarriedPart:
     return CarriedPart(kept, begun, forgotten, list(succession.of_old), list(succession.of_new), alone)
 
 
-def _convert_scenario(scenario: ScenarioResult) -> ClusterPart:
+def _convert_scenario(scenario: ScenarioResult, *, is_rollback: bool = False) -> ClusterPart:
+    change, timing = scenario.mixed.succession, None
+    if change.old.timed and change.new.timed:
+        timing = TimingPart("old" if is_rollback else "new", *list_differing_limits(change))
     return ClusterPart(
         scenario.answer.value,
         get_violated_property(scenario),
         scenario.mixed.protocol.source.text,
         verdict_to_json(scenario.verdict),
         convert_needs(scenario.needs),
+        timing,
     )

@@ -13,9 +13,8 @@ from oneleader.modelcheck.search.verdict import Answer, collect_needs
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD
+from oneleader.modelcheck.upgrades.timing import describe_timing
 from oneleader.spec.identity import identity
-from oneleader.spec.protocol import Timing
-from oneleader.spec.show import show_duration
 from oneleader.spec.upgrade import SpecChange, find_confirmation_change, find_missing_confirmation, is_founded_anew
 
 
@@ -51,7 +50,7 @@ def _describe_rollout(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
     yield from (f"  {line}" for line in _describe_compatibility(upgrade.rolling.mixed.succession, old, new))
     model = upgrade.rolling.decisive.model
     yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
-    yield from _describe_timing(upgrade, old, new)
+    yield from describe_timing(upgrade.rolling.mixed.succession, old, new, checks_rollback=upgrade.back is not None)
     scenarios = [
         (f"rolling upgrade from {old} to {new}", upgrade.rolling),
         (f"rollback from {new} to {old}", upgrade.back),
@@ -84,31 +83,8 @@ def _describe_full_restart(upgrade: Upgrade, old: str, new: str) -> Iterator[str
         yield f"  {_suggest_begin(names[0])}"
     yield f"  {_describe_durable_state(succession)}"
     yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
-    yield from _describe_timing(upgrade, old, new)
+    yield from describe_timing(upgrade.rolling.mixed.succession, old, new, checks_rollback=upgrade.back is not None)
     yield from (f"  {line}" for line in _describe_scenario("full-cluster restart", upgrade.rolling))
-
-
-def _describe_timing(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
-    """Name the old spec's limits on clocks, delays and pauses that differ from those that the upgrade assumes."""
-    if upgrade.old.timing is None or upgrade.new.timing is None:
-        return
-    before, after = _format_limits(upgrade.old.timing), _format_limits(upgrade.new.timing)
-    if differing := [word for word in before if before[word] != after[word]]:
-        used, unused = (", ".join(limits[word] for word in differing) for limits in (after, before))
-        where = "checked only in the rollback" if upgrade.back is not None else "not checked"
-        yield f"  timing: {used}, as in {new}; {where}: {unused}, as in {old}"
-
-
-def _format_limits(timing: Timing) -> dict[str, str]:
-    lengths = {"delay": timing.delay, "pause": timing.pause}
-    return {
-        "drift": "no drift" if timing.drift is None else "drift {} in {}".format(*timing.drift),
-        "offset": f"offset {show_duration(timing.offset)}" if timing.offset else "no offset",
-        **{
-            word: f"any {word}" if length is None else f"{word} {show_duration(length)}"
-            for word, length in lengths.items()
-        },
-    }
 
 
 def format_condition(needs: Sequence[Need]) -> str:

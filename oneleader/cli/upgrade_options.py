@@ -20,6 +20,7 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import World
+from oneleader.modelcheck.upgrades.timing import describe_timing
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import IncompatibleSpecsError, is_founded_anew, parse_initializers
@@ -115,5 +116,7 @@ def print_upgrade_advice(found: VerifiedUpgrade | None) -> None:
     if is_rolling:
         method = "by a rolling upgrade" + ("; rollback is safe" if found.back else "; do not roll back")
     print(f"  replaces {succession.old.name} and keeps its state, {method}")
+    for line in describe_timing(succession, "the old spec", "the new spec", checks_rollback=False):
+        print(line)
     if is_founded_anew(succession):
         print("  list all existing nodes as `founders` in every configuration")
