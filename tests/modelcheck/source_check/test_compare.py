@@ -170,8 +170,7 @@ def test_process_type_that_contradicts_a_call_is_reported():
         "procedure rest(): is_busy := false\naction a:\n    asked := 1\n    rest()\naction b: rest()",
         "define is_new(): newest > 0\ndefine is_old(): not is_new()\nsafety old: is_old()",
         "define me(): self\naction a if me() in client: asked := 1\nreachable busy: me() == self and is_busy",
-        "message ask()\naction a: broadcast ask()\non ask() from c: newest := 1\non start:\n    asked := 0\n"
-        "    broadcast ask()",
+        "message m()\naction a: broadcast m()\non m() from c: newest := 1\naction b if asked > 0: broadcast m()",
         "define two() at server: 2\naction a: asked := two()\naction b: newest := two()",
         "input set(newest: int 0..1): asked := newest",
         "safety waits: asked == 0 or forall n in server: n.armed(retry)",
