@@ -25,7 +25,7 @@ LINKS := $(addprefix oneleader/,spec modelcheck codegen generated runtime)
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help setup verify test slow external tools cluster coverage chaos lint format bench lock codemirror clean
+.PHONY: help setup verify test slow tiers external tools cluster coverage chaos lint format bench lock codemirror clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' Makefile
@@ -75,7 +75,12 @@ test: $(DEV) | $(LINKS) ## run the fast tests; ARGS='...' passes options to pyte
 	$(PYTEST) -m "not slow and not external"
 
 slow: $(DEV) | $(LINKS) ## run the slow tests, and the property tests with more examples
-	$(PYTEST) -m "(slow or hypothesis) and not external" --hypothesis-profile thorough
+	$(PYTEST) -m "(slow or exhaustive or hypothesis) and not external" --hypothesis-profile thorough
+
+tiers: $(DEV) | $(LINKS) ## measure the tests in ARGS, or else the default suites, and update their tiers (needs Python 3.14)
+	rm -rf build/tiers
+	ONELEADER_CACHE=$(abspath build/tiers/cache) $(PYTEST) -m "not external" --hypothesis-profile thorough -p tests.tiers.measure
+	$(BIN)/python -m tests.tiers
 
 external: export PATH := $(abspath $(TOOLS)/bin):$(PATH):/usr/sbin:$(lastword $(wildcard /usr/lib/postgresql/*/bin))
 external: export ONELEADER_TEST_SQLITE ?= $(abspath $(TOOLS)/sqlite-3.22/lib/libsqlite3.so.0)

@@ -9,20 +9,10 @@ import pytest
 from tests.paths import ROOT
 from tests.support.commands import cli_environment
 from tests.support.profiles import THOROUGH_EXAMPLES
+from tests.tiers.lists import DIRECTORY, Tier, write_tiers
 
 CASES = """
-@pytest.mark.sampled(2)
-@pytest.mark.slow_except("7")
 @pytest.mark.parametrize("number", range(10))
-def test_sweep(number): pass
-
-@pytest.mark.slow_for("large")
-@pytest.mark.parametrize("size", ["small", "large"])
-def test_size(size): pass
-"""
-MORE_CASES = """
-@pytest.mark.slow_beyond(2)
-@pytest.mark.parametrize("number", range(4))
 def test_sweep(number): pass
 
 @pytest.mark.exhaustive
@@ -64,12 +54,12 @@ def test_property(numbers):
 
 @pytest.fixture
 def run_pytest(tmp_path):
-    def run(source, *options, hypothesis=False):
+    def run(source, *options, hypothesis=False, target="test_it.py"):
         (tmp_path / "test_it.py").write_text(f"import pytest\n{source}", encoding="utf-8")
         configuration = "-c", ROOT / "pyproject.toml", "--rootdir", tmp_path
         if not hypothesis:
             configuration += "-p", "no:hypothesispytest"
-        command = [sys.executable, "-m", "pytest", "-q", "-rA", *configuration, *options, "test_it.py"]
+        command = [sys.executable, "-m", "pytest", "-q", "-rA", *configuration, *options, target]
         environment = cli_environment(PATH=str(tmp_path), MYPYVY="")
         result = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True)
         return result.stdout + result.stderr
@@ -81,24 +71,28 @@ def passed(output):
     return re.findall(r"^PASSED \S+::(\S+)", output, re.MULTILINE)
 
 
-def test_case_markers_select_the_fast_cases(run_pytest):
-    assert passed(run_pytest(CASES, "-m", "not slow")) == ["test_sweep[7]", "test_size[small]"]
+@pytest.mark.parametrize(
+    ("options", "numbers"),
+    [
+        (["-m", "not slow"], [0, 5, 6, 7, 8, 9]),
+        (["-m", "slow"], [1, 2]),
+        (["--exhaustive", "-m", "slow or exhaustive", "-k", "sweep"], [1, 2, 3, 4]),
+    ],
+    ids=["fast", "slow", "exhaustive"],
+)
+def test_lists_select_the_tests_of_a_suite(options, numbers, run_pytest, tmp_path):
+    (tmp_path / DIRECTORY).mkdir(parents=True)
+    tiers = {1: Tier.SLOW, 2: Tier.SLOW, 3: Tier.EXHAUSTIVE, 4: Tier.EXHAUSTIVE}
+    write_tiers(tmp_path / DIRECTORY, {f"test_it.py::test_sweep[{number}]": tier for number, tier in tiers.items()})
+    assert passed(run_pytest(CASES, *options)) == [f"test_sweep[{number}]" for number in numbers]
 
 
-@pytest.mark.slow
-def test_sample_is_repeatable_and_can_be_switched_off(run_pytest):
-    sample = passed(run_pytest(CASES, "-m", "slow", "-k", "sweep"))
-    assert len(sample) == 2
-    assert passed(run_pytest(CASES, "-m", "slow", "-k", "sweep")) == sample
-    assert len(passed(run_pytest(CASES, "--exhaustive", "-k", "sweep"))) == 10
+def test_exhaustive_test_runs_only_on_request(run_pytest):
+    assert "test_long" not in passed(run_pytest(CASES))
+    assert "test_long" in passed(run_pytest(CASES, "--exhaustive"))
+    assert passed(run_pytest(CASES, target="test_it.py::test_long")) == ["test_long"]
 
 
-@pytest.mark.slow
-def test_unknown_case_is_an_error(run_pytest):
-    assert "test_size has no case 'huge'" in run_pytest(CASES.replace('slow_for("large")', 'slow_for("huge")'))
-
-
-@pytest.mark.slow
 def test_missing_tool_fails_only_if_required_and_packaged(run_pytest):
     assert "2 skipped in" in run_pytest(MISSING_TOOLS)
     output = run_pytest(MISSING_TOOLS, "--require-tools")
@@ -106,7 +100,6 @@ def test_missing_tool_fails_only_if_required_and_packaged(run_pytest):
     assert "ERROR test_it.py::test_packaged" in output
 
 
-@pytest.mark.slow
 def test_timeout_fails_one_test_and_the_run_continues(run_pytest):
     output = run_pytest(HANGS, "-n", "1")
     assert "Timeout: the test did not finish within 0.5 seconds" in output
@@ -114,26 +107,17 @@ def test_timeout_fails_one_test_and_the_run_continues(run_pytest):
     assert passed(output) == ["test_still_runs"]
 
 
-@pytest.mark.slow
-def test_slow_beyond_cases_are_deselected_and_run_with_exhaustive(run_pytest):
-    assert "2 passed, 2 deselected" in run_pytest(MORE_CASES, "-m", "not slow")
-    assert "5 passed" in run_pytest(MORE_CASES, "--exhaustive")
-
-
-@pytest.mark.slow
 def test_shards_partition_the_tests(run_pytest):
     shards = [passed(run_pytest(CASES, "--exhaustive", "--shard", f"{number}/3")) for number in (1, 2, 3)]
     assert all(shards)
     assert sorted(name for shard in shards for name in shard) == sorted(passed(run_pytest(CASES, "--exhaustive")))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("shard", ["0/3", "4/3", "3"])
 def test_invalid_shard_is_an_error(shard, run_pytest):
     assert f"invalid shard '{shard}'" in run_pytest(CASES, "--shard", shard)
 
 
-@pytest.mark.slow
 def test_seed_determines_the_examples_whichever_tests_ran_before(run_pytest, tmp_path):
     (tmp_path / "conftest.py").write_text(
         "import sys\nfrom tests.support.profiles import register_profiles\n"
