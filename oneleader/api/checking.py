@@ -165,6 +165,8 @@ class CheckPlan:
     checks: tuple[Check, ...]
     options: Options
     beyond_seconds: float = 0.0
+    whole: Protocol | None = None
+    """The spec to compare with its text, if `protocol` omits some of its properties."""
 
 
 def plan_checks(
@@ -206,7 +208,7 @@ def run_checks(
     verdicts: list[Verdict] = []
     beyond = None
     with ExitStack() as cleanup:
-        wait_for_source_check = cleanup.enter_context(check_source_beside(protocol, run))
+        wait_for_source_check = cleanup.enter_context(check_source_beside(plan.whole or protocol, run))
         options = plan.options.with_run(cleanup.enter_context(allow_precompilation(run)))
         background = cleanup.enter_context(open_background(protocol, plan.checks, options))
         for check, next_check in zip_longest(plan.checks, plan.checks[1:]):

@@ -25,7 +25,7 @@ from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import Diagnostic, SpecError
-from oneleader.spec.protocol import LIVENESS_KINDS, Check, Not, Property, PropertyKind, Protocol
+from oneleader.spec.protocol import LIVENESS_KINDS, Not, Property, PropertyKind
 from oneleader.spec.source import Source
 from oneleader.tools.explorer.frames import convert_trace
 from oneleader.tools.explorer.schema import Part, Problem, Rejection, SearchResult, WorkerMessage
@@ -120,10 +120,10 @@ def check_setup(chosen: Setup, notify: ProgressCallback) -> SearchResult:
     claims = chosen.protocol.properties
     now = tuple(claim for claim in claims if claim.kind not in LIVENESS_KINDS)
     # Check safety first, because it finishes long before liveness.
-    verdict = _check(replace(chosen.protocol, properties=now), chosen.check, options, notify)
+    verdict = _check(chosen, now, options, notify)
     if verdict.answer is Answer.HOLDS and len(now) < len(claims):
         notify("the safety properties hold; checking liveness")
-        verdict = _check(chosen.protocol, chosen.check, options, ignore)
+        verdict = _check(chosen, claims, options, ignore)
     trace = _first_trace(verdict)
     headline = (
         qualify(verdict.reason, verdict) if trace is None or trace.violation is None else trace.violation.property
@@ -139,8 +139,9 @@ def check_setup(chosen: Setup, notify: ProgressCallback) -> SearchResult:
     )
 
 
-def _check(protocol: Protocol, check: Check, options: Options, notify: ProgressCallback) -> Verdict:
-    return run_checks(CheckPlan(protocol, (check,), options), replace(RUN, report=notify)).verdicts[0]
+def _check(chosen: Setup, claims: tuple[Property, ...], options: Options, notify: ProgressCallback) -> Verdict:
+    plan = CheckPlan(replace(chosen.protocol, properties=claims), (chosen.check,), options, whole=chosen.protocol)
+    return run_checks(plan, replace(RUN, report=notify)).verdicts[0]
 
 
 def _first_trace(verdict: Verdict) -> Trace | None:
