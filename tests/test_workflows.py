@@ -30,7 +30,7 @@ def test_nightly_job_runs_every_shard_with_the_drawn_seed(name):
     command = job["steps"][-1]["run"].replace("make", "make --dry-run", 1)
     environment = {"PATH": os.environ["PATH"], "SEED": "42", "SHARD": "2/3"}
     run = subprocess.run(command, shell=True, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
-    for option in ("PYTHONHASHSEED=42 ", "--hypothesis-seed 42 ", "--shard 2/3 "):
+    for option in ("PYTHONHASHSEED=42 ", "--hypothesis-seed 42 ", "--exhaustive ", "--shard 2/3 "):
         assert option in run.stdout
 
 

@@ -91,4 +91,5 @@ jobs:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory '*'
-      - run: make external SEED="$SEED" ARGS="--shard $SHARD"
+      # With --exhaustive, TLC, Rumur and Lean run even if their results are recorded.
+      - run: make external SEED="$SEED" ARGS="--exhaustive --timeout 3600 --shard $SHARD"
