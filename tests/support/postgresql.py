@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import contextlib
 import os
 import shutil
@@ -10,6 +11,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 
 import psycopg
@@ -91,8 +93,7 @@ class PgBouncerServer(_DatabaseServer):
 @contextlib.contextmanager
 def run_postgresql() -> Iterator[PostgresServer]:
     with _create_directory() as folder:
-        initdb = ("initdb", "-N", "-A", "trust", "-U", "postgres", "-E", "UTF8", str(folder / "data"))
-        subprocess.run(initdb, user=USER, cwd=folder, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(["cp", "-pR", _create_template(), folder / "data"], user=USER, cwd=folder, check=True)
         server = PostgresServer(folder)
         try:
             server.start()
@@ -113,6 +114,17 @@ def run_pgbouncer(target: PostgresServer) -> Iterator[PgBouncerServer]:
             yield server
         finally:
             server.kill()
+
+
+@cache
+def _create_template() -> Path:
+    """Return an empty data directory. Copying it is much cheaper than running `initdb` for every server."""
+    stack = contextlib.ExitStack()
+    atexit.register(stack.close)
+    folder = stack.enter_context(_create_directory())
+    initdb = ("initdb", "-N", "-A", "trust", "-U", "postgres", "-E", "UTF8", str(folder / "data"))
+    subprocess.run(initdb, user=USER, cwd=folder, check=True, stdout=subprocess.DEVNULL)
+    return folder / "data"
 
 
 @contextlib.contextmanager
