@@ -13,6 +13,9 @@ from pathlib import Path
 
 import pytest
 
+from oneleader.cli.run_node import get_cached_package
+from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.typecheck import load
 from oneleader.tools.fence.postgresql import build_fence_sql
 from tests.paths import ROOT
 from tests.runtime.fencing_support import server
@@ -106,6 +109,7 @@ def test_stale_leader_write_is_rejected_and_logged(server: Path, tmp_path: Path)
 @pytest.mark.external("postgresql")
 def test_paused_leader_cannot_write_after_its_successor(server: Path, tmp_path: Path) -> None:
     """With sidecars that elect by the spec's own lock service. A host is its sidecar, its proxy, and psql."""
+    get_cached_package(load(list_builtin_specs()["lease"])[0])  # Otherwise each sidecar would generate and verify it.
     direct = Writer(server)
     direct.ask(f"{TABLE}; TRUNCATE written")
     direct.ask(build_fence_sql(["written"], "hosts").rstrip(";\n"))
