@@ -42,6 +42,8 @@ class ConsulStandin(Standin):
 
     def __init__(self, speed: float = 1.0, token: str | None = None, port: int = 0) -> None:
         self.speed, self.token = speed, token
+        self.skipped_seconds = 0.0
+        """Added to the clock. With a speed of 0, nothing else advances it."""
         self.sessions: dict[str, Session] = {}
         self.keys: dict[str, Key] = {}
         self.delayed: dict[str, float] = {}
@@ -65,7 +67,7 @@ class ConsulStandin(Standin):
         super().kill()
 
     def now(self) -> float:
-        return time.monotonic() * self.speed
+        return time.monotonic() * self.speed + self.skipped_seconds
 
     def write(self, path: str, value: bytes | None) -> None:
         """By somebody who takes no notice of the lock. None deletes."""

@@ -24,6 +24,8 @@ class KubernetesStandin(Standin):
         self.leases: dict[tuple[str, str], dict[str, Any]] = {}
         self.events: list[tuple[int, tuple[str, str], dict[str, Any]]] = []
         self.version = self.compacted = 100
+        self.watch_count = 0
+        """How many watches have started, so that they see every later change."""
         super().__init__(tls, port)
 
     def delete(self, namespace: str, name: str) -> None:
@@ -117,6 +119,7 @@ class KubernetesStandin(Standin):
         else:
             with self.changed:
                 seen = self.version
+                self.watch_count += 1
                 here = copy.deepcopy(self.leases.get((namespace, name)))
             if here is not None:
                 yield {"type": "ADDED", "object": here}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Iterator
 from typing import Any, Literal
 
@@ -14,15 +13,16 @@ from oneleader.runtime.coordination.service import UnavailableError
 from tests.runtime.coordination.standin_consul import ConsulStandin, Key
 from tests.runtime.coordination.standin_http import Asked, Fate, Said
 from tests.runtime.coordination.worlds import answered, closing, granted, granted_in_time, taken_when_told
+from tests.support.waiting import eventually_async
 
 KEY = "locks/orders"
 LONG = 3600
-SPEED = 20.0
 
 
 @pytest.fixture
 def server() -> Iterator[ConsulStandin]:
-    standin = ConsulStandin(SPEED)
+    """An agent whose clock stands still, so that a busy machine cannot make a session expire."""
+    standin = ConsulStandin(speed=0)
     yield standin
     standin.kill()
 
@@ -37,6 +37,10 @@ def key(server: ConsulStandin) -> Key:
 
 def acquiring(asked: Asked) -> bool:
     return "acquire" in asked.query
+
+
+async def wait_for_watch(server: ConsulStandin) -> None:
+    await eventually_async(lambda: any(asked.query.get("index") for asked in server.requests), "a blocking query")
 
 
 # Sessions ------------------------------------------------------------------------------------------------------------
@@ -218,11 +222,11 @@ async def test_lock_delay_applies_after_session_end_but_not_release(server: Cons
         first = await granted(one, LONG)
         await one.release(first.token)
         second = await granted(other, LONG)
-        begun = time.monotonic()
         server.end_sessions()
+        server.skipped_seconds = 19.9
         assert await one.acquire(LONG) is None
-        assert (await granted_in_time(one, LONG)).token > second.token
-        assert time.monotonic() - begun >= 20 / SPEED
+        server.skipped_seconds = 20
+        assert (await granted(one, LONG)).token > second.token
 
 
 async def test_waiter_is_notified_when_lock_delay_ends(server: ConsulStandin) -> None:
@@ -231,7 +235,7 @@ async def test_waiter_is_notified_when_lock_delay_ends(server: ConsulStandin) ->
     async with closing(one, other):
         await granted(one, LONG)
         waiting = asyncio.create_task(taken_when_told(other, LONG))
-        await asyncio.sleep(0.2)
+        await wait_for_watch(server)
         server.end_sessions()
         await waiting
 
@@ -249,18 +253,15 @@ async def test_watch_survives_index_going_backwards(server: ConsulStandin) -> No
                 hints += 1
 
         counting = asyncio.create_task(count())
-        while not any(each.query.get("index") for each in server.requests):
-            await asyncio.sleep(0.01)
+        await wait_for_watch(server)
         server.restore(5)
         second = await granted(one, LONG)
         assert second.token < first.token  # what the documentation warns of
-        while not any(0 < int(each.query.get("index", "0")) < 1000 for each in server.requests):
-            await asyncio.sleep(0.01)
-        await asyncio.sleep(0.2)
+        # The watch blocks at this index only after it has seen the second grant, so a further hint is for the release.
+        await eventually_async(lambda: any(asked.query.get("index") == str(second.token) for asked in server.requests))
         before = hints
         await one.release(second.token)
-        while hints == before:
-            await asyncio.sleep(0.01)
+        await eventually_async(lambda: hints > before, "a hint")
         counting.cancel()
 
 
@@ -308,7 +309,7 @@ async def test_delayed_acquire_after_release_does_not_take_lock(server: ConsulSt
 async def test_acquire_after_unsent_release_gets_new_token(server: ConsulStandin) -> None:
     one = client_of(server, timeout=0.3)
     async with closing(one):
-        first = await granted(one, LONG)
+        first = await granted_in_time(one, LONG)
         server.pause()
         calls = await asyncio.gather(one.acquire(LONG), one.release(first.token), return_exceptions=True)
         server.resume()
@@ -344,7 +345,7 @@ async def test_acl_token_is_sent_with_every_request(server: ConsulStandin) -> No
         waiting = asyncio.create_task(taken_when_told(one, LONG))
         with pytest.raises(UnavailableError, match="403"):
             await stranger.acquire(LONG)
-        await asyncio.sleep(0.1)
+        await wait_for_watch(server)
         server.end_sessions()
         await waiting
 

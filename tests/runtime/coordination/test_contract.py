@@ -8,10 +8,11 @@ import contextlib
 import math
 import time
 from collections.abc import Iterator
+from functools import partial
 
 import pytest
 
-from oneleader.runtime.coordination.service import MAX_TOKEN, UnavailableError
+from oneleader.runtime.coordination.service import MAX_TOKEN, LockService, UnavailableError
 from tests.runtime.coordination.proxy import proxy_to
 from tests.runtime.coordination.worlds import World, answered, granted, granted_in_time, taken_when_told
 from tests.support.ports import free_ports
@@ -49,21 +50,32 @@ async def test_acquire_is_idempotent_for_holder(world: World) -> None:
 async def test_renewal_extends_lease_beyond_ttl(world: World) -> None:
     async with world.lock() as client:
         one, other = client(), client()
-        grant = await granted(one, world.short)
-        begun = time.monotonic()
-        kept = True
-        while kept and time.monotonic() < begun + 1.7 * grant.time_to_live / world.speed:
-            asked = time.monotonic()
-            kept = await one.renew(grant.token) is not None
-            if not kept:  # the machine stood still for longer than the time to live
-                assert time.monotonic() - asked > 0.5 * grant.time_to_live / world.speed
-            if await other.acquire(world.short) is not None:
-                assert await one.renew(grant.token) is None
-                break
-            await asyncio.sleep(grant.time_to_live / world.speed / 10)
-        else:
-            assert kept
-            assert await one.acquire(world.short) == grant
+        while not await keep_renewing(one, other, world):
+            pass
+
+
+async def keep_renewing(holder: LockService, rival: LockService, world: World) -> bool:
+    """Hold the lock for longer than its time to live. Return False if a stall of the machine let the lease expire."""
+    renewed_at = time.monotonic()
+    grant = await granted_in_time(holder, world.short)
+    seconds = grant.time_to_live / world.speed
+    deadline = time.monotonic() + 1.7 * seconds
+    while True:
+        asked_at = time.monotonic()
+        if await answered(lambda: holder.renew(grant.token)) is None:
+            break
+        renewed_at = asked_at
+        if (taken := await answered(lambda: rival.acquire(world.short))) is not None:
+            assert await answered(lambda: holder.renew(grant.token)) is None
+            await answered(partial(rival.release, taken.token))
+            break
+        if asked_at > deadline:
+            if await answered(lambda: holder.acquire(world.short)) == grant:
+                return True
+            break
+        await asyncio.sleep(seconds / 10)
+    assert time.monotonic() - renewed_at > 0.5 * seconds, "the lease ended although it was renewed"
+    return False
 
 
 async def test_renew_accepts_only_current_grant(world: World) -> None:
@@ -282,7 +294,7 @@ async def test_acquire_after_lost_release_gets_new_token(world: World) -> None:
         assert second.token > first.token
         await asyncio.sleep(0.2)  # for what was sent first to arrive
         assert await answered(lambda: one.renew(second.token)) is not None
-        assert await one.renew(first.token) is None
+        assert await answered(lambda: one.renew(first.token)) is None
 
 
 async def test_acquire_after_unsent_release_gets_new_token(world: World) -> None:
@@ -299,7 +311,7 @@ async def test_acquire_after_unsent_release_gets_new_token(world: World) -> None
         proxy.heal()
         second = await granted_in_time(one, world.long)
         assert second.token > first.token
-        assert await one.renew(first.token) is None
+        assert await answered(lambda: one.renew(first.token)) is None
         assert await answered(lambda: one.renew(second.token)) is not None
 
 

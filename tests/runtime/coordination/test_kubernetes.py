@@ -10,6 +10,7 @@ import ssl
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -22,6 +23,7 @@ from tests.runtime.coordination.standin_http import Fate, Said
 from tests.runtime.coordination.standin_kubernetes import KubernetesStandin
 from tests.runtime.coordination.worlds import answered, closing, granted, granted_in_time, taken_when_told
 from tests.runtime.transport.certificates import authority
+from tests.support.waiting import eventually_async
 
 NAME = ("default", "orders")
 LONG = 60
@@ -35,6 +37,14 @@ def server() -> Iterator[KubernetesStandin]:
     standin.kill()
 
 
+@pytest.fixture
+def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
+    """The clients' clock, which advances only when the test sets `now`."""
+    clock = SimpleNamespace(now=0.0, monotonic=lambda: clock.now)
+    monkeypatch.setattr(kubernetes, "time", clock)
+    return clock
+
+
 def client_of(server: KubernetesStandin, **named: Any) -> KubernetesLock:
     return KubernetesLock(f"http://127.0.0.1:{server.port}", *NAME, **named)
 
@@ -42,6 +52,10 @@ def client_of(server: KubernetesStandin, **named: Any) -> KubernetesLock:
 def record(server: KubernetesStandin) -> dict[str, Any]:
     found: dict[str, Any] = server.leases[NAME]["spec"]
     return found
+
+
+async def wait_for_watches(server: KubernetesStandin, count: int = 1) -> None:
+    await eventually_async(lambda: server.watch_count >= count, "a watch")
 
 
 # The record ----------------------------------------------------------------------------------------------------------
@@ -75,7 +89,7 @@ async def test_foreign_annotation_is_preserved_and_keeps_grant(server: Kubernete
 
 async def test_lease_duration_is_never_shortened(server: KubernetesStandin) -> None:
     """The holder may not hear of it, and count on what it was granted before."""
-    one = client_of(server, timeout=0.5)
+    one = client_of(server)
     async with closing(one):
         grant = await granted(one, 30)
         server.fate = lambda asked: Fate.UNANSWERED if asked.method == "PUT" else Fate.ANSWERED
@@ -102,17 +116,19 @@ async def test_expiry_ignores_timestamps_of_other_clients(server: KubernetesStan
         assert grant.token == 8
 
 
-async def test_expiry_timer_restarts_when_record_changes(server: KubernetesStandin) -> None:
+async def test_expiry_timer_restarts_when_record_changes(server: KubernetesStandin, clock: SimpleNamespace) -> None:
     server.write(*NAME, SOMEBODY)
     one = client_of(server)
     async with closing(one):
         for turn in range(3):
             assert await one.acquire(LONG) is None
-            await asyncio.sleep(0.6)
+            clock.now += 0.75
             server.write(*NAME, {"renewTime": f"2026-01-01T00:00:0{turn}.000000Z"})
-        changed = time.monotonic()
-        await granted_in_time(one, LONG)
-        assert time.monotonic() - changed >= 1.0
+        assert await one.acquire(LONG) is None
+        clock.now += 0.75
+        assert await one.acquire(LONG) is None
+        clock.now += 0.25
+        await granted(one, LONG)
 
 
 def test_lease_without_duration_never_expires() -> None:
@@ -120,21 +136,21 @@ def test_lease_without_duration_never_expires() -> None:
     assert ObservedRecord(Spec("somebody", lease_duration_seconds=3), 5.0).expires_at() == 8.0
 
 
-async def test_expired_lease_goes_to_exactly_one_waiter(server: KubernetesStandin) -> None:
+async def test_expired_lease_goes_to_exactly_one_waiter(server: KubernetesStandin, clock: SimpleNamespace) -> None:
     server.write(*NAME, SOMEBODY)
     clients = [client_of(server) for _ in range(4)]
     async with closing(*clients):
         assert [await client.acquire(LONG) for client in clients] == [None] * 4
-        await asyncio.sleep(1.1)
+        clock.now += 1.1
         grants = await asyncio.gather(*(client.acquire(LONG) for client in clients))
         assert [grant.token for grant in grants if grant is not None] == [8]
 
 
-async def test_late_renewal_succeeds_if_lease_was_not_taken(server: KubernetesStandin) -> None:
+async def test_late_renewal_succeeds_if_lease_was_not_taken(server: KubernetesStandin, clock: SimpleNamespace) -> None:
     one, other = client_of(server), client_of(server)
     async with closing(one, other):
         grant = await granted(one, 1)
-        await asyncio.sleep(1.1)
+        clock.now += 1.1
         assert await one.renew(grant.token) == 1.0
         assert await other.acquire(1) is None
         assert await one.acquire(1) == grant
@@ -178,7 +194,7 @@ async def test_waiter_is_notified_of_deletion(server: KubernetesStandin) -> None
     async with closing(one):
         assert await one.acquire(LONG) is None
         waiting = asyncio.create_task(taken_when_told(one, LONG))
-        await asyncio.sleep(0.2)
+        await wait_for_watches(server)
         server.delete(*NAME)
         assert (await waiting).token == 8
 
@@ -191,8 +207,8 @@ async def test_watch_restarts_after_compaction(server: KubernetesStandin) -> Non
     async with closing(one, other):
         grant = await granted(one, LONG)
         waiting = asyncio.create_task(taken_when_told(other, LONG))
-        for _ in range(3):
-            await asyncio.sleep(0.1)
+        for count in (1, 2, 3):
+            await wait_for_watches(server, count)
             server.compact()
         assert not waiting.done()
         await one.release(grant.token)
@@ -204,8 +220,8 @@ async def test_watch_selects_single_lease(server: KubernetesStandin) -> None:
     async with closing(one):
         async with contextlib.aclosing(one.freed()) as hints:
             await anext(hints)
-            while not (asked := [each for each in server.requests if "watch" in each.query]):
-                await asyncio.sleep(0.01)
+            await wait_for_watches(server)
+        asked = [request for request in server.requests if "watch" in request.query]
         assert asked[0].path.endswith("/namespaces/default/leases")
         assert asked[0].query["fieldSelector"] == "metadata.name=orders"
 
@@ -233,7 +249,7 @@ async def test_acquire_after_lost_release_gets_new_token(server: KubernetesStand
 async def test_acquire_after_unsent_release_gets_new_token(server: KubernetesStandin) -> None:
     one = client_of(server, timeout=0.3)
     async with closing(one):
-        first = await granted(one, LONG)
+        first = await granted_in_time(one, LONG)
         server.pause()
         calls = await asyncio.gather(one.acquire(LONG), one.release(first.token), return_exceptions=True)
         server.resume()

@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import os
 import threading
-import time
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -22,6 +21,7 @@ from tests.runtime.coordination.proxy import proxy_to
 from tests.runtime.coordination.servers import SecureZooKeeperServer
 from tests.runtime.coordination.worlds import answered, closing, granted, granted_in_time
 from tests.runtime.transport.certificates import authority
+from tests.support.waiting import eventually_async
 
 
 def lock(server: Server, name: str, **named: Any) -> ZooKeeperLock:
@@ -64,16 +64,15 @@ async def test_release_notifies_only_next_waiter(zookeeper_server: Server) -> No
             assert await other.acquire(30) is None
         waiting = [asyncio.create_task(wait(place)) for place in range(3)]
         await holder.release(first.token)
-        while not told:
-            await asyncio.sleep(0.01)
-        await asyncio.sleep(0.2)
+        await eventually_async(lambda: told, "a hint")
+        for other in others[1:]:  # A session receives its notifications before the reply to any later request.
+            assert await other.acquire(30) is None
         assert told == [0]
         second = await granted(others[0], 30)
         assert second.token > first.token
         await others[1].close()  # who leaves the queue does not break it
         await others[0].release(second.token)
-        while 2 not in told:
-            await asyncio.sleep(0.01)
+        await eventually_async(lambda: 2 in told, "a hint for the last waiter")
         await granted_in_time(others[2], 30)
         assert watches(zookeeper_server) == 0
     await asyncio.gather(*waiting)
@@ -84,32 +83,34 @@ async def test_idle_waiter_is_skipped(zookeeper_server: Server) -> None:
     holder, idle, last = (lock(zookeeper_server, "idle") for _ in range(3))
     async with closing(holder, idle, last):
         first = await granted(holder, 30)
-        assert await idle.acquire(0.5) is None
+        assert await answered(lambda: idle.acquire(0.5)) is None
         assert await last.acquire(30) is None
         await holder.release(first.token)
         assert (await granted_in_time(last, 30)).token > first.token
-        assert await idle.acquire(0.5) is None
+        assert await answered(lambda: idle.acquire(0.5)) is None
 
 
 async def test_blocked_event_loop_loses_lock(zookeeper_server: Server) -> None:
     """kazoo's thread would go on with its pings."""
     hanging = lock(zookeeper_server, "hanging")
-    freed = asyncio.Event()
+    held, freed = threading.Event(), threading.Event()
 
     def client_of_its_own() -> None:
         async def hang() -> None:
-            await granted(hanging_there := lock(zookeeper_server, "hanging"), 0.5)
-            while not freed.is_set():  # the loop does nothing else
-                time.sleep(0.01)
+            await granted_in_time(hanging_there := lock(zookeeper_server, "hanging"), 0.5)
+            held.set()
+            freed.wait()  # blocks the event loop
             await hanging_there.close()
 
         asyncio.run(hang())
 
     there = asyncio.create_task(asyncio.to_thread(client_of_its_own))
     async with closing(hanging):
-        await asyncio.sleep(0.1)
-        await granted_in_time(hanging, 30)
-        freed.set()
+        try:
+            await eventually_async(held.is_set, "the first grant")
+            await granted_in_time(hanging, 30)
+        finally:
+            freed.set()
         await there
 
 
@@ -139,10 +140,11 @@ async def test_deleted_znode_ends_grant(zookeeper_server: Server) -> None:
 async def test_expired_session_is_replaced(zookeeper_server: Server) -> None:
     async with proxy_to(zookeeper_server.port) as proxy:
         cut_off = ZooKeeperLock(f"127.0.0.1:{proxy.port}", "/own/over", tick_time=0.0, timeout=1.0)
-        async with closing(cut_off):
-            first = await granted(cut_off, 0.5)
+        successor = ZooKeeperLock(zookeeper_server.hosts, "/own/over", tick_time=0.0)
+        async with closing(cut_off, successor):
+            first = await granted_in_time(cut_off, 0.5)
             proxy.cut()
-            await asyncio.sleep(1.0)
+            await successor.release((await granted_in_time(successor, 30)).token)  # so the session has expired
             with pytest.raises(UnavailableError):
                 await cut_off.acquire(0.5)
             proxy.heal()
@@ -155,13 +157,13 @@ async def test_znode_of_previous_session_is_not_reused(zookeeper_server: Server)
     async with proxy_to(zookeeper_server.port) as proxy:
         one = ZooKeeperLock(f"127.0.0.1:{proxy.port}", f"/own/former-{os.getpid()}", tick_time=0.0)
         async with closing(one):
-            first = await granted(one, 1.5)
+            first = await granted_in_time(one, 1.5)
             await asyncio.sleep(1.2)  # pings go on, and so the server counts from later than the client
             proxy.cut()
             await asyncio.sleep(0.5)
             proxy.reset()
             proxy.heal()
-            second = await one.acquire(1.5)
+            second = await answered(lambda: one.acquire(1.5))
             assert second is None or second.token > first.token
             second = await granted_in_time(one, 1.5)
             assert second.token > first.token
@@ -179,13 +181,12 @@ async def test_digest_acl_rejects_other_users(zookeeper_server: Server) -> None:
 
 
 async def test_threads_end_with_the_client(zookeeper_server: Server) -> None:
-    before = threading.active_count()
+    before = set(threading.enumerate())  # Threads of earlier tests may still be ending.
     one = lock(zookeeper_server, "threads")
     await granted(one, 30)
-    assert threading.active_count() > before
+    assert set(threading.enumerate()) - before
     await one.close()
-    while threading.active_count() > before:
-        await asyncio.sleep(0.01)
+    await eventually_async(lambda: set(threading.enumerate()) <= before, "the threads to end")
 
 
 # TLS -----------------------------------------------------------------------------------------------------------------
@@ -220,10 +221,19 @@ async def test_tls_verifies_server_host_name_and_ca(
     files, others = secure.authority.sign("client", "client"), authority(tmp_path, "others").certificate
     monkeypatch.setenv("SSL_CERT_FILE", str(files.authority))
     another, untrusted = (
-        ZooKeeperLock(f"{host}:{secure.other_port}", "/own/meant", timeout=3.0, tls=trusted)
+        ZooKeeperLock(f"{host}:{secure.other_port}", "/own/meant", timeout=0.5, tls=trusted)
         for host, trusted in (("127.0.0.1", files), ("localhost", replace(files, authority=others)))
     )
     async with closing(another, untrusted):
-        said = await asyncio.gather(another.acquire(30), untrusted.acquire(30), return_exceptions=True)
-    assert "IP address mismatch" in str(said[0])
-    assert "certificate verify failed" in str(said[1])
+        reasons = await asyncio.gather(read_refusal(another), read_refusal(untrusted))
+    assert "IP address mismatch" in reasons[0]
+    assert "certificate verify failed" in reasons[1]
+
+
+async def read_refusal(client: ZooKeeperLock) -> str:
+    """Return why the client cannot connect. A call that times out before the handshake has failed gives no reason."""
+    while True:
+        with pytest.raises(UnavailableError) as refusal:
+            await client.acquire(30)
+        if reason := str(refusal.value).partition(": ")[2]:
+            return reason
