@@ -77,8 +77,9 @@ def postgresql_server() -> Iterator[Server]:
         yield server
 
 
-@pytest.fixture(scope="package")
+@pytest.fixture
 def pgbouncer_server(postgresql_server: PostgresServer) -> Iterator[Server]:
+    """One for each test, because PgBouncer before 1.21 can crash if a test ends while it is cancelling a query."""
     with run_pgbouncer(postgresql_server) as server:
         yield server
 
