@@ -55,7 +55,9 @@ class ConsulServer(Server):
         ports = {"http": self.port, "server": self.other_port, "serf_lan": self.gossip, "serf_wan": -1, "dns": -1}
         said = "\n".join(f"{name} = {port}" for name, port in {**ports, "grpc": -1}.items())
         alone = ("-server", "-bootstrap-expect", "1", "-bind", "127.0.0.1", "-data-dir", str(self.folder / "data"))
-        return ["consul", "agent", *alone, "-hcl", f"ports {{\n{said}\n}}"]
+        offline = ("-hcl", "disable_update_check = true")  # By default, the agent contacts its vendor.
+        short_sessions = ("-hcl", 'session_ttl_min = "1s"')
+        return ["consul", "agent", *alone, *offline, *short_sessions, "-hcl", f"ports {{\n{said}\n}}"]
 
     def ready(self) -> bool:
         return str(self.other_port).encode() in send_request(self.port, b"GET /v1/status/leader HTTP/1.0\r\n\r\n")

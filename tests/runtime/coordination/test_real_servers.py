@@ -4,6 +4,7 @@ installed. Elsewhere stand-ins have to do."""
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 import pytest
 
@@ -20,12 +21,12 @@ pytestmark = [
 """A client that gives up on a paused server leaves its TLS connection to the garbage collector."""
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def consul_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     yield from started(ConsulServer, tmp_path_factory.mktemp("consul"))
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def kubernetes_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     yield from started(KubernetesServer, tmp_path_factory.mktemp("kubernetes"))
 
@@ -34,6 +35,6 @@ def kubernetes_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Serv
 def world(request: pytest.FixtureRequest) -> World:
     """In the place of the stand-ins."""
     if request.param == "consul":
-        return worlds.consul(request.getfixturevalue("consul_server"), speed=1)
+        return replace(worlds.consul(request.getfixturevalue("consul_server"), speed=1), short=1)
     server = request.getfixturevalue("kubernetes_server")
     return World("kubernetes", server, server.lock, short=1, long=60)
