@@ -22,6 +22,7 @@ from tests.chaos.leftovers import RUN, mounts_under, namespaces_of, remove_lefto
 from tests.chaos.namespaces import NamespaceError
 from tests.paths import ROOT
 from tests.support.processes import command_lines
+from tests.support.waiting import eventually
 
 COMMAND = (sys.executable, "-m", "tests.chaos")
 PATIENCE = 60.0
@@ -137,8 +138,8 @@ def test_chaos_detects_injected_runtime_bug(tmp_path: Path, mistake: str) -> Non
 @pytest.mark.external("network-tools", "mount")
 def test_interrupted_chaos_run_reports_and_cleans_up(tmp_path: Path, killed: list[subprocess.Popen[str]]) -> None:
     process = started(tmp_path, killed)
-    time.sleep(1.5)
-    assert len(left(process.pid, tmp_path)) > 3
+    eventually(lambda: any(path.stat().st_size for path in tmp_path.glob("*.ndjson")), "a recorded step")
+    eventually(lambda: len(left(process.pid, tmp_path)) > 3, "the nodes and their namespaces")
     process.send_signal(signal.SIGINT)
     said, error = process.communicate(timeout=PATIENCE)
     assert (process.returncode, error) == (0, "")
