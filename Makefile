@@ -84,7 +84,8 @@ tiers: $(DEV) | $(LINKS) ## measure the tests in ARGS, or else the default suite
 
 external: export PATH := $(abspath $(TOOLS)/bin):$(PATH):/usr/sbin:$(lastword $(wildcard /usr/lib/postgresql/*/bin))
 external: export ONELEADER_TEST_SQLITE ?= $(abspath $(TOOLS)/sqlite-3.22/lib/libsqlite3.so.0)
-external: JOBS = 2
+# More than half of these tests' time is spent waiting for leases to expire.
+external: JOBS = 4
 external: tools | $(LINKS) ## install TLC, Rumur, SPIN, Lean, servers, a browser and Ray, and run the tests that need them
 	$(PYTEST) -m external --require-tools --hypothesis-profile thorough
 
