@@ -14,6 +14,8 @@ from tests.tiers.measurements import Measurement
 
 SLOW_SECONDS = 0.5
 """The CPU time from which a test is slow."""
+SLOW_WALL_SECONDS = 5.0
+"""The wall time from which a test is slow although it mostly waits."""
 OPTIONAL_SECONDS = 1.0
 """The CPU time from which a case of a parametrized test runs by default only if it is needed."""
 
@@ -45,7 +47,8 @@ def assign_tiers(measurements: Sequence[Measurement]) -> dict[str, Tier]:
 def _choose_default_tier(measurement: Measurement) -> Tier:
     """`make test` runs a property test with fewer examples than were measured."""
     share = FAST_EXAMPLES / THOROUGH_EXAMPLES if measurement.is_property_test else 1
-    return Tier.SLOW if share * measurement.cpu_seconds >= SLOW_SECONDS else Tier.FAST
+    is_slow = share * measurement.cpu_seconds >= SLOW_SECONDS or share * measurement.wall_seconds >= SLOW_WALL_SECONDS
+    return Tier.SLOW if is_slow else Tier.FAST
 
 
 def _cover_rest(candidates: Sequence[Measurement], covered: int) -> list[Measurement]:

@@ -19,6 +19,7 @@ class Measurement:
     covered: int
     has_passed: bool = True
     is_property_test: bool = False
+    wall_seconds: float = 0.0
 
     @property
     def function(self) -> str:
@@ -51,5 +52,7 @@ def load_measurements(directory: Path, positions: dict[str, int]) -> list[Measur
                 covered = pack_bits(translation[unpack_bits(int(entry["covered"], 16))])
                 cpu_seconds, has_passed = entry["own"] + entry["children"], entry["outcome"] != "failed"
                 is_property_test = "hypothesis" in entry["markers"]
-                measurements.append(Measurement(entry["test"], cpu_seconds, covered, has_passed, is_property_test))
+                measurements.append(
+                    Measurement(entry["test"], cpu_seconds, covered, has_passed, is_property_test, entry["wall"])
+                )
     return measurements

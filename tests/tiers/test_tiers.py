@@ -42,6 +42,7 @@ def test_expensive_case_runs_by_default_only_if_it_is_needed():
         Measurement("redundant[cheaper]", 3.0, 0b0001),
         Measurement("redundant[dearer]", 4.0, 0b0001),
         Measurement("property", 2.0, 0, is_property_test=True),
+        Measurement("waits", 0.1, 0, wall_seconds=9.0),
     ]
     assert assign_tiers(measurements) == {
         "sweep[cheap]": Tier.FAST,
@@ -53,6 +54,7 @@ def test_expensive_case_runs_by_default_only_if_it_is_needed():
         "redundant[cheaper]": Tier.SLOW,
         "redundant[dearer]": Tier.EXHAUSTIVE,
         "property": Tier.FAST,
+        "waits": Tier.SLOW,
     }
 
 
@@ -73,7 +75,7 @@ def test_default_suites_keep_every_location_and_every_function(seed):
 
 
 def test_workers_agree_on_the_bit_of_a_location(tmp_path):
-    entry = {"outcome": "passed", "own": 1, "children": 2, "markers": []}
+    entry = {"outcome": "passed", "own": 1, "children": 2, "wall": 0, "markers": []}
     (tmp_path / "1.jsonl").write_text(json.dumps(entry | {"test": "one", "new": ["a:1", "a:2"], "covered": "2"}))
     (tmp_path / "2.jsonl").write_text(json.dumps(entry | {"test": "two", "new": ["a:2", "a:3"], "covered": "3"}))
     assert load_measurements(tmp_path, {}) == [Measurement("one", 3, 0b010), Measurement("two", 3, 0b110)]
