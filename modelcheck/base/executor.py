@@ -19,7 +19,7 @@ from typing import Any, Literal, TypeVar
 from oneleader.modelcheck.base.ray_cluster import connect_to_cluster
 from oneleader.modelcheck.base.ray_executor import map_on_cluster
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.base.signals import defer_interrupts
+from oneleader.modelcheck.base.signals import defer_interrupts, ignore_ctrl_c
 
 T = TypeVar("T")
 
@@ -127,7 +127,7 @@ def _close_result_writer(executor: ProcessPoolExecutor) -> None:
 
 
 def _start_worker(open_worker: OpenWorker | None) -> None:
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    ignore_ctrl_c()
     signal.signal(signal.SIGTERM, signal.SIG_DFL)  # An inherited handler would act for the parent.
     Thread(target=_exit_with_parent, daemon=True).start()
     if open_worker is not None:

@@ -58,6 +58,16 @@ def intercept_interrupts(on_interrupt: Callable[[], None]) -> Iterator[None]:
             _raise_terminated()
 
 
+def ignore_ctrl_c() -> None:
+    """Ignore SIGINT from now on. It is blocked meanwhile, or else Python could report a race with a traceback."""
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, ())
+    try:
+        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+
 @contextmanager
 def defer_interrupts() -> Iterator[None]:
     """Postpone Ctrl-C and SIGTERM until the end of the block."""

@@ -18,7 +18,7 @@ from typing import NoReturn, TextIO
 from oneleader.build_id import build_id
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled, load_entry, store_entry
 from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext, is_only_thread
-from oneleader.modelcheck.base.signals import defer_interrupts
+from oneleader.modelcheck.base.signals import defer_interrupts, ignore_ctrl_c
 from oneleader.modelcheck.source_check.result import TYPED_FORM, SourceCheck
 from oneleader.spec.protocol import Protocol
 
@@ -105,7 +105,7 @@ def _start_child(protocol: Protocol, run: RunContext) -> Iterator[Callable[[], s
 
 def _run_child(protocol: Protocol, output: TextIO) -> NoReturn:
     try:
-        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        ignore_ctrl_c()
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
         output.write(json.dumps(asdict(_import_comparison()(protocol))) + "\n")
         output.flush()
