@@ -26,7 +26,8 @@ def health(port: int, path: str = "/healthz") -> tuple[int, str]:
         with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=5) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as error:
-        return error.code, error.read().decode()
+        with error:
+            return error.code, error.read().decode()
     except urllib.error.URLError:
         return 0, "nobody answers"
 

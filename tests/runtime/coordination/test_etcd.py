@@ -43,7 +43,8 @@ async def before(server: Server, first: dict[str, Said]) -> AsyncGenerator[int, 
                 with urllib.request.urlopen(request, timeout=PATIENCE) as answer:
                     return Said(answer.status, answer.read())
             except urllib.error.HTTPError as refused:
-                return Said(refused.code, refused.read())
+                with refused:
+                    return Said(refused.code, refused.read())
 
     standin = Before()
     try:
