@@ -11,11 +11,13 @@ from typing import Any
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.proof.certificate import write
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.certificate.write import MANIFEST, save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.verdict_json import proof_to_json
+from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -209,14 +211,20 @@ def test_recheck_rejects_malformed_manifest(change: Callable[[dict[str, Any]], o
         rechecked(certificate)
 
 
-def test_recheck_detects_altered_without_clause(proof: Proof, tmp_path: Path) -> None:
+def test_recheck_detects_altered_without_clause(proof: Proof, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The properties are those of the spec, with the faults that the spec leaves out."""
     stricter = WATCHDOG.replace("none_is_missed without pause", "none_is_missed")
     original, _ = check(Source("watchdog.elect", stricter))
     forged = replace(
         proof, original=original, restricted=tuple(replace(p, original=original) for p in proof.restricted)
     )
-    save_certificate(forged, tmp_path / "forged", "0", DEFAULT_RUN)
+    with pytest.raises(SourceMismatchError):
+        save_certificate(forged, tmp_path / "forged", "0", DEFAULT_RUN)
+    # A forger would skip that comparison with the text.
+    compared = write.check_proof_against_text(proof)
+    with monkeypatch.context() as patch:
+        patch.setattr(write, "check_proof_against_text", lambda _: compared)
+        save_certificate(forged, tmp_path / "forged", "0", DEFAULT_RUN)
     assert not rechecked(tmp_path / "forged").holds
 
 
