@@ -12,7 +12,7 @@ from tests.support.profiles import FAST_EXAMPLES, THOROUGH_EXAMPLES
 from tests.tiers.lists import Tier
 from tests.tiers.measurements import Measurement
 
-SLOW_SECONDS = 0.5
+SLOW_SECONDS = 0.3
 """The CPU time from which a test is slow."""
 SLOW_WALL_SECONDS = 5.0
 """The wall time from which a test is slow although it mostly waits."""
