@@ -44,7 +44,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     kept, dropped = [], []
     for item in items:
         if tier := tiers.get(item.nodeid):
-            item.add_marker(tier)
+            item.add_marker(tier.value)
         (kept if _is_in_suite(item) and _is_in_shard(item) else dropped).append(item)
     config.hook.pytest_deselected(items=dropped)
     items[:] = kept

@@ -75,7 +75,7 @@ def passed(output):
     ("options", "numbers"),
     [
         (["-m", "not slow"], [0, 5, 6, 7, 8, 9]),
-        (["-m", "slow"], [1, 2]),
+        (["-m", "slow", "-n", "1"], [1, 2]),
         (["--exhaustive", "-m", "slow or exhaustive", "-k", "sweep"], [1, 2, 3, 4]),
     ],
     ids=["fast", "slow", "exhaustive"],
