@@ -73,6 +73,7 @@ def test_options_keep_their_types_and_defaults(release, name, command):
 
 
 @pytest.mark.parametrize(("release", "command", "before"), load_recordings("answers.json"))
+@pytest.mark.all_cases
 def test_json_output_keeps_its_status_and_keys(release, command, before, monkeypatch):
     monkeypatch.chdir(release)
     status, text = answer(command)
@@ -95,6 +96,7 @@ def test_upgrade_json_keeps_its_keys_when_a_proof_replaces_the_search(monkeypatc
 
 
 @pytest.mark.parametrize(("release", "name", "keys"), load_recordings("schemas.json"))
+@pytest.mark.all_cases
 def test_schema_keeps_its_keys(release, name, keys):
     schema = json.loads((ROOT / "docs" / name).read_text(encoding="utf-8"))
     assert set(keys) - set(schema_keys(schema)) == set()

@@ -15,6 +15,7 @@ def errata():
 
 
 @pytest.mark.parametrize("name", ["takeover", "ballots", "peek", "passed", "appended"])
+@pytest.mark.all_cases
 def test_certificate_of_a_false_claim_is_rejected(name, errata):
     status, result = recheck(errata / name)
     assert (status, result["open"], result["wrong"][-1]) == (1, [], ERRATA.format(author=AUTHOR))

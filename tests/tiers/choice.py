@@ -33,7 +33,8 @@ def assign_tiers(measurements: Sequence[Measurement]) -> dict[str, Tier]:
     for group in cases.values():
         for case in group:
             # A test that failed may have stopped early, so its coverage is unknown.
-            is_optional = len(group) > 1 and case.cpu_seconds >= OPTIONAL_SECONDS and case.has_passed
+            is_required = len(group) == 1 or "all_cases" in case.markers or not case.has_passed
+            is_optional = not is_required and case.cpu_seconds >= OPTIONAL_SECONDS
             (optional if is_optional else kept).append(case)
     kept += _cover_rest(optional, unite_coverage(kept))
     represented = {measurement.function for measurement in kept}
@@ -46,7 +47,7 @@ def assign_tiers(measurements: Sequence[Measurement]) -> dict[str, Tier]:
 
 def _choose_default_tier(measurement: Measurement) -> Tier:
     """`make test` runs a property test with fewer examples than were measured."""
-    share = FAST_EXAMPLES / THOROUGH_EXAMPLES if measurement.is_property_test else 1
+    share = FAST_EXAMPLES / THOROUGH_EXAMPLES if "hypothesis" in measurement.markers else 1
     is_slow = share * measurement.cpu_seconds >= SLOW_SECONDS or share * measurement.wall_seconds >= SLOW_WALL_SECONDS
     return Tier.SLOW if is_slow else Tier.FAST
 

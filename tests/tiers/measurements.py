@@ -18,7 +18,7 @@ class Measurement:
     cpu_seconds: float
     covered: int
     has_passed: bool = True
-    is_property_test: bool = False
+    markers: frozenset[str] = frozenset()
     wall_seconds: float = 0.0
 
     @property
@@ -51,8 +51,8 @@ def load_measurements(directory: Path, positions: dict[str, int]) -> list[Measur
             if entry["test"] is not None:
                 covered = pack_bits(translation[unpack_bits(int(entry["covered"], 16))])
                 cpu_seconds, has_passed = entry["own"] + entry["children"], entry["outcome"] != "failed"
-                is_property_test = "hypothesis" in entry["markers"]
+                markers = frozenset(entry["markers"])
                 measurements.append(
-                    Measurement(entry["test"], cpu_seconds, covered, has_passed, is_property_test, entry["wall"])
+                    Measurement(entry["test"], cpu_seconds, covered, has_passed, markers, entry["wall"])
                 )
     return measurements

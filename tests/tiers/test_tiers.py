@@ -41,7 +41,8 @@ def test_expensive_case_runs_by_default_only_if_it_is_needed():
         Measurement("alone", 30.0, 0b1000),
         Measurement("redundant[cheaper]", 3.0, 0b0001),
         Measurement("redundant[dearer]", 4.0, 0b0001),
-        Measurement("property", 1.5, 0, is_property_test=True),
+        Measurement("property", 1.5, 0, markers=frozenset({"hypothesis"})),
+        Measurement("sweep[marked]", 2.0, 0, markers=frozenset({"all_cases"})),
         Measurement("waits", 0.1, 0, wall_seconds=9.0),
     ]
     assert assign_tiers(measurements) == {
@@ -54,6 +55,7 @@ def test_expensive_case_runs_by_default_only_if_it_is_needed():
         "redundant[cheaper]": Tier.SLOW,
         "redundant[dearer]": Tier.EXHAUSTIVE,
         "property": Tier.FAST,
+        "sweep[marked]": Tier.SLOW,
         "waits": Tier.SLOW,
     }
 
