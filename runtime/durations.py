@@ -41,6 +41,14 @@ class DurationError(Exception):
     """A duration is malformed, or is inconsistent with another timer."""
 
 
+class TimerConflictError(DurationError):
+    """The timer called `timer` is too long for another one. `problem` describes the conflict."""
+
+    def __init__(self, timer: str, problem: str) -> None:
+        super().__init__(f"timers: {problem}")
+        self.timer, self.problem = timer, problem
+
+
 def parse_duration(text: str) -> float:
     """Convert a duration such as `150 ms`, `16.1s`, `2 min` or `1m30s` to seconds.
 
@@ -118,19 +126,28 @@ def check_leases(kinds: Mapping[str, Process[Any, Any]], timers: Timers) -> None
             continue
         until = timers[process.kind][process.until]
         _require_shorter(until, lease, "a client can still consider itself the leader after another has taken over")
-        for name, timer in timers[process.kind].items():
-            if name in process.counts_from:
-                _require_shorter(timer, lease, "a client can accept a reply after its lease has expired")
-            elif name != process.until and process.counts_from:
-                _require_shorter(timer, until, "a client gives up the lock before it tries to renew it")
+        for name in process.counts_from:
+            _require_shorter(
+                timers[process.kind][name], lease, "a client can accept a reply after its lease has expired"
+            )
+        renewal = _find_fastest_renewal(process, timers[process.kind], process.until, *process.counts_from)
+        if renewal is not None and process.counts_from:
+            _require_shorter(renewal, until, "a client gives up the lock before it tries to renew it")
+
+
+def _find_fastest_renewal(process: Process[Any, Any], timers: Mapping[str, Timer], *measuring: str) -> Timer | None:
+    """Return the shortest timer that renews the lease, which the timers in `measuring` do not."""
+    renewing = (timer for name, timer in timers.items() if name not in (*measuring, *process.other_timers))
+    return min(renewing, key=lambda timer: timer.longest, default=None)
 
 
 def _require_shorter(timer: Timer, limit: Timer, otherwise: str) -> None:
     if timer.longest >= limit.shortest:
         limit_name = limit.name if limit.shortest == limit.longest else f"the shortest {limit.name}"
-        raise DurationError(
-            f"timers: {timer.name} ({format_duration_range(timer.longest)}) must be shorter than {limit_name} "
-            f"({format_duration_range(limit.shortest)}); otherwise {otherwise}"
+        raise TimerConflictError(
+            timer.name,
+            f"{timer.name} ({format_duration_range(timer.longest)}) must be shorter than {limit_name} "
+            f"({format_duration_range(limit.shortest)}); otherwise {otherwise}",
         )
 
 
@@ -148,9 +165,7 @@ def find_timer_warnings(process: Process[Any, Any], timers: Mapping[str, Timer])
     if process.confirmation is None:
         return
     election = timers[process.confirmation.within]
-    for timer in timers.values():
-        if timer is election:
-            continue
+    if (timer := _find_fastest_renewal(process, timers, election.name)) is not None:
         _require_shorter(timer, election, "every leader is replaced before its heartbeat arrives")
         if timer.longest >= election.shortest / 2:
             yield (

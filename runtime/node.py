@@ -226,17 +226,18 @@ class Node:
         return sorted(ring_order, key=self.transport.connected, reverse=True)
 
     def _longest_timeout(self) -> float:
-        """Return the longest duration of any timer, which bounds the election timeout."""
-        return max((timer.longest for timer in self.replica.process.timers.values()), default=0.0)
+        """Return the longest duration of the timers that may time an election."""
+        return max(self._list_timeouts(), default=0.0)
+
+    def _list_timeouts(self) -> list[float]:
+        process = self.replica.process
+        return [timer.longest for name, timer in process.timers.items() if name not in process.other_timers]
 
     def _delay_campaign(self, min_seconds: float = 0.0) -> None:
         """Delay this node's next campaign by at least `min_seconds`, so that other nodes go first."""
         self.replica.rest(max(min_seconds, CAMPAIGN_DELAY_FACTOR * self._longest_timeout()))
         if isinstance(self.transport, CoordinationTransport):
-            timers = self.replica.process.timers.values()
-            self.transport.rest(
-                max(min_seconds, CAMPAIGN_DELAY_FACTOR * min((timer.longest for timer in timers), default=0.0))
-            )
+            self.transport.rest(max(min_seconds, CAMPAIGN_DELAY_FACTOR * min(self._list_timeouts(), default=0.0)))
 
     def status(self) -> Status:
         """Return a snapshot of this node's state, connections and message counts."""

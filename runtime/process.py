@@ -179,6 +179,8 @@ class Process(Generic[StateT, MessageT]):
     """The variables that are configured constants. `initial` leaves placeholders in them for `bind_given`."""
     rejoining: Rejoining | None = None
     """How a node rebuilds its durable state. None if the spec does not meet the assumptions of rejoining."""
+    other_timers: tuple[str, ...] = ()
+    """The timers that neither measure nor renew the leader's lease, and may therefore have any duration."""
 
     @property
     def spec(self) -> tuple[str, ...]:

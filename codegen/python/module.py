@@ -42,6 +42,7 @@ from oneleader.spec.identity import spec_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.protocol import Variable as DeclaredVariable
+from oneleader.spec.renewal import find_other_timers
 from oneleader.spec.traversal import find_nodes, list_bodies, walk_with_callees
 from oneleader.spec.types import EnumType, MapType, NatType, ProcessType, SetType
 
@@ -329,6 +330,7 @@ def _build_leadership(protocol: Protocol, kind: ir.ProcessKind, names: Names) ->
         token=translate_expression(leader.token, names, OR),
         until=leader.until,
         counts_from=tuple(sorted(counted)),
+        other_timers=find_other_timers(protocol, kind.name),
         confirmation=confirmation,
     )
 

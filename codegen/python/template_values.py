@@ -82,6 +82,7 @@ class LeaderCondition:
     token: str
     until: str | None
     counts_from: tuple[str, ...]
+    other_timers: tuple[str, ...]
     confirmation: Confirmation | None
 
 

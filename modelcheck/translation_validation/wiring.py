@@ -12,6 +12,7 @@ from oneleader.spec.identity import spec_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Read, Reset, Variable
+from oneleader.spec.renewal import find_other_timers
 from oneleader.spec.traversal import find_nodes, list_bodies
 
 
@@ -216,6 +217,8 @@ def _build_description(protocol: Protocol, kind: ProcessKind, names: Names) -> d
         resets = (part for body in list_bodies(protocol, kind.name) for part in find_nodes(body, Reset))
         if counted := {reset.since for reset in resets if reset.timer == leader.until and reset.since is not None}:
             expected["counts_from"] = repr(tuple(sorted(counted)))
+    if other_timers := find_other_timers(protocol, kind.name):
+        expected["other_timers"] = repr(other_timers)
     if protocol.timed:
         expected["timed"] = "True"
     if any(
