@@ -11,6 +11,7 @@ from typing import Annotated, Any
 
 import msgspec
 
+from oneleader.runtime.actions import select_actions
 from oneleader.runtime.config_error import ConfigError as ConfigError
 from oneleader.runtime.config_sources import ConfigSource, copy_mapping, read_environment, read_toml
 from oneleader.runtime.coordination import SERVICE
@@ -27,6 +28,7 @@ from oneleader.runtime.durations import (
 from oneleader.runtime.given import GivenValue, GivenValues, bind_given, parse_given
 from oneleader.runtime.lease.terms import LeaseTerms, parse_lease_terms
 from oneleader.runtime.member_names import HostName, find_own_name, name_addresses, number_members, parse_name
+from oneleader.runtime.old_constants import split_old_constants
 from oneleader.runtime.process import Name, Process, Timer
 from oneleader.runtime.sole_member import warn_about_sole_member
 from oneleader.runtime.storage import CONFIGURED_WITH, FOUNDED_BY
@@ -113,6 +115,8 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
     """A number that every later fencing token exceeds, for starting over after too many disks were lost."""
     previous_spec: str | None = None
     """The hash of the spec text that wrote the state file, for a file from a release that did not record it."""
+    actions: tuple[str, ...] = ()
+    """The actions of the spec that the node runs whenever their guards are true. The application may run the others."""
 
 
 KEYS = tuple(field.encode_name for field in msgspec.structs.fields(Config))
@@ -143,6 +147,10 @@ class Settings(msgspec.Struct, frozen=True):
     given: GivenValues = {}
     lease_terms: LeaseTerms | None = None
     """The terms of the lease layer. None if the node does not confirm its leadership with a quorum."""
+    actions: tuple[str, ...] = ()
+    """The configured actions that belong to this node's process type."""
+    old_given: GivenValues = {}
+    """The constants of the spec that this one replaces, as far as the configuration has them."""
 
     @property
     def everyone(self) -> dict[str, frozenset[int]]:
@@ -161,9 +169,14 @@ class Settings(msgspec.Struct, frozen=True):
         any of them belong to different clusters.
         """
         if not self.founders:
-            return self.config.cluster + _describe_members(self)
+            return self.config.cluster + _describe_members(self, self.given)
         founder_names = ", ".join(str(Name(self.me.kind, number)) for number in sorted(self.founders))
         return f"{self.config.cluster}{FOUNDED_BY}{founder_names}"
+
+    @property
+    def old_cluster(self) -> str:
+        """The cluster's identity under the spec that this one replaces, which may have other constants."""
+        return self.cluster if self.founders else self.config.cluster + _describe_members(self, self.old_given)
 
     @property
     def peers(self) -> tuple[Name, ...]:
@@ -173,8 +186,8 @@ class Settings(msgspec.Struct, frozen=True):
         return tuple(name for name in self.addresses if name != self.me)
 
 
-def _describe_members(settings: Settings) -> str:
-    parts = [f"{constant} {' '.join(map(str, values.values()))}" for constant, values in settings.given.items()]
+def _describe_members(settings: Settings, given: GivenValues) -> str:
+    parts = [f"{constant} {' '.join(map(str, values.values()))}" for constant, values in given.items()]
     if isinstance(settings.me, HostName):
         parts.insert(0, f"members {' '.join(map(str, sorted(settings.addresses)))}")
     text = " and ".join(parts)
@@ -325,8 +338,9 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
             f"previous-spec: invalid hash {config.previous_spec!r}; expected the 12 hexadecimal digits that the "
             "previous package prints after `spec` for --version"
         )
+    actions = select_actions(config.actions, me.kind, kinds.values())
     if config.coordination is not None:
-        return _validate_client_config(config, config.coordination, me, kinds)
+        return msgspec.structs.replace(_validate_client_config(config, config.coordination, me, kinds), actions=actions)
     if config.lock is not None:
         raise ConfigError(
             "lock: it names a lock of the service in `coordination`, which is not set. To grant locks from this node, "
@@ -374,11 +388,29 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     longest = _parse_longest_lease(config)
     if founders:
         sizes[me.kind] = 1 + max(*founders, *(name.number for name in addresses if name.kind == me.kind))
-    given = parse_given(config.given, names, kinds)
+    tables, old_given = split_old_constants(config.given, names, kinds)
+    given = parse_given(tables, names, kinds)
     settings = Settings(config, me, addresses, listen, sizes, own_timers, (), lease, longest, founders, given)
     warnings += warn_about_sole_member(bind_given(kinds[me.kind], given, me), settings.everyone)
     lease_terms = _parse_lease_terms(config, kinds[me.kind], own_timers, kinds)
-    return msgspec.structs.replace(settings, warnings=tuple(warnings), lease_terms=lease_terms)
+    return msgspec.structs.replace(
+        settings, warnings=tuple(warnings), lease_terms=lease_terms, actions=actions, old_given=old_given
+    )
+
+
+def check_defaults(kinds: Mapping[str, Process[Any, Any]]) -> list[str]:
+    """Run the checks of `settings_of` that depend only on the spec, and return their warnings.
+
+    Raises:
+        TimerConflictError: One of the spec's timers is too long for another.
+        ConfigError: No promise is long enough for the spec's election timeout.
+    """
+    timers = resolve_timers({}, kinds)
+    check_leases(kinds, timers)
+    for process in kinds.values():
+        if process.confirmation is not None:
+            parse_lease_terms(process.timers[process.confirmation.within].shortest, None, None)
+    return [warning for process in kinds.values() for warning in find_timer_warnings(process, process.timers)]
 
 
 def _parse_lease_terms(

@@ -102,7 +102,7 @@ def read_environment(keys: Collection[str]) -> tuple[dict[str, Any], list[str]]:
 
 
 def _parse_value(key: str, text: str) -> object:
-    if key in ("members", "founders", "wanted-members"):
+    if key in ("members", "founders", "wanted-members", "actions"):
         return _split(text)
     if key == "tokens-above" and re.fullmatch("[0-9]{1,20}", text):
         return int(text)

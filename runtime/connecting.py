@@ -67,7 +67,7 @@ def create_tcp_transport(
         me,
         settings.listen,
         peers,
-        predecessor,
+        predecessor and replace(predecessor, cluster=settings.old_cluster),
         understood,
         settings.cluster,
     )

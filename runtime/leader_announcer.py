@@ -5,10 +5,12 @@ from __future__ import annotations
 import logging
 import time
 from asyncio import AbstractEventLoop
+from collections.abc import Iterable
 from dataclasses import replace
 
 import msgspec
 
+from oneleader.runtime.actions import advise_on_actions, describe_requests
 from oneleader.runtime.config import Settings
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.leaders import Leader, Leaders
@@ -108,12 +110,25 @@ class LeaderAnnouncer:
         """Describe what may be keeping the nodes from electing a leader."""
         assert isinstance(self._transport, TcpTransport)
         troubles = {peer: self._transport.trouble(peer) for peer in self._settings.peers}
-        if problems := [f"{peer}: {trouble}" for peer, trouble in troubles.items() if trouble is not None]:
+        problems = [f"{peer}: {trouble}" for peer, trouble in troubles.items() if trouble is not None]
+        if actions := self._find_unrequested(self._replica.process.actions):
+            problems.append(
+                f"nothing runs {describe_requests('action', actions)}, which this node could take now: "
+                f"{advise_on_actions(actions)}"
+            )
+        if problems:
             return "; ".join(problems)
-        return (
+        advice = (
             "this node is connected to all of its peers; check that they can reach each other and use the same timers, "
             "and look for `failure` and `rejoining` in their /status"
         )
+        if inputs := self._find_unrequested(self._replica.process.inputs):
+            advice += f". The election may also need {describe_requests('input', inputs)}, which nothing has called"
+        return advice
+
+    def _find_unrequested(self, names: Iterable[str]) -> list[str]:
+        """Return the given actions or inputs that are enabled, but that nothing has ever asked for."""
+        return [name for name in names if name not in self._replica.requested and self._replica.is_enabled(name)]
 
     def _send_note(self, note: msgspec.Struct) -> None:
         if isinstance(self._transport, TcpTransport):

@@ -18,6 +18,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from oneleader.runtime.actions import describe_requests
 from oneleader.runtime.arguments import (
     asks_for_certificates,
     asks_for_members,
@@ -83,6 +84,12 @@ def main(processes: Mapping[str, Process[Any, Any]], arguments: list[str] | None
     except ConfigError as problem:
         print(f"{name}: {problem}", file=sys.stderr)
         return BAD_CONFIG
+    if idle := [action for action in processes[settings.me.kind].actions if action not in settings.actions]:
+        log.warning(
+            "%s never runs %s; if the election needs an action, list it in the setting `actions`",
+            settings.me,
+            describe_requests("action", idle),
+        )
     if options.check:
         for warning in settings.warnings:
             log.warning("%s", warning)

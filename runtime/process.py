@@ -110,6 +110,8 @@ class Predecessor:
     """Converts a `kept_type` value to the durable variables of the replacing process."""
     founded_anew: bool = False
     """Whether its fixed members become the initial members of a cluster with dynamic membership."""
+    constants: tuple[str, ...] = ()
+    """The `given` constants of its process. `at_first` leaves placeholders in them for `bind_old_constants`."""
 
 
 @dataclass(frozen=True)

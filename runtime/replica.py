@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, assert_never
 
 import msgspec
 
+from oneleader.runtime.actions import ActionRunner, is_enabled
 from oneleader.runtime.clock import CLOCK_TOLERANCE_SECONDS, Clock
 from oneleader.runtime.confirmation import NEVER, AcknowledgementLog
 from oneleader.runtime.counters import Counts
@@ -80,6 +81,8 @@ class World:
     """The environment of the lease layer, or None to run without that layer."""
     late: Callable[[float], None] = lambda _: None
     """Receives the seconds by which the loop delayed a timer."""
+    actions: tuple[str, ...] = ()
+    """The actions that the process runs by itself whenever they are enabled."""
 
 
 class Replica:
@@ -96,6 +99,11 @@ class Replica:
         self._fields = fields_of(process)
         self._timers = Timers(process.timers, world.loop, world.random, self._on_timeout, world.late)
         self._failover = FastFailover(process, me, everyone, self._timers, self._timeout_writes_disk)
+        self._actions = ActionRunner(
+            world.actions, process, world.loop, world.random, self.is_enabled, self._run_action
+        )
+        self.requested: set[str] = set(world.actions)
+        """The inputs and actions that something has asked for since the process started, or that it runs by itself."""
         self._next_number = world.random.getrandbits(62)
         self._token: int | None = None
         self.turned: tuple[str, str, Name | None] = ("start", "", None)
@@ -258,6 +266,7 @@ class Replica:
         """
         if not self._accepts_arguments(name, arguments):
             raise ValueError(f"invalid arguments for {name}: {arguments}")
+        self.requested.add(name)
         if self.failure is not None or self.is_suspended:
             return False
         function = self.process.inputs.get(name) or self.process.actions[name]
@@ -270,6 +279,14 @@ class Replica:
             return False
         self._take_step(name, "", self._now(), lambda: step, arguments=arguments)
         return self.failure is None
+
+    def is_enabled(self, name: str) -> bool:
+        """Return whether the guard of an action, or of an input with some arguments, is true."""
+        return is_enabled(self.process, self.me, self.everyone, self.state, name)
+
+    def _run_action(self, name: str) -> None:
+        if not self.away:  # The step might wait for a disk that does not respond.
+            self.ask(name)
 
     def _may_change_members(self, after: Any) -> bool:
         """Return False if a step to `after` changes a leader's members without a lease from the old and the new ones.
@@ -365,6 +382,7 @@ class Replica:
     def close(self) -> None:
         """Stop permanently, so that no further step is taken. The store and the lease layer stay open."""
         self._timers.close()
+        self._actions.close()
         if self.failure is None:
             self.failure = ClosedError()
         self._token = None
@@ -463,6 +481,7 @@ class Replica:
                 event, name, self._step_count, sender, letter, arguments, before, after, tuple(sent), now, first
             )
             self._world.record(took)
+        self._actions.record_step(event)
         has_new_members = self._changes_members(before, after)
         if token is not None and self.lease is not None:
             if has_new_members:
@@ -585,6 +604,7 @@ class Replica:
             return
         log.critical("%s has stopped permanently: %s", Name(self.process.kind, self.me), problem)
         self._timers.close()
+        self._actions.close()
         self.failure = problem
         try:
             self._set_token(None)

@@ -7,6 +7,7 @@ import os
 import tempfile
 import time
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -16,6 +17,7 @@ import msgspec
 from oneleader.runtime import membership, peer_registry, rollback_detection
 from oneleader.runtime.config import Settings
 from oneleader.runtime.lease import layer, mode
+from oneleader.runtime.old_constants import bind_old_constants
 from oneleader.runtime.process import Process
 from oneleader.runtime.recovery_advice import KEEP_FILE
 from oneleader.runtime.state_migration import describe_predecessor_state
@@ -48,7 +50,13 @@ def open_state(settings: Settings, process: Process[Any, Any], path: Path, *, lo
     me = settings.me
     sizes = {**settings.sizes, me.kind: len(settings.founders)} if settings.founders else settings.sizes
     identity = Identity(process.protocol, process.spec, settings.cluster, sizes, me)
-    predecessor = describe_predecessor_state(process, identity, me, settings.everyone, log_takeover=log_takeover)
+    predecessor = describe_predecessor_state(
+        bind_old_constants(process, settings.old_given, me),
+        replace(identity, cluster=settings.old_cluster),
+        me,
+        settings.everyone,
+        log_takeover=log_takeover,
+    )
     initial_fields = peer_registry.create_initial_fields() | mode.create_initial_fields()
     after_loss = initial_fields | rollback_detection.mark_outdated(me) if can_rejoin(settings, process) else None
     previous_spec = settings.config.previous_spec

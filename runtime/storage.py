@@ -261,6 +261,8 @@ class Storage:
                 fields = dict(inherited.taken(fields))
             elif inherited is not None and _find_mismatches(inherited.identity, stored_identity) == ["size"]:
                 _check_identity(path, inherited.identity, stored_identity, inherited.other_size)
+            elif inherited is not None and _has_other_constants(inherited.identity, identity, stored_identity):
+                _check_identity(path, inherited.identity, stored_identity)
             else:
                 _check_identity(path, identity, stored_identity)
             if not _find_mismatches(identity, stored_identity) and stored_identity["spec"] not in identity.spec:
@@ -531,6 +533,12 @@ def _find_mismatches(identity: Identity, stored: Mapping[str, str]) -> list[str]
     names = [name for name in expected if stored.get(name) != expected[name]]
     stored_specs = {stored.get("spec"), *stored.get(ALIASES, "").split()}
     return [name for name in names if name != "spec" or stored_specs.isdisjoint(identity.spec)]
+
+
+def _has_other_constants(old: Identity, new: Identity, stored: Mapping[str, str]) -> bool:
+    """Return whether a file is the predecessor's, but was written with other host names or `given` constants."""
+    has_constants = CONFIGURED_WITH in old.cluster + stored.get("cluster", "")
+    return has_constants and _find_mismatches(old, stored) == ["cluster"] and bool(_find_mismatches(new, stored))
 
 
 def _add_text_hash(

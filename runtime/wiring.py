@@ -105,6 +105,7 @@ class Wiring:
             self._find_connected_peers,
             lease,
             lambda seconds: self.node.stalls.record_delay(seconds),
+            settings.actions,
         )
         self.replica = Replica(tuned, me.number, everyone, world)
         self.rejoiner: Rejoiner | None = None

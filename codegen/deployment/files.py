@@ -13,7 +13,7 @@ from oneleader.codegen.python.wheel import Wheel
 from oneleader.codegen.templates import create_environment
 from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import GivenConstraint, Protocol, Variable
+from oneleader.spec.protocol import GivenConstraint, OnAction, Protocol, Variable
 from oneleader.spec.types import BoolType, EnumType, IntType, kind_of
 
 DEFAULT_REPLICAS = 3
@@ -67,6 +67,8 @@ class Deployment:
     """The list of initial members as text, or an empty string if membership is fixed."""
     given: tuple[str, ...]
     """A line of TOML with example values for each `given` constant."""
+    actions: str
+    """The list of the spec's actions as text, or an empty string if it has none."""
     port: int = PORT
     http_port: int = HTTP_PORT
 
@@ -90,7 +92,10 @@ def render_deployment(protocol: Protocol, wheel: Wheel) -> tuple[Module, ...]:
     founders = f"[{', '.join(names)}]" if names else ""
     me = f"{groups[0].kind}1"
     given = _format_given(protocol, groups)
-    context = vars(Deployment(app, wheel.name, wheel.package, groups, me, tuple(timers), founders, given))
+    events = (handler.event for handler in protocol.handlers)
+    spontaneous = list(dict.fromkeys(event.name for event in events if isinstance(event, OnAction)))
+    actions = json.dumps(spontaneous) if spontaneous else ""
+    context = vars(Deployment(app, wheel.name, wheel.package, groups, me, tuple(timers), founders, given, actions))
     return tuple(
         Module(name.format(app=app), TEMPLATES.get_template(template).render(context))
         for name, template in FILES.items()

@@ -12,6 +12,7 @@ from oneleader.runtime.config import FOUNDERS
 from oneleader.runtime.given import GivenValues, bind_given
 from oneleader.runtime.lease.layer import LeaseWorld
 from oneleader.runtime.lease.terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
+from oneleader.runtime.old_constants import bind_old_constants
 from oneleader.runtime.peer_registry import Promises
 from oneleader.runtime.process import Everyone, Name, Process, Timer
 from oneleader.runtime.replica import Replica, Took, World
@@ -94,6 +95,8 @@ class Cluster:
     seen: Callable[[Name, Took], None] | None = None
     lease: LeaseSettings | None = None
     """None if leaders act without grants."""
+    actions: tuple[str, ...] = ()
+    """The actions that each process that has them runs by itself."""
 
     @cached_property
     def block_log(self) -> BlockLog:
@@ -145,6 +148,7 @@ class Cluster:
             failed,
             record=None if seen is None else lambda took: seen(name, took),
             lease=lease,
+            actions=tuple(action for action in self.actions if action in process.actions),
         )
         replica = member.replica = Replica(process, name.number, self.everyone, world)
         if self.lease is not None and self.lease.runs_blocks and process.confirmation is not None:
@@ -273,6 +277,7 @@ def cluster_of(
     others: Mapping[str, Process[Any, Any]] | None = None,
     lease: LeaseSettings | None = None,
     given: GivenValues | None = None,
+    actions: tuple[str, ...] = (),
 ) -> Cluster:
     """Build a simulated cluster.
 
@@ -290,7 +295,8 @@ def cluster_of(
         founders: With dynamic membership, how many of the first processes are initial members. By default, all are.
         others: The process types to run after a change of spec.
         lease: The settings of the lease layer. By default, leaders act without it.
-        given: The values of the spec's `given` constants, if it has any.
+        given: The values of the spec's `given` constants, and those of the other spec.
+        actions: The actions that the processes run whenever their guards are true.
     """
     random = Random(seed)
     loop = VirtualLoop()
@@ -300,20 +306,21 @@ def cluster_of(
         if process.founders is not None:
             everyone[FOUNDERS] = everyone[kind] if founders is None else frozenset(range(founders))
 
-    def with_timers(process: Process[Any, Any]) -> Process[Any, Any]:
+    def configure(process: Process[Any, Any], me: Name) -> Process[Any, Any]:
+        if given is not None:
+            process = bind_old_constants(bind_given(process, given, me), given, me)
         overrides = {name: Timer(name, *times) for name, times in (timers or {}).items() if name in process.timers}
         return replace(process, timers={**process.timers, **overrides})
 
     members = {}
     for kind, process in processes.items():
-        other = None if others is None else with_timers(others[kind])
         for number in range(sizes[kind]):
             name = Name(kind, number)
             own = Random(random.getrandbits(64))
             disk = Disk(loop.time, lambda own=own: latency(own), lies=lies)  # type: ignore[misc]
-            configured = with_timers(process if given is None else bind_given(process, given, name))
-            members[name] = Member(name, configured, disk, ProcessLoop(loop, rates(own)), other=other)
-    cluster = Cluster(seed, loop, network, members, everyone, seen=seen, lease=lease)
+            other = None if others is None else configure(others[kind], name)
+            members[name] = Member(name, configure(process, name), disk, ProcessLoop(loop, rates(own)), other=other)
+    cluster = Cluster(seed, loop, network, members, everyone, seen=seen, lease=lease, actions=actions)
     if started:
         cluster.start_all()
     return cluster
