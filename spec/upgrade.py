@@ -41,8 +41,8 @@ class SpecChange:
 
     Attributes:
         kept: The durable variables that both specs have.
-        begun: The durable variables that only the new spec has.
-        forgotten: The durable variables that only the old spec has.
+        begun: The durable variables that only the new spec has, apart from constants.
+        forgotten: The durable variables that only the old spec has, apart from constants.
         of_old: The messages that only the old spec has.
         of_new: The messages that only the new spec has.
         values: Initializers for variables that are added by the upgrade or by a rollback. Other added variables take
@@ -94,8 +94,8 @@ def compare_for_upgrade(
         old,
         new,
         tuple(variable for variable in after if variable in before),
-        tuple(variable for variable in after if variable not in before),
-        tuple(variable for variable in before if variable not in after),
+        tuple(variable for variable in after if variable not in before and variable not in find_constants(new)),
+        tuple(variable for variable in before if variable not in after and variable not in find_constants(old)),
         tuple(message.name for message in old.messages if message.name not in new_messages),
         tuple(message.name for message in new.messages if message.name not in old_messages),
         values,
@@ -108,7 +108,8 @@ def parse_initializers(texts: Iterable[str], old: Protocol, new: Protocol) -> tu
     Raises:
         SpecError: An initializer is malformed, names another variable, or reads state that is not durable.
     """
-    unshared = {name for _, name in map_durable_parts(old).keys() ^ map_durable_parts(new).keys()}
+    places = map_durable_parts(old).keys() ^ map_durable_parts(new).keys()
+    unshared = {name for _, name in places - find_constants(old) - find_constants(new)}
     initializers = []
     for text in texts:
         name, _, value = (part.strip() for part in text.partition("="))
@@ -128,6 +129,11 @@ def parse_initializers(texts: Iterable[str], old: Protocol, new: Protocol) -> tu
             raise SpecError(source, (Diagnostic("E0201", message, span, "expected only durable variables"),))
         initializers.append(Initializer(name, value, with_value.body))
     return tuple(initializers)
+
+
+def find_constants(protocol: Protocol) -> set[Place]:
+    """Return the `given` constants of a spec."""
+    return {(kind.name, variable.name) for kind in protocol.kinds for variable in kind.variables if variable.given}
 
 
 def _find_volatile_names(protocol: Protocol) -> set[str]:
@@ -260,6 +266,8 @@ def _find_state_incompatibilities(old: Protocol, new: Protocol) -> Iterator[str]
     if old.leader is None or new.leader is None or old.leader.kind != new.leader.kind:
         yield "the leaders cannot be compared; both specs need a `leader` declaration for the same process type"
     parts = map_durable_parts(old)
+    for _, name in sorted((find_constants(old) ^ find_constants(new)) & parts.keys() & map_durable_parts(new).keys()):
+        yield f"`{name}` is a `given` constant in one spec and a durable variable in the other; rename one of them"
     for place, new_parts in map_durable_parts(new).items():
         if parts.get(place, new_parts) != new_parts:
             yield f"the durable variable `{place[1]}` has different fields in the new spec; rename it there"

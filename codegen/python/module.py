@@ -95,10 +95,9 @@ def generate_modules(
             )
         for choice in handler.choices:
             raise UnsupportedConstructError(f"nondeterministic choices (line {choice.span.line})")
-    if (constant := find_given_constant(protocol)) is not None and (follows or find_founder_variables(protocol)):
-        feature = "--upgrades" if follows else "`founders`"
+    if (constant := find_given_constant(protocol)) is not None and find_founder_variables(protocol):
         raise UnsupportedConstructError(
-            f"`given` constants together with {feature} (`{constant.name}`, line {constant.span.line})"
+            f"`given` constants together with `founders` (`{constant.name}`, line {constant.span.line})"
         )
     enums = enum_names(protocol)
     messages = TEMPLATES.get_template("messages.py.j2").render(vars(build_messages_module(protocol, enums)))

@@ -19,7 +19,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.traversal import contains_node
 from oneleader.spec.typecheck import check
 from oneleader.spec.types import EnumType, MapType
-from oneleader.spec.upgrade import SpecChange, is_founded_anew, map_durable_parts
+from oneleader.spec.upgrade import SpecChange, find_constants, is_founded_anew, map_durable_parts
 
 FILE = "predecessor.py"
 
@@ -34,6 +34,7 @@ class StateMigration:
     """The process type."""
     durable: tuple[Variable, ...]
     taken: Mapping[str, str]
+    constants: tuple[str, ...]
 
 
 def generate_predecessor_module(change: SpecChange, runtime: str, *, side_by_side: bool) -> Module:
@@ -42,8 +43,8 @@ def generate_predecessor_module(change: SpecChange, runtime: str, *, side_by_sid
     Raise `UnsupportedConstructError` if the migration is unsupported.
     """
     old, new = change.old, change.new
-    if (constant := find_given_constant(old)) is not None:
-        raise UnsupportedConstructError(f"--upgrades from a spec with `given` constants (`{constant.name}`)")
+    if is_founded_anew(change) and (constant := find_given_constant(old)) is not None:
+        raise UnsupportedConstructError(f"--upgrades from `given` constants (`{constant.name}`) to `founders`")
     specs = " and ".join(dict.fromkeys(map(source_name, (old, new))))
     text = TEMPLATES.get_template(f"{FILE}.j2").render(
         old=old.name,
@@ -72,9 +73,9 @@ def _build_migration(change: SpecChange, kind: ProcessKind) -> StateMigration:
             durable.append(
                 Variable(attribute_name(variable.name), format_annotation(type_, _format_literal_type), initial)
             )
-    return StateMigration(
-        f"{to_camel_case(kind.name)}Before", kind.name, tuple(durable), dict(_migrate_variables(change, kind))
-    )
+    constants = tuple(attribute_name(variable.name) for variable in kind.variables if variable.given is not None)
+    taken = dict(_migrate_variables(change, kind))
+    return StateMigration(f"{to_camel_case(kind.name)}Before", kind.name, tuple(durable), taken, constants)
 
 
 def _format_literal_type(type_: EnumType) -> str:
@@ -91,6 +92,8 @@ def _migrate_variables(change: SpecChange, kind: ProcessKind) -> Iterator[tuple[
     for place, parts in map_durable_parts(change.new).items():
         owner, variable = place
         if owner != kind.name or (variable not in expressions and place not in change.kept):
+            continue
+        if place in find_constants(change.new):  # The configuration supplies its value.
             continue
         for name in parts:
             if place in change.kept:

@@ -15,7 +15,13 @@ from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_vio
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD
 from oneleader.modelcheck.upgrades.timing import describe_timing
 from oneleader.spec.identity import identity
-from oneleader.spec.upgrade import SpecChange, find_confirmation_change, find_missing_confirmation, is_founded_anew
+from oneleader.spec.upgrade import (
+    SpecChange,
+    find_confirmation_change,
+    find_constants,
+    find_missing_confirmation,
+    is_founded_anew,
+)
 
 
 def report(upgrade: Upgrade, old: str, new: str) -> Iterator[str | Trace]:
@@ -82,6 +88,7 @@ def _describe_full_restart(upgrade: Upgrade, old: str, new: str) -> Iterator[str
     ):
         yield f"  {_suggest_begin(names[0])}"
     yield f"  {_describe_durable_state(succession)}"
+    yield from (f"  {line}" for line in describe_constants(succession))
     yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
     yield from describe_timing(upgrade.rolling.mixed.succession, old, new, checks_rollback=upgrade.back is not None)
     yield from (f"  {line}" for line in _describe_scenario("full-cluster restart", upgrade.rolling))
@@ -180,9 +187,19 @@ def _describe_durable_state(succession: SpecChange) -> str:
     return f"durable state: an upgraded node {'; '.join(parts)}"
 
 
+def describe_constants(change: SpecChange) -> Iterator[str]:
+    """Yield what an operator has to do about the `given` constants that only one of the specs has."""
+    old, new = ({name for _, name in find_constants(spec)} for spec in (change.old, change.new))
+    for name in sorted(new - old):
+        yield f"add [given.{name}] to the configuration of each node when you upgrade it"
+    for name in sorted(old - new):
+        yield f"keep [given.{name}] in the configuration until all nodes are upgraded"
+
+
 def _describe_compatibility(succession: SpecChange, old: str, new: str) -> Iterator[str]:
     """Describe how the upgrade affects durable state, messages and timers."""
     yield _describe_durable_state(succession)
+    yield from describe_constants(succession)
     for names, own, other in ((succession.of_new, new, old), (succession.of_old, old, new)):
         if names:
             yield f"messages that only {own} sends ({other} nodes ignore them): {', '.join(names)}"

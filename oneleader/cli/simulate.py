@@ -141,7 +141,7 @@ def build_world(protocol: Protocol, request: SimulateOptions, both: MixedCluster
         sizes, founders = (sizes[0] + SPARE_NODES,), sizes[0]
     every, lasting, asks = (time for time, _ in times)
     world = World(sizes, request.seconds, faults, every, lasting, asks, link, store, request.drift, timers, founders)
-    return replace(world, cleanup=cleanup[0], given=parse_given_values(protocol, sizes, request.given))
+    return replace(world, cleanup=cleanup[0], given=parse_given_values(effective, sizes, request.given))
 
 
 def _parse_faults(protocol: Protocol, words: str | None, sizes: tuple[int, ...], *, upgrades: bool) -> tuple[str, ...]:

@@ -11,7 +11,7 @@ of their spec's source text, send only that, and reject any other. They are sent
 A node whose spec may run alongside a predecessor (`ProtocolIdentity`) is at first rejected by the predecessor's nodes,
 which do not know the new spec. It then presents itself as running the predecessor, which was verified to be safe, and
 gives its real spec in `runs`. A node therefore also accepts a peer that declares itself compatible with the node's
-spec.
+spec. The cluster's identity includes the spec's `given` constants, so it changes with the spec that a node presents.
 
 This module contains only values and pure functions, and no input makes them raise.
 """
@@ -83,6 +83,8 @@ class ProtocolIdentity:
 
     protocol: str
     spec: tuple[str, ...]
+    cluster: str = ""
+    """The cluster's identity under this spec, which includes its `given` constants. By default, `Terms.cluster`."""
 
 
 @dataclass(frozen=True)
@@ -209,7 +211,7 @@ def _encode_hello(terms: Terms, to: Name, called: ProtocolIdentity, source_hash:
     me, you = _pair(terms.me), _pair(to)
     hello = _Hello(
         WIRE_VERSION,
-        terms.cluster,
+        called.cluster or terms.cluster,
         called.protocol,
         source_hash,
         me,
@@ -235,10 +237,14 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
     claimed = next((peer for peer in terms.peers if peer == sender), None)  # The peer may have a host name.
     # Both sides log the detail of a refusal, so it names the nodes instead of saying "this node".
     other = str(claimed or handshake.dialled or "the connecting node")
-    if hello.cluster != terms.cluster:
-        detail = f"{other} is in cluster {_quote(hello.cluster)}, but {terms.me} is in {_quote(terms.cluster)}"
-        return _refuse(Reason.CLUSTER, detail, claimed)
     beside = terms.beside is not None and _runs_spec(hello, terms.beside)
+    cluster = terms.cluster
+    # A peer that really runs this node's spec must agree on all of its constants, however it presents itself.
+    if beside and terms.beside is not None and not _claims_spec(hello, terms.own):
+        cluster = terms.beside.cluster or cluster
+    if hello.cluster != cluster:
+        detail = f"{other} is in cluster {_quote(hello.cluster)}, but {terms.me} is in {_quote(cluster)}"
+        return _refuse(Reason.CLUSTER, detail, claimed)
     if not beside and not _runs_spec(hello, terms.own) and not _claims_spec(hello, terms.own):
         return _refuse_other_spec(terms, hello, other, claimed)
     if claimed is None:

@@ -332,6 +332,8 @@ class TcpTransport:
         counters = self._stats.refused_by_peer if refusal.by_peer else self._stats.refused
         counters[refusal.reason] += 1
         spec_reasons = {Reason.SPEC} if self._terms.beside is None else {Reason.SPEC, Reason.PROTOCOL}
+        if self._terms.beside is not None and self._terms.beside.cluster not in ("", self._terms.cluster):
+            spec_reasons.add(Reason.CLUSTER)
         if dialled is not None and refusal.by_peer and refusal.reason in spec_reasons:
             self._spec_refused[dialled] += 1
             if self._spec_refused[dialled] < len(self._terms.ways):

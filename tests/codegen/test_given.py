@@ -7,12 +7,13 @@ import pytest
 from oneleader.codegen.instance import InexpressibleError
 from oneleader.codegen.murphi.program import export_murphi
 from oneleader.codegen.python.expressions import UnsupportedConstructError
-from oneleader.codegen.python.module import generate_modules
+from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.tla.module import export_tla
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
+from oneleader.spec.upgrade import compare_for_upgrade
 
 TEXT = """protocol p
 process node:
@@ -32,6 +33,8 @@ def test_exporters_reject_given_constants() -> None:
             export(model)
 
 
-def test_generator_rejects_given_constants_in_an_upgrade() -> None:
+def test_generator_rejects_given_constants_in_an_upgrade_to_founders() -> None:
+    members = TEXT.replace("given rank: distinct int 1..2", "durable members: set of node = founders")
+    old, new = (check(Source("p", text))[0] for text in (TEXT, members.replace("rank == 1", "self in members")))
     with pytest.raises(UnsupportedConstructError, match="`rank`"):
-        generate_modules(check(Source("p", TEXT))[0], "runtime", follows=True)
+        generate_package(new, follows=(compare_for_upgrade(old, new, talk=False), False))

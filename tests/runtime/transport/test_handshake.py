@@ -232,6 +232,18 @@ def test_upgraded_and_old_nodes_connect_in_both_directions() -> None:
     assert talk(Handshake(turned[0], TWO, None), Handshake(turned[1], None, None)) == (TWO, ONE)
 
 
+def test_upgrade_that_adds_constants_connects_only_to_nodes_that_agree() -> None:
+    def configure(terms: Terms, constants: str) -> Terms:
+        upgraded = terms_of(terms, SECOND, beside=replace(FIRST, cluster=terms.cluster))
+        return replace(upgraded, cluster=f"{terms.cluster}, with {constants}")
+
+    assert meets(configure(TERMS, "weight 1 2"), terms_of(OTHER, FIRST))
+    assert meets(terms_of(TERMS, FIRST), configure(OTHER, "weight 1 2"))
+    assert meets(configure(TERMS, "weight 1 2"), configure(OTHER, "weight 1 2"))
+    assert not meets(configure(TERMS, "weight 1 2"), configure(OTHER, "weight 2 1"))
+    assert not meets(configure(TERMS, "weight 1 2"), replace(terms_of(OTHER, FIRST), cluster="another"))
+
+
 def test_two_upgrades_of_same_spec_reject_each_other() -> None:
     one, other = terms_of(TERMS, SECOND, beside=FIRST), terms_of(OTHER, ANOTHER, beside=FIRST)
     assert not meets(one, other)
