@@ -100,6 +100,9 @@ class UpgradeFile(Part):
     proof: Annotated[ProofPart | None, with_description("null unless `--prove` was passed.")]
     not_decided: NotDecided
     needs: Needs
+    not_generated: Annotated[
+        str, with_description("Why `generate --upgrades` cannot build a package for this upgrade; otherwise empty.")
+    ]
 
 
 def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
@@ -125,6 +128,7 @@ def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
             proof=None if upgrade.proof is None else _convert_proof(upgrade.proof),
             not_decided=upgrade.not_decided,
             needs=convert_needs(upgrade.needs),
+            not_generated=upgrade.obstacle,
         )
     )
 

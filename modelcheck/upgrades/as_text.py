@@ -44,9 +44,16 @@ def _summarize_unchecked(upgrade: Upgrade) -> str:
     return ", ".join([*standard, *(["the properties that the two specs declare"] if declared else [])])
 
 
+def _state_answer(upgrade: Upgrade, answer: str) -> Iterator[str]:
+    limit = "; this is about the specs only, because no package can be generated" if upgrade.obstacle else ""
+    yield f"{answer}{format_condition(upgrade.needs)}{limit}"
+    if upgrade.obstacle:
+        yield f"  {upgrade.obstacle}"
+
+
 def _describe_rollout(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
     failing = upgrade.violated_scenario
-    yield f"{old} -> {new}: {format_answer(upgrade, old, new)}{format_condition(upgrade.needs)}"
+    yield from _state_answer(upgrade, f"{old} -> {new}: {format_answer(upgrade, old, new)}")
     if failing is not None:
         yield from (f"  {line}" for line in _describe_violation(upgrade, failing, old, new))
     if (upgrade.old.name, identity(upgrade.old)) == (upgrade.new.name, identity(upgrade.new)):
@@ -80,7 +87,7 @@ def _describe_full_restart(upgrade: Upgrade, old: str, new: str) -> Iterator[str
         Answer.VIOLATED: "unsafe, even with a full-cluster restart",
         Answer.UNKNOWN: "unknown",
     }
-    yield f"{old} -> {new}: {answers[upgrade.answer]}{format_condition(upgrade.needs)}"
+    yield from _state_answer(upgrade, f"{old} -> {new}: {answers[upgrade.answer]}")
     succession, model = upgrade.rolling.mixed.succession, upgrade.rolling.decisive.model
     yield from (f"  {line}" for line in _describe_restart_result(upgrade.rolling, old, new))
     if get_violated_property(upgrade.rolling) not in ("", SOMEBODY_CAN_LEAD) and (

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import REBASED
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.liveness.needs import Need, merge_needs, rename_inputs
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.checks import Options, run_check
@@ -70,6 +71,8 @@ class Upgrade:
     stopped: ScenarioResult | None = None
     proof: ProofAttempt | None = None
     """The attempt to prove token safety for any number of processes that switch any number of times."""
+    obstacle: str = ""
+    """Why no package can be generated for this upgrade, if that is so."""
 
     @property
     def not_decided(self) -> list[str]:
@@ -147,7 +150,7 @@ def check_upgrade(
         cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new), mode)
         check_source(cluster.protocol)  # The mixed cluster is a spec too, with constructs that neither spec has.
         proving = replace(options, recovery_prover=ScheduleProver(assumes_bounds=assumes_bounds, lemmas=cluster.lemmas))
-        return ScenarioResult(cluster, run_check(cluster.protocol, cluster.check, proving))
+        return ScenarioResult(cluster, run_check(cluster.protocol, cluster.check, proving, reuse=is_reuse_enabled()))
 
     if stop:
         if len(new.kinds) > 1:

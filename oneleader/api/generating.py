@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from oneleader import runtime
+from oneleader.api.buildable import require_buildable
 from oneleader.api.errors import CodeValidationError, InputError, MissingDependencyError, public
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.module import map_python_names
@@ -98,13 +99,15 @@ def generate(protocol: Protocol, out: str | PathLike[str], *, runtime_from: str 
             package contains a copy, and needs only `msgspec`.
 
     Raises:
-        InputError: `out` is not usable, or code generation does not support the spec.
+        InputError: `out` is not usable, code generation does not support the spec, or its nodes would not start.
         CodeValidationError: The generated code could not be proved equivalent to the spec. Nothing is written.
         MissingDependencyError: Z3 is not installed.
         OSError: The files cannot be written.
     """
     directory = Path(out)
-    emitted = build_package(protocol, validate_package_directory(directory), runtime_from)
+    name = validate_package_directory(directory)
+    require_buildable(protocol)
+    emitted = build_package(protocol, name, runtime_from)
     write_package(directory, emitted.files)
     return GenerateResult(directory, tuple(emitted.files), emitted.sizes)
 

@@ -7,10 +7,10 @@ import sys
 from oneleader import __version__
 from oneleader.cli.console import exit_on_error, fail, read, write_bytes
 from oneleader.cli.deployment import plan_deployment, write_new
-from oneleader.cli.generate import emit, print_package_summary, warn_about_guarantees
+from oneleader.cli.generate import emit, print_package_summary, vet_spec, warn_about_guarantees
 from oneleader.cli.options.nodes import BundleOptions
-from oneleader.cli.preflight import list_warnings, print_warnings
-from oneleader.cli.upgrade_options import print_upgrade_advice, verify_upgrade
+from oneleader.cli.preflight import print_warnings
+from oneleader.cli.upgrade_options import print_upgrade_advice
 from oneleader.codegen.python.names import is_reserved
 from oneleader.codegen.python.wheel import NAME, VERSION, Wheel, build_wheel, wheel_name, wheel_version
 
@@ -28,8 +28,7 @@ def run(request: BundleOptions) -> None:
     deployment = (
         plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
     )
-    warnings = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe)
-    predecessor = verify_upgrade(request, protocol)
+    warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
     generated = emit(protocol, wheel.package, follows=follows)
     if not request.version:

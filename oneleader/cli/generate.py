@@ -5,13 +5,15 @@ from __future__ import annotations
 from pathlib import Path
 
 from oneleader import __version__
+from oneleader.api.buildable import require_buildable
 from oneleader.api.generating import GeneratedPackage, build_package, validate_package_directory, write_package
 from oneleader.cli import generate_tests
 from oneleader.cli.console import exit_on_error, fail, read
 from oneleader.cli.deployment import plan_deployment, write_new
-from oneleader.cli.options.nodes import GenerateOptions
-from oneleader.cli.preflight import list_warnings, print_warnings
-from oneleader.cli.upgrade_options import print_upgrade_advice, verify_upgrade
+from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
+from oneleader.cli.preflight import list_warnings, print_warnings, shrink_check
+from oneleader.cli.unattended import warn_about_requests
+from oneleader.cli.upgrade_options import VerifiedUpgrade, print_upgrade_advice, verify_upgrade
 from oneleader.codegen.python.module import find_given_constant
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
@@ -39,8 +41,7 @@ def run(request: GenerateOptions) -> None:
     plan = None
     if request.with_tests is not None:
         plan = generate_tests.plan_tests(request.with_tests, request.out, protocol, request.runtime_from)
-    warnings = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe)
-    predecessor = verify_upgrade(request, protocol)
+    warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
     generated = emit(protocol, name, request.runtime_from, follows)
     tests, steps = generate_tests.render_tests(plan) if plan is not None else ({}, None)
@@ -54,6 +55,16 @@ def run(request: GenerateOptions) -> None:
         if plan is not None and steps is not None:
             generate_tests.print_test_summary(plan, steps)
     print_warnings([*warn_about_guarantees(protocol, request.spec), *warnings])
+
+
+def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tuple[list[str], VerifiedUpgrade | None]:
+    """Return the warnings about a spec and its verified upgrade, or exit. The quick checks come first."""
+    with exit_on_error():
+        startup = [f"{request.spec}: {warning}" for warning in require_buildable(protocol)]
+    safety = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe)
+    predecessor = verify_upgrade(request, protocol)
+    requests = warn_about_requests(protocol, request.spec, next(map(shrink_check, protocol.checks), None))
+    return [*startup, *requests, *safety], predecessor
 
 
 def emit(

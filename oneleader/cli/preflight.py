@@ -41,7 +41,7 @@ def list_warnings(protocol: Protocol, spec: Path | str, *, refuse_unsafe: bool =
     user may want to run a broken spec. With `refuse_unsafe`, all checks run, and a violation ends the command.
     """
     warnings = list(_warn_about_leadership(protocol, spec))
-    checks = protocol.checks if refuse_unsafe else tuple(map(_shrink_check, protocol.checks[:1]))
+    checks = protocol.checks if refuse_unsafe else tuple(map(shrink_check, protocol.checks[:1]))
     if refuse_unsafe and not checks:
         fail(f"--refuse-unsafe: {spec} has no check to run; add `check quick: 3 nodes, ...`")
     for check in checks:
@@ -76,7 +76,8 @@ def _warn_about_leadership(protocol: Protocol, spec: Path | str) -> Iterator[str
         )
 
 
-def _shrink_check(check: Check) -> Check:
+def shrink_check(check: Check) -> Check:
+    """Return a check of only the smallest cluster in the first row of `check`."""
     row = check.rows[0]
     return replace(check, rows=(replace(row, sizes=(min(row.sizes, key=sum),)),))
 

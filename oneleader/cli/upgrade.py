@@ -12,6 +12,8 @@ from typing import TypeVar
 
 from click.exceptions import Exit
 
+from oneleader.api.buildable import require_buildable
+from oneleader.api.errors import InputError
 from oneleader.cli.console import (
     exit_on_error,
     fail,
@@ -22,6 +24,7 @@ from oneleader.cli.console import (
     write,
 )
 from oneleader.cli.options.comparing import UpgradeOptions
+from oneleader.cli.preflight import print_warnings
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits
@@ -40,7 +43,7 @@ from oneleader.modelcheck.upgrades.proof import ProofAttempt, prove_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.overrides import parse_faults, parse_network
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import IncompatibleSpecsError, parse_initializers
+from oneleader.spec.upgrade import IncompatibleSpecsError, SpecChange, compare_for_upgrade, parse_initializers
 
 ResultT = TypeVar("ResultT")
 
@@ -72,6 +75,9 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
     # Within the default bounds, the searches are shorter than an optimizing compilation.
     level = QUICKLY_COMPILED if request.within is None else OPTIMISED
     context = context.limit_optimization(level)
+    change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=not request.stop))
+    if obstacle := _find_obstacle(change):
+        print_warnings([f"no package can be generated for this upgrade: {obstacle}"])
     with exit_on_error():
         if request.save is not None:
             saved = UpgradeMode.STOPPED if request.stop else UpgradeMode.FREELY
@@ -91,6 +97,7 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
                 on_scenario=context.report,
             )
         )
+        result = replace(result, obstacle=obstacle)
         if request.prove and result.answer is Answer.HOLDS:
             result = replace(
                 result, proof=_prove_upgrade(build_mixed_cluster(old, new, world, UpgradeMode.FREELY), context)
@@ -112,6 +119,15 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
         write(spec, result.violated_scenario.mixed.protocol.source.text)
         save_trace(result.violated_scenario.trace, request.trace, spec, "the run")
     raise Exit(EXIT_STATUS[result.answer])
+
+
+def _find_obstacle(change: SpecChange) -> str:
+    """Return why `generate --upgrades` would refuse an upgrade that is safe, or an empty string."""
+    try:
+        require_buildable(change.new, change)
+    except InputError as error:
+        return str(error)
+    return ""
 
 
 def choose_display_names(old: str, new: str) -> tuple[str, str]:

@@ -3,27 +3,31 @@
 from __future__ import annotations
 
 import sys
+from contextlib import redirect_stdout
 
 from click.exceptions import Exit
 
-from oneleader.cli.console import exit_on_error, fail, read_checked
+from oneleader.api.buildable import require_buildable
+from oneleader.cli.console import exit_on_error, fail, read_checked, show_report
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.preflight import print_warnings
 from oneleader.cli.resume import open_run
-from oneleader.cli.upgrade import exit_if_incompatible
+from oneleader.cli.upgrade import choose_display_names, exit_if_incompatible
 from oneleader.codegen.python.package import Follows
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.needs import describe_needs
+from oneleader.modelcheck.render.labels import label_property
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_upgrade
-from oneleader.modelcheck.upgrades.mixed_cluster import World
+from oneleader.modelcheck.upgrades.as_text import describe_constants, report
+from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_upgrade, get_violated_property
+from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, World
 from oneleader.modelcheck.upgrades.timing import describe_timing
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import IncompatibleSpecsError, is_founded_anew, parse_initializers
+from oneleader.spec.upgrade import IncompatibleSpecsError, compare_for_upgrade, is_founded_anew, parse_initializers
 
 SAME_TEXT = (
     "--upgrades has no effect, because the old spec has the same text as the new one; if a node refuses the state file "
@@ -64,6 +68,8 @@ def _require_safe_upgrade(
     options = Options(Limits(memory_bytes=get_default_memory_limit(), run=run), checkpoint_directory=request.resume)
     with exit_on_error():
         world = World(within=request.within, begun=parse_initializers(request.begin, old, new))
+        change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=False))
+        require_buildable(new, change)
         result = exit_if_incompatible(lambda: _check_upgrade(old, new, world, options))
     succession, stopped = result.rolling.mixed.succession, result.stopped
     verdicts = (item.verdict for item in (*result.scenarios, stopped) if item is not None)
@@ -76,15 +82,25 @@ def _require_safe_upgrade(
     if stopped is not None and stopped.answer is Answer.HOLDS:
         _warn_of_needs(stopped)
         return VerifiedUpgrade((succession, False), False)
-    unknown = f"is not known to be safe ({result.rolling.decisive.reason})"
-    outcome = "can elect two leaders, or none" if result.answer is Answer.VIOLATED else unknown
-    print(
-        f"oneleader: nothing was written: a cluster that upgrades from {old.name} to {new.name} {outcome}; for "
-        f"details, run: oneleader upgrade {request.upgrades} "
-        f"{request.spec}{' --stop' if result.is_restart_only else ''}",
-        file=sys.stderr,
-    )
+    names = choose_display_names(str(request.upgrades), str(request.spec))
+    with redirect_stdout(sys.stderr):
+        show_report(report(result, *names))
+        print(
+            f"oneleader: nothing was written: {_describe_failure(result, *names)}; for more options, run: oneleader "
+            f"upgrade {request.upgrades} {request.spec}{' --stop' if result.is_restart_only else ''}"
+        )
     raise Exit(EXIT_STATUS[result.answer])
+
+
+def _describe_failure(result: Upgrade, old: str, new: str) -> str:
+    cluster = f"a cluster that upgrades from {old} to {new}"
+    if result.violated_scenario is None:
+        return f"{cluster} is not known to be safe ({result.rolling.decisive.reason})"
+    name = get_violated_property(result.violated_scenario)
+    outcome = "can fail to elect a leader" if name == SOMEBODY_CAN_LEAD else f"violates: {label_property(name)}"
+    if result.violated_alone is not None:
+        return f"even without an upgrade, {old if result.violated_alone is result.old else new} {outcome}"
+    return f"{cluster} {outcome}"
 
 
 def _warn_of_needs(scenario: ScenarioResult) -> None:
@@ -118,5 +134,7 @@ def print_upgrade_advice(found: VerifiedUpgrade | None) -> None:
     print(f"  replaces {succession.old.name} and keeps its state, {method}")
     for line in describe_timing(succession, "the old spec", "the new spec", checks_rollback=False):
         print(line)
+    for line in describe_constants(succession):
+        print(f"  {line}")
     if is_founded_anew(succession):
         print("  list all existing nodes as `founders` in every configuration")

@@ -1,0 +1,81 @@
+"""Warn about the actions and inputs without which a generated cluster does not recover.
+
+The checker takes every action whose guard is true, and tries every input. A node takes neither kind of step unless its
+configuration or its application asks for it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.liveness.needs import Need, merge_needs
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.engines import EngineUnavailableError
+from oneleader.modelcheck.search.verdict import Answer, collect_needs
+from oneleader.runtime.actions import advise_on_actions, describe_requests
+from oneleader.runtime.membership import ADD, REMOVE
+from oneleader.runtime.step_down import GIVE_UP, TRANSFER
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.protocol import Check, OnAction, OnInput, PropertyKind, Protocol
+
+SECONDS = 5.0
+"""The time limit of the search for what a recovery needs."""
+LEADER_INPUTS = frozenset({TRANSFER, GIVE_UP, ADD, REMOVE})
+"""The inputs that the runtime itself calls on a leader. Only a leader takes them, so no election waits for them."""
+
+
+def warn_about_requests(protocol: Protocol, spec: Path | str, check: Check | None) -> list[str]:
+    """Return a warning for each group of actions and inputs of which a recovery in `check` needs at least one.
+
+    If the search cannot tell, one warning names all actions.
+    """
+    actions, inputs = _list_requests(protocol, OnAction), _list_requests(protocol, OnInput)
+    if not actions and LEADER_INPUTS.issuperset(inputs):
+        return []
+    needs = None if check is None else _find_needs(protocol, check)
+    if needs is None:
+        return [f"{spec}: a node does not run {_describe_actions(actions)}"] if actions else []
+    return [f"{spec}: {_describe_need(need, actions)}" for need in needs if need.inputs and not need.has_old_messages]
+
+
+def _list_requests(protocol: Protocol, sort: type[OnAction | OnInput]) -> list[str]:
+    events = (handler.event for handler in protocol.handlers)
+    return list(dict.fromkeys(event.name for event in events if isinstance(event, sort)))
+
+
+def _find_needs(protocol: Protocol, check: Check) -> tuple[Need, ...] | None:
+    """Return what the `recovers` properties need if actions are requests like inputs, or None if that is unknown."""
+    claims = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.RECOVERS and not claim.within)
+    if not claims:
+        return None
+    handlers = tuple(
+        replace(handler, event=OnInput(handler.event.name, ())) if isinstance(handler.event, OnAction) else handler
+        for handler in protocol.handlers
+    )
+    unattended = replace(protocol, handlers=handlers, properties=claims, fairness=None)
+    try:
+        options = Options(limits=Limits(seconds=SECONDS))
+        explorations = run_check(unattended, check, options, reuse=is_reuse_enabled()).explorations
+    except (SpecError, EngineUnavailableError):
+        return None
+    if any(exploration.is_interrupted for exploration in explorations):
+        raise KeyboardInterrupt  # The search caught the original interrupt.
+    if any(exploration.answer is not Answer.HOLDS for exploration in explorations):
+        return None
+    return merge_needs(need for needs in collect_needs(explorations).values() for need in needs)
+
+
+def _describe_need(need: Need, actions: list[str]) -> str:
+    needed = [name for name in need.inputs if name in actions]
+    outcome = "the cluster cannot always recover" if need.is_certain else "the cluster may not recover"
+    if not needed:
+        names = " or ".join(f"`{name}`" for name in need.inputs)
+        return f"{outcome} unless the application calls the input {names} with `ask`"
+    return f"{outcome}, because a node does not run {_describe_actions(needed)}"
+
+
+def _describe_actions(names: list[str]) -> str:
+    return f"{describe_requests('action', names)} by itself; {advise_on_actions(names)}"
