@@ -8,6 +8,7 @@ import signal
 import sys
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 from typing import TypeVar
 
 from click.exceptions import Exit
@@ -26,7 +27,6 @@ from oneleader.cli.console import (
 from oneleader.cli.options.comparing import UpgradeOptions
 from oneleader.cli.preflight import print_warnings
 from oneleader.cli.resume import open_run
-from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.build import OPTIMISED, QUICKLY_COMPILED
@@ -34,6 +34,7 @@ from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import EngineUnavailableError
+from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.as_json import upgrade_to_json
 from oneleader.modelcheck.upgrades.as_text import report
@@ -68,13 +69,8 @@ def run(request: UpgradeOptions) -> None:
 
 def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeOptions, context: RunContext) -> None:
     names = choose_display_names(str(request.old), str(request.new))
-    options = Options(
-        Limits(context.jobs, get_default_memory_limit(), request.seconds or 0.0),
-        checkpoint_directory=request.resume,
-    )
-    # Within the default bounds, the searches are shorter than an optimizing compilation.
-    level = QUICKLY_COMPILED if request.within is None else OPTIMISED
-    context = context.limit_optimization(level)
+    options = choose_search_options(world, context, request.resume, request.seconds or 0.0)
+    context = options.run
     change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=not request.stop))
     if obstacle := _find_obstacle(change):
         print_warnings([f"no package can be generated for this upgrade: {obstacle}"])
@@ -90,7 +86,7 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
                 old,
                 new,
                 world,
-                options.with_run(context),
+                options,
                 back=request.back,
                 freely=request.back,
                 stop=request.stop,
@@ -119,6 +115,14 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
         write(spec, result.violated_scenario.mixed.protocol.source.text)
         save_trace(result.violated_scenario.trace, request.trace, spec, "the run")
     raise Exit(EXIT_STATUS[result.answer])
+
+
+def choose_search_options(world: World, context: RunContext, resume: Path | None, seconds: float = 0.0) -> Options:
+    """Return the options of an upgrade check. All commands use the same, so that each reuses the others' searches."""
+    # Within the default bounds, the searches are shorter than an optimizing compilation.
+    context = context.limit_optimization(QUICKLY_COMPILED if world.within is None else OPTIMISED)
+    choice = Choice(reduced_after=CHECK_THRESHOLD_STATES) if resume is None else Choice()
+    return Options(Limits(context.jobs, seconds=seconds, run=context), choice, checkpoint_directory=resume)
 
 
 def _find_obstacle(change: SpecChange) -> str:

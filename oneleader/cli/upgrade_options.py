@@ -12,10 +12,8 @@ from oneleader.cli.console import exit_on_error, fail, read_checked, show_report
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.preflight import print_warnings
 from oneleader.cli.resume import open_run
-from oneleader.cli.upgrade import choose_display_names, exit_if_incompatible
+from oneleader.cli.upgrade import choose_display_names, choose_search_options, exit_if_incompatible
 from oneleader.codegen.python.package import Follows
-from oneleader.modelcheck.base.memory import get_default_memory_limit
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.needs import describe_needs
 from oneleader.modelcheck.render.labels import label_property
@@ -65,11 +63,11 @@ def verify_upgrade(request: GenerateOptions | BundleOptions, new: Protocol) -> V
 def _require_safe_upgrade(
     request: GenerateOptions | BundleOptions, old: Protocol, new: Protocol, run: RunContext
 ) -> VerifiedUpgrade:
-    options = Options(Limits(memory_bytes=get_default_memory_limit(), run=run), checkpoint_directory=request.resume)
     with exit_on_error():
         world = World(within=request.within, begun=parse_initializers(request.begin, old, new))
         change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=False))
         require_buildable(new, change)
+        options = choose_search_options(world, run, request.resume)
         result = exit_if_incompatible(lambda: _check_upgrade(old, new, world, options))
     succession, stopped = result.rolling.mixed.succession, result.stopped
     verdicts = (item.verdict for item in (*result.scenarios, stopped) if item is not None)
