@@ -1,4 +1,4 @@
-"""Type-check what a spec claims: its `leader`, `writes` and `refines` declarations and its properties."""
+"""Type-check what a spec claims: its `leader`, `writes`, `refines` and `assume` declarations and properties."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
-from oneleader.spec.definitions import declare_majority
+from oneleader.spec.definitions import declare_majority, find_state_read
 from oneleader.spec.expressions import check_condition, check_expression
 from oneleader.spec.flatten import split_pair
 from oneleader.spec.lint_writes import WRITES_FOLLOW_TOKENS
@@ -21,6 +21,7 @@ from oneleader.spec.narrowing import find_narrowed_options, reject_unbound_optio
 from oneleader.spec.order import encode_pair
 from oneleader.spec.requirements import Requirement, derive_requirement
 from oneleader.spec.settings import resolve_fault
+from oneleader.spec.show import show
 from oneleader.spec.source import Span
 from oneleader.spec.traversal import contains_node, walk_expression
 from oneleader.spec.type_rules import expect_order
@@ -212,6 +213,35 @@ def check_property(item: syntax.PropertyItem, names: Names) -> tuple[ir.Property
     if keyword in (*ir.IN_EVERY_STATE, ir.PropertyKind.STEP):
         return (claim,)
     return claim, *_claim_requirement(requirement, claim.name, kind, span, without)
+
+
+def check_assumption(item: syntax.AssumeItem, names: Names) -> ir.Assumption:
+    """Type-check an `assume` declaration. Raise `AlreadyReportedError` if it is invalid.
+
+    A condition with a runtime error is false, so the assumption excludes the constants that cause the error.
+    """
+    reject_reserved_name(item.name, names)
+    # The scope allows too much, so that one diagnostic can explain the rule.
+    context = Context(names.sole_kind(), {}, others=True, observes=True, network=True)
+    expression, _ = _check_claimed_condition(item.body, context, names)
+    if (part := find_state_read(expression, names)) is not None:
+        raise names.report(
+            "E0321",
+            f"the assumption `{item.name}` reads `{show(part)}`, which is not a `given` constant",
+            part.span,
+            "this can change during a run",
+            "to require something of every state, use `safety`",
+        )
+    for part in walk_expression(expression):
+        if isinstance(part, ir.Self):
+            raise names.report(
+                "E0321",
+                f"the assumption `{item.name}` does not say which process it is about",
+                part.span,
+                "an assumption is about the whole cluster",
+                f"name the process, as in `forall n in {part.type.kind}: n.NAME`",
+            )
+    return ir.Assumption(item.name.text, item.description, expression, item.name.span)
 
 
 def _check_claimed_condition(

@@ -5,18 +5,23 @@ A definition is checked on first use, so definitions can appear in any order.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.compound import PART_SEPARATOR, PartWord, spell
+from oneleader.spec.constants import reads_others
 from oneleader.spec.declarations import bind_parameters, resolve_shapes
 from oneleader.spec.names import AlreadyReportedError, Context, Names
 from oneleader.spec.narrowing import isolate_unwraps, reject_unbound_options
+from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.source import NOWHERE, Span
 from oneleader.spec.traversal import walk_expression
 from oneleader.spec.type_rules import count
-from oneleader.spec.types import NAT, ProcessType, SetType
+from oneleader.spec.types import NAT, ProcessType, SetType, kind_of
+
+OBSERVATIONS = ir.IsUp | ir.IsArmed | ir.ElapsedTicks | ir.IsPaused
+"""The functions that only properties may use."""
 
 
 def find_definition(word: syntax.Word, names: Names) -> syntax.Word | None:
@@ -81,13 +86,13 @@ def _reject_forbidden_reads(word: syntax.Word, context: Context, names: Names) -
         check_definition(PartWord(key, word.span), names).body for key in keys if key not in names.compound_definitions
     ]
     parts = [part for body in bodies for part in walk_with_definitions(body, names)]
-    if not context.others and any(map(reads_others, parts)):
+    # Any code may call `quorum`, whose own declaration is checked to read only constants of other processes.
+    outside_quorum = (part for body in bodies for part in walk_with_definitions(body, names, (QUORUM,)))
+    if not context.others and whole != QUORUM and any(map(reads_others, outside_quorum)):
         raise names.report(
             "E0307", f"`{word}` reads the variables of other processes, which is not allowed here", word.span, "here"
         )
-    if not context.observes and any(
-        isinstance(part, ir.IsUp | ir.IsArmed | ir.ElapsedTicks | ir.IsPaused) for part in parts
-    ):
+    if not context.observes and any(isinstance(part, OBSERVATIONS) for part in parts):
         raise names.report("E0310", f"`{word}` uses a function that is only allowed in properties", word.span, "here")
 
 
@@ -153,15 +158,22 @@ def check_definition(word: syntax.Word, names: Names) -> ir.Definition:
     return definition
 
 
-def reads_others(part: ir.Expression) -> bool:
-    """Return whether an expression reads a variable of another process, or evaluates a definition for one."""
-    return isinstance(part, ir.Read | ir.Apply) and not isinstance(part.process, ir.Self | None)
+def find_state_read(expression: ir.Expression, names: Names) -> ir.Expression | None:
+    """Return the first part of an expression, or of a definition that it calls, that can change during a run."""
+    for part in walk_with_definitions(expression, names):
+        if isinstance(part, OBSERVATIONS | ir.MessageQuantification | ir.LeaderQuantification):
+            return part
+        if isinstance(part, ir.Read) and not names.kinds[kind_of(part.process.type)].variable(part.variable).given:
+            return part
+    return None
 
 
-def walk_with_definitions(expression: ir.Expression, names: Names) -> Iterator[ir.Expression]:
-    """Yield `expression` and all its subexpressions, entering each definition that it calls once."""
+def walk_with_definitions(
+    expression: ir.Expression, names: Names, skipped: Collection[str] = ()
+) -> Iterator[ir.Expression]:
+    """Yield `expression` and all its subexpressions, entering each definition that it calls once unless `skipped`."""
     pending = [expression]
-    seen = set[str]()
+    seen = set(skipped)
     while pending:
         for part in walk_expression(pending.pop()):
             yield part

@@ -73,6 +73,7 @@ ITEM_FORMS = {
     "fairness": "fairness: eventually calm, weak delivery, weak timeout",
     "check": "check NAME: 3 nodes, term <= 3",
     "timed": "timed: tick 1 s, drift 1 in 10",
+    "assume": "assume NAME: CONDITION",
     "refines": "refines SPEC, VARIABLE = EXPRESSION",
     "writes": "writes at PROCESS_TYPE with token VARIABLE",
 }

@@ -45,7 +45,7 @@ def format_source(source: Source) -> str:
 
 def format_declaration(item: syntax.Item) -> str:
     """Format a declaration from its syntax tree alone. It need not come from a source text."""
-    described = isinstance(item, syntax.PropertyItem) and bool(item.description)
+    described = isinstance(item, syntax.PropertyItem | syntax.AssumeItem) and bool(item.description)
     layouts = _lay_out_item(item, described)
     return "\n".join(
         _align_comments(
@@ -103,7 +103,7 @@ def _lay_out_file(file: syntax.File, tokens: Sequence[Token]) -> Iterator[_Entry
     following = {(a.line, a.column): b for a, b in pairwise(tokens)}
     for item in file.items:
         described = False
-        if isinstance(item, syntax.PropertyItem):
+        if isinstance(item, syntax.PropertyItem | syntax.AssumeItem):
             described = following[item.name.span.line, item.name.span.column].kind == "text"
         yield from _lay_out_item(item, described)
 
@@ -127,6 +127,7 @@ def _lay_out_item(item: syntax.Item, described: bool) -> Iterator[_EntryLayout]:
             | syntax.LeaderItem()
             | syntax.WritesItem()
             | syntax.RefinesItem()
+            | syntax.AssumeItem()
             | syntax.PropertyItem()
             | syntax.NetworkItem()
             | syntax.FaultsItem()

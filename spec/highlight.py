@@ -37,7 +37,7 @@ def _build_word_pattern(words: tuple[str, ...]) -> str:
 
 NAMED = (
     *("protocol", "type", "process", "action", "input", "procedure", "define", "check"),
-    *("safety", "invariant", "step", "reachable", "recovers", "stays", "leads_to", "refines"),
+    *("safety", "invariant", "step", "reachable", "recovers", "stays", "leads_to", "refines", "assume"),
 )
 VALUES = ("exists", "forall", "then")
 CONTROL = tuple(w for w in STATEMENT_WORDS if w not in ("send", "broadcast", "reset", "stop"))

@@ -9,7 +9,7 @@ Two specs have the same identity if they agree on everything that processes, sto
 
 Anything that changes no step is excluded: layout, comments and descriptions; the names of locals, definitions,
 procedures and types; the order of declarations; and properties, invariants, checks and `elected by`. So are the
-network, faults and fairness, which describe the environment and not the protocol.
+network, faults, fairness and `assume` declarations, which describe the environment and not the protocol.
 
 Timer durations are included only for a `timed` spec, whose correctness depends on them. For example, a restarted lock
 service waits out any lease that it may have granted. In an untimed spec a timer can fire at any time, and each node can

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from graphlib import CycleError, TopologicalSorter
 
 from oneleader.spec import protocol as ir
+from oneleader.spec.constants import find_constant_quorum, list_constants_read
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.events import get_event_key
 from oneleader.spec.lint_writes import find_unfenced_writes
@@ -122,6 +123,7 @@ def _check_unread_variables(protocol: Protocol) -> Iterator[Diagnostic]:
     used = [h.guard for h in protocol.handlers if h.guard is not None], [b.body for b in protocol.routines]
     by_handlers = find_reads(protocol, tuple(used[0]) + tuple(used[1]))
     elsewhere: tuple[object, ...] = (*protocol.properties, *((protocol.leader,) if protocol.leader else ()))
+    by_handlers.update(list_constants_read(protocol, (protocol.assumptions, find_constant_quorum(protocol) or ())))
     anywhere = by_handlers | find_reads(protocol, elsewhere)
     for kind in protocol.kinds:
         for variable in kind.variables:
@@ -167,6 +169,7 @@ def _check_unused_declarations(protocol: Protocol) -> Iterator[Diagnostic]:
         protocol.properties,
         protocol.leader or (),
         protocol.definitions,
+        protocol.assumptions,
     )
     applied = {part.definition for part in find_nodes((declarations, protocol.refines or ()), ir.Apply)}
     # A compound definition is flattened into one definition per part, and these share a span.

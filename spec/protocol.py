@@ -56,7 +56,7 @@ class Self:
 
 @immutable
 class Read:
-    """A read of a process's variable. `process` is `Self` in handlers and can be any process in properties."""
+    """A read of a process's variable. `process` is `Self` in handlers, except for the constants in `quorum`."""
 
     process: Expression
     variable: str
@@ -706,7 +706,8 @@ class Procedure:
 class Definition:
     """A named pure expression with parameters.
 
-    `kind` is the process type whose variables the body reads through `Self`, or None if it reads none.
+    `kind` is the process type whose variables the body reads through `Self`, or None if it reads none. `quorum` is
+    the only definition that a handler may call although it reads other processes, and it reads only their constants.
 
     The built-in majority quorum is a definition whose span is `NOWHERE`. There is one for each kind to whose sets the
     protocol applies it. It is named `quorum`, or `quorum:KIND` if there are several kinds.
@@ -807,6 +808,16 @@ class Property:
     """Whether a `recovers` must hold with a single surviving process of `quorum_of` instead of a quorum."""
     quorum_is_own: bool = False
     """Whether each process of `quorum_of` defines a quorum in terms of its own variables."""
+
+
+@immutable
+class Assumption:
+    """An `assume` declaration: a closed condition that reads only `given` constants and the sets of processes."""
+
+    name: str
+    description: str
+    expression: Expression
+    span: Span = _span_field()
 
 
 @immutable
@@ -1046,6 +1057,7 @@ class Protocol:
     written: Protocol | None = field(default=None, compare=False, repr=False)
     """The original protocol, if this one was derived from it by adding clocks."""
     refines: Refines | None = None
+    assumptions: tuple[Assumption, ...] = ()
 
     @property
     def timed(self) -> bool:

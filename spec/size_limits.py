@@ -96,7 +96,7 @@ def check_loop_cost(protocol: Protocol, processes: int) -> Iterator[Diagnostic]:
 
 
 def _iter_extents(protocol: Protocol) -> Iterator[tuple[Extent, Span]]:
-    """Yield the extent and location of each handler, each property and the leader declaration."""
+    """Yield the extent and location of each handler, property and assumption, and of the leader declaration."""
     known: dict[tuple[type, str], Extent] = {}
     for definition in protocol.definitions:  # Each definition is listed after those that it uses.
         known[ir.Apply, definition.name] = measure_extent(definition.body, known)
@@ -110,6 +110,8 @@ def _iter_extents(protocol: Protocol) -> Iterator[tuple[Extent, Span]]:
         yield measure_extent((handler.guard, handler.body), known), handler.span
     for claim in protocol.properties:
         yield measure_extent((claim.expression, claim.then), known), claim.span
+    for assumption in protocol.assumptions:
+        yield measure_extent(assumption.expression, known), assumption.span
     if protocol.leader is not None:
         yield measure_extent(protocol.leader, known), protocol.leader.span
 

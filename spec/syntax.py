@@ -552,6 +552,16 @@ class WritesItem:
 
 
 @immutable
+class AssumeItem:
+    """An assumption about the `given` constants, such as `assume few: size({n in node if n.witness}) <= 1`."""
+
+    name: Word
+    description: str
+    body: Expression
+    span: Span
+
+
+@immutable
 class QuorumPart:
     """The clause `with a quorum of node`, or `with one client` if `one` is true. `kind` is None if omitted."""
 
@@ -691,6 +701,7 @@ Item = (
     | LeaderItem
     | WritesItem
     | RefinesItem
+    | AssumeItem
     | PropertyItem
     | NetworkItem
     | FaultsItem

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 ITEM_WORDS = (
     *("protocol", "type", "process", "message", "on", "action", "input", "procedure", "define", "leader", "safety"),
     *("invariant", "step", "reachable", "recovers", "stays", "leads_to", "network", "faults", "fairness"),
-    *("check", "timed", "writes", "refines"),
+    *("check", "timed", "writes", "refines", "assume"),
 )
 """The keywords that start a top-level declaration."""
 

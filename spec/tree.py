@@ -279,6 +279,10 @@ class Builder(Transformer_NonRecursive[Token, Any]):
                 words.append(child)
         return Part("without", tuple(words))
 
+    def assume(self, meta: Meta, children: list[Any]) -> syntax.AssumeItem:
+        description, body = _find_part(children, "description", ""), _find_part(children, "body", None)
+        return syntax.AssumeItem(children[0], description, body, self._span(meta))
+
     def property(self, meta: Meta, children: list[Any]) -> syntax.PropertyItem:
         return self._build_property(str(children[0]), meta, children[1:])
 

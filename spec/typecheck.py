@@ -16,12 +16,13 @@ from typing import TypeVar
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
-from oneleader.spec.claims import check_leader, check_property, check_refines, writes_of
+from oneleader.spec.claims import check_assumption, check_leader, check_property, check_refines, writes_of
 from oneleader.spec.clock_limits import UnsupportedTimingError
 from oneleader.spec.clocks import AGE, hidden_variables, with_clocks
 from oneleader.spec.compound import CompoundType, Shape, flatten_parameters, parts_of, refer_to_part
+from oneleader.spec.constants import reads_others
 from oneleader.spec.declarations import bind_parameters, collect_kind, declare_record, resolve_shape
-from oneleader.spec.definitions import check_definition, reads_others, walk_with_definitions
+from oneleader.spec.definitions import OBSERVATIONS, check_definition, find_state_read, walk_with_definitions
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.flatten import definition_shape, extract_part, make_definition_context
 from oneleader.spec.handlers import check_handler, check_procedure
@@ -117,6 +118,8 @@ def check_file(file: syntax.File) -> tuple[Protocol, tuple[Diagnostic, ...]]:
     refinements = _check_items(file, syntax.RefinesItem, check_refines, names)
     _require_at_most_one(file, syntax.RefinesItem, "refines", names)
     _require_distinct([(p.name, p.span) for p in properties], "property", names)
+    assumptions = tuple(_check_items(file, syntax.AssumeItem, check_assumption, names))
+    _require_distinct([(item.name, item.span) for item in assumptions], "assumption", names)
     protocol = Protocol(
         name=name,
         description=description,
@@ -136,6 +139,7 @@ def check_file(file: syntax.File) -> tuple[Protocol, tuple[Diagnostic, ...]]:
         points=tuple(names.points),
         fairness=check_fairness(file, names, handlers),
         refines=refinements[0] if refinements else None,
+        assumptions=assumptions,
     )
     if not names.problems:
         names.problems.extend(check_structure(protocol))
@@ -353,7 +357,7 @@ def _collect_definitions(file: syntax.File, names: Names) -> None:
             return
         parameter_types = [p.type for p in definition.parameters]
         is_nonlocal = any(
-            isinstance(node, ir.IsUp | ir.IsArmed | ir.ElapsedTicks | ir.IsPaused) or reads_others(node)
+            isinstance(node, OBSERVATIONS) or (reads_others(node) and _reads_state(node, names))
             for node in walk_with_definitions(definition.body, names)
         )
         if (
@@ -367,9 +371,17 @@ def _collect_definitions(file: syntax.File, names: Names) -> None:
                 "invalid definition of `quorum`",
                 quorum.name.span,
                 "expected `define quorum(s: set of PROCESS_TYPE): CONDITION` that reads no other process's variables",
+                "it may read the `given` constants of other processes" if is_nonlocal else "",
             )
         else:
             names.definitions["quorum"] = _attempt(lambda: restrict_to_defined(definition, names)) or definition
+
+
+def _reads_state(part: ir.Expression, names: Names) -> bool:
+    """Return whether a read or a call takes more than constants from the process that it names."""
+    if isinstance(part, ir.Apply):
+        return find_state_read(names.definitions[part.definition].body, names) is not None
+    return find_state_read(part, names) is part
 
 
 def _flatten_definitions(names: Names) -> None:

@@ -285,6 +285,9 @@ def unparse_header(tree: syntax.Item, described: bool) -> Document:
                 for entry in seen
             )
             return Group((f"refines {core}", Indent(tuple(mappings))))
+        case syntax.AssumeItem(name, text, body, _):
+            description = f' "{text}"' if described else ""
+            return Group((f"assume {name}{description}:", Indent((Break(), unparse_expression(body)))))
         case syntax.PropertyItem(keyword, name, text, kind, body, then, _, quorum, without, within):
             description = f' "{text}"' if described else ""
             formula = unparse_expression(body)

@@ -104,6 +104,7 @@ def iter_edits(file: syntax.File, source: SourceText) -> Iterator[Edit]:
                 | syntax.MessageItem()
                 | syntax.WritesItem()
                 | syntax.RefinesItem()
+                | syntax.AssumeItem()
                 | syntax.PropertyItem()
                 | syntax.NetworkItem()
                 | syntax.FaultsItem()

@@ -87,6 +87,9 @@ def iter_declaration_names(item: syntax.Item, names: Names) -> Iterator[NameUse]
                 yield from iter_expression_names(
                     entry.value, make_top_level_scope(_resolve_kind(entry.kind, names)), names
                 )
+        case syntax.AssumeItem(name, _, body, span):
+            yield mark_declaration(name, SymbolKind.PROPERTY, span)
+            yield from iter_expression_names(body, make_top_level_scope(None), names)
         case syntax.PropertyItem(_, name, _, kind, body, then, span, quorum, without):
             yield mark_declaration(name, SymbolKind.PROPERTY, span)
             yield from _kinds(kind, quorum.kind if quorum is not None else None)

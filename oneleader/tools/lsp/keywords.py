@@ -18,6 +18,7 @@ WORDS: Mapping[str, str] = {
     "leader": "Declares when a process is the leader, and its fencing token.",
     "refines": "Names an abstract spec that this spec refines. `oneleader refines` proves the refinement.",
     "writes": "Declares a storage process that keeps the fencing token of its last accepted write in this variable.",
+    "assume": "An assumption about the `given` constants. Checks and proofs cover the assignments that satisfy it.",
     "safety": "A safety property, which must be true in every reachable state.",
     "invariant": "A safety property that is meant to be inductive, so that proofs can build on it.",
     "step": "A property that must be true of every step. `next(e)` is the value of `e` after the step.",

@@ -64,7 +64,7 @@ def _outline_item(item: syntax.Item, reading: Analysis) -> OutlineEntry | None:
             return named(SymbolKind.PROCEDURE, name)
         case syntax.DefinitionItem(name, _, _, _, _):
             return named(SymbolKind.DEFINITION, name)
-        case syntax.PropertyItem(_, name, _, _, _, _, _, _, _):
+        case syntax.PropertyItem(name=name) | syntax.AssumeItem(name=name):
             return named(SymbolKind.PROPERTY, name)
         case syntax.CheckItem(name, _, _, _):
             return named(SymbolKind.CHECK, name)
