@@ -28,6 +28,7 @@ from oneleader.modelcheck.analysis.possible_effects import (
     execute_abstractly,
     with_entry,
 )
+from oneleader.modelcheck.semantics.initial_states import read_given_values
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State
 from oneleader.modelcheck.semantics.reference import enumerate_values
 from oneleader.spec.immutable import immutable
@@ -70,6 +71,8 @@ def may_hold(
     Raises:
         AnalysisLimitError: The analysis exceeded its limits.
     """
+    if model.given:
+        model = replace(model, given=read_given_values(model, state))
     processes = _ModularAnalysis(model, side, exact_up_to)
     return processes.held if processes.explore(state, until) else None
 

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple, assert_never
 from oneleader.modelcheck.semantics.evaluate import apply_operator, compare
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.spec import protocol as ir
+from oneleader.spec.constants import reads_others
 from oneleader.spec.immutable import immutable
 from oneleader.spec.types import Value
 
@@ -56,7 +57,7 @@ def evaluate_partially(expression: ir.Expression, scope: KnownScope) -> Value:
         case ir.Self():
             return scope.values.get(SELF, scope.me.number)
         case ir.Read():
-            return scope.values.get(expression.variable, UNKNOWN)
+            return UNKNOWN if reads_others(expression) else scope.values.get(expression.variable, UNKNOWN)
         case ir.Not():
             operand = visit(expression.operand)
             return UNKNOWN if operand is UNKNOWN else not operand
@@ -96,6 +97,8 @@ def evaluate_partially(expression: ir.Expression, scope: KnownScope) -> Value:
             entries, key = visit(expression.map), visit(expression.key)
             return UNKNOWN if UNKNOWN in (entries, key) else entries[key]
         case ir.Apply():
+            if reads_others(expression):
+                return UNKNOWN
             definition = scope.model.protocol.definition(expression.definition)
             arguments = {p.identity: visit(a) for p, a in zip(definition.parameters, expression.arguments, strict=True)}
             return evaluate_partially(definition.body, scope._replace(locals=arguments))

@@ -169,8 +169,10 @@ def evaluate_if_known(model: Model, expression: ir.Expression, run: AbstractPath
     index = model.variable_index
 
     def read(process: Name, variable: str) -> Value:
+        if process != run.me:  # Only `quorum` reads another process, and only its constants.
+            return model.given_to(process.kind, process.number, variable)
         value = run.values[index[process.kind, variable]]
-        if value is UNKNOWN or process != run.me:
+        if value is UNKNOWN:
             raise KeyError(variable)
         return value
 

@@ -11,6 +11,7 @@ from itertools import islice
 
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty
 from oneleader.spec import protocol as ir
+from oneleader.spec.constants import find_constant_quorum
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import reads_of_step
 from oneleader.spec.own_quorum import is_own_quorum
@@ -68,6 +69,8 @@ def compute_read_set(protocol: Protocol, checked: CheckedProperty) -> ReadSet:
     parts: tuple[object, ...] = (leader.condition, leader.token)
     if checked.name == LEADER_HOLDS_QUORUM and leader.elected_by is not None:
         parts = (leader.condition, is_own_quorum(protocol, leader.elected_by) or leader.elected_by)
+        if (quorum := find_constant_quorum(protocol)) is not None:
+            parts += (quorum.body,)
     sight = _compute_sight(protocol, leader.kind, parts, frozenset())
     return replace(sight, own=sight.own | {(leader.kind, "up")})
 

@@ -10,7 +10,7 @@ from ctypes import byref, c_uint32, c_uint64, c_void_p
 from dataclasses import field
 from functools import partial
 
-from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.analysis.reductions import SYMMETRY, Reductions
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
@@ -34,8 +34,9 @@ from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.native.tiers import load_tiered, precompile_specialized
 from oneleader.modelcheck.native.trace_reconstruction import follow_path
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
+from oneleader.spec.constants import find_constant_quorum
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import OnInput, Property, Protocol
+from oneleader.spec.protocol import OnInput, Property, PropertyKind, Protocol
 
 NO_STATE = 2**32 - 1
 APART, PROMPT = 1, 2
@@ -119,6 +120,11 @@ def compute_liveness_reductions(prepared: Model, requested: frozenset[str], limi
     """Return those of the requested reductions that can be computed within the time limit.
 
     A checkpoint is valid for only one program, so with a checkpoint the reductions do not depend on time."""
+    needs_survivors = any(
+        item.kind is PropertyKind.RECOVERS and item.quorum_of for item in prepared.protocol.properties
+    )
+    if needs_survivors and find_constant_quorum(prepared.protocol) is not None:
+        requested -= {SYMMETRY}  # The survivors are chosen by name, and a renamed quorum need not be a quorum.
     return find_reductions(prepared, requested, 0.0 if get_tape(limits) else limits.seconds, limits.run, covers=False)
 
 

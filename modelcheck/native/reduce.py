@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import product
+from operator import or_
 from typing import NamedTuple
 
 from oneleader.modelcheck.analysis.dead_messages import DeadMessages
@@ -13,6 +14,7 @@ from oneleader.modelcheck.native.rows import block_masks, emit_row_address, get
 from oneleader.modelcheck.native.state_layout import EMPTY_BLOCK, Block, Layout, SentMessageType, encode
 from oneleader.modelcheck.native.values import kind_name
 from oneleader.modelcheck.semantics.model import Name, Packet
+from oneleader.spec.constants import find_constant_quorum, list_constants_read
 from oneleader.spec.protocol import ProcessKind
 from oneleader.spec.types import MapType
 
@@ -140,7 +142,8 @@ def _find_row(layout: Layout, process: Name) -> int:
 def emit_needed_by(layout: Layout, messages: tuple[DeadMessages, ...]) -> str:
     """Return the C function `needed_by(p, rows, bits)`, which adds the live messages to process `p` to `bits`.
 
-    `bits` has the layout of `rows`, and `p` is an index over the processes of all types.
+    `bits` has the layout of `rows`, and `p` is an index over the processes of all types. The function also adds the
+    constants that `quorum` reads, which are all that a step needs of the other processes.
     """
     model = layout.model
     slots = {
@@ -155,7 +158,14 @@ def emit_needed_by(layout: Layout, messages: tuple[DeadMessages, ...]) -> str:
         dead = next((entry for entry in messages if entry.kind == receiver.kind and entry.dead), None)
         table = _build_needs_table(layout, receiver, dead, slots, masks)
         cases.append(f"    case {number}: at = {_emit_needs_lookup(layout, receiver, dead, table)}; break;")
-    rows = ", ".join("{" + (", ".join(f"UINT64_C({hex(m)})" for m in mask) or "0") + "}" for mask in masks)
+    constants = [0] * len(slots)
+    quorum = find_constant_quorum(model.protocol)
+    for kind, constant in list_constants_read(model.protocol, quorum or ()):
+        block = layout.rows[model.kind_index[kind]].blocks[f"var_{constant}"]
+        for name, (word, bits) in product(model.names[model.kind_index[kind]], block_masks(block).items()):
+            constants[slots[name, word]] |= bits
+    needed = (map(or_, mask, constants) for mask in masks)
+    rows = ", ".join("{" + (", ".join(f"UINT64_C({hex(m)})" for m in mask) or "0") + "}" for mask in needed)
     return "\n".join(
         [
             f"static const uint64_t needed_bits[][ROW_WORDS] = {{{rows}}};",

@@ -14,6 +14,7 @@ import msgspec
 from oneleader.modelcheck.liveness.needs import OLD_MESSAGES, Need
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
+from oneleader.spec.show import show
 
 
 class Part(msgspec.Struct, forbid_unknown_fields=True):
@@ -94,6 +95,22 @@ GivenPart = Annotated[
     dict[str, dict[str, bool | int | str]],
     with_description("The value that each `given` constant had for each process; empty if the spec has no constants."),
 ]
+
+
+class AssumePart(Part):
+    """An `assume` declaration. The result covers only the `given` constants that satisfy it."""
+
+    name: str
+    description: str
+    condition: str
+
+
+Assumed = Annotated[list[AssumePart], with_description("The spec's `assume` declarations; absent if it has none.")]
+
+
+def convert_assumed(protocol: Protocol) -> list[AssumePart] | msgspec.UnsetType:
+    parts = [AssumePart(item.name, item.description, show(item.expression)) for item in protocol.assumptions]
+    return parts or msgspec.UNSET
 
 
 class NeedPart(Part):

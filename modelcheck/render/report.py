@@ -22,6 +22,7 @@ from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS, quorum_definitions
+from oneleader.spec.constants import describe_assumptions
 from oneleader.spec.environment import LOSSES, is_covered
 from oneleader.spec.protocol import Clocks, Compare, Everyone, Fault, FaultKind, Network, Size
 from oneleader.spec.time_assumptions import describe_timing
@@ -116,6 +117,7 @@ def format_exploration(
     yield f"  {describe_sizes(model)}, {describe_bounds(model)}{without}: {exploration.answer.value}"
     yield f"    {exploration.reason}"
     yield f"    network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
+    yield from (f"    {line}" for line in describe_assumptions(model.protocol))
     if model.protocol.clocks is not None:
         yield from (f"    {line}" for line in describe_timing(model.protocol.clocks, drifts=model.drifts))
     if outcome is not None:

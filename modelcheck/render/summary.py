@@ -36,7 +36,7 @@ from oneleader.modelcheck.render.report import (
     warn_of_small_sizes,
 )
 from oneleader.modelcheck.render.violation import format_violation
-from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.models import describe_fixed_constants, describe_sizes
 from oneleader.modelcheck.search.verdict import (
     STANDARD,
     Answer,
@@ -48,6 +48,7 @@ from oneleader.modelcheck.search.verdict import (
 )
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.spec.constants import describe_assumptions
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
 from oneleader.spec.time_assumptions import suggest_smaller_tick
@@ -98,6 +99,8 @@ def summarize(
     decisive = next(verdict for verdict in verdicts if verdict.answer is answer)
     blocked = _select_blocked_results(explorations)
     caveat = describe_conditions(explorations)
+    if explorations and (chosen := describe_fixed_constants(explorations[0].model)):
+        caveat = "; ".join(filter(None, (f"only for {chosen}", caveat)))
     reason = caveat if answer is Answer.HOLDS else decisive.reason
     if answer is Answer.VIOLATED:
         reason = format_violation(reason)
@@ -212,6 +215,7 @@ def _list_assumptions(columns: dict[Column, list[Exploration]]) -> Iterator[str]
     if all((column.network, column.faults) == (first.network, first.faults) for column in columns):
         yield f"network: {first.network}"
         yield f"faults: {first.faults}"
+    yield from describe_assumptions(columns[first][0].model.protocol)
     timings = [time_to_json(search.model.protocol.clocks, search.model.faults) for search, *_ in columns.values()]
     for timing, (column, explorations) in zip(timings, columns.items(), strict=True):
         numbers = [str(number) for number, other in enumerate(timings, 1) if other == timing]
@@ -284,6 +288,8 @@ def _list_gaps(verdicts: Sequence[Verdict], explorations: list[Exploration]) -> 
         result.bounds for exploration in explorations for result in exploration.liveness
     )
     yield "other cluster sizes" + (", and runs that exceed the bounds" if is_bounded else "")
+    if explorations and (chosen := describe_fixed_constants(explorations[0].model)):
+        yield f"values other than {chosen} (see --given)"
     gaps: dict[str, str] = {}
     for exploration in explorations:
         if exploration.model.for_proofs and exploration.answer is Answer.UNKNOWN:

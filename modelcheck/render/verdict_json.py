@@ -15,6 +15,7 @@ from oneleader.modelcheck.liveness.results import (
     StaysResult,
 )
 from oneleader.modelcheck.render.json_parts import (
+    convert_assumed,
     convert_needs,
     network_part,
     sizes_of,
@@ -195,6 +196,8 @@ def _convert_assumptions(model: Model) -> Assumptions:
         network=network_part(model.network),
         faults=[_convert_fault(fault, model) for fault in model.faults],
         timed=UNSET if clocks is None else _convert_timing(clocks),
+        assume=convert_assumed(model.protocol),
+        given={f"{kind}.{name}": list(values) for (kind, name), values in model.given if name in model.fixed} or UNSET,
     )
 
 

@@ -10,6 +10,7 @@ from msgspec import UNSET, UnsetType
 from oneleader.modelcheck.analysis.reductions import ALL, PARTIAL_ORDER, SYMMETRY
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.render.json_parts import (
+    Assumed,
     Count,
     NeedPart,
     NetworkPart,
@@ -204,6 +205,14 @@ class Assumptions(Part):
     network: NetworkPart
     faults: list[FaultAssumed]
     timed: TimeAssumed | UnsetType = UNSET
+    assume: Assumed | UnsetType = UNSET
+    given: (
+        Annotated[
+            dict[str, list[bool | int | str]],
+            with_description("The values that --given chose, keyed by `type.constant`. No others are covered."),
+        ]
+        | UnsetType
+    ) = UNSET
 
 
 class SampledPart(Part):

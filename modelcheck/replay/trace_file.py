@@ -24,7 +24,7 @@ from oneleader.modelcheck.replay.trace_writer import (
     TraceError,
     input_types,
 )
-from oneleader.modelcheck.semantics.initial_states import Beginning
+from oneleader.modelcheck.semantics.initial_states import Beginning, find_violated_assumption
 from oneleader.modelcheck.semantics.model import (
     Link,
     Model,
@@ -179,6 +179,8 @@ def _extract_given(model: Model, start: State) -> Beginning:
                 if variable.given is ir.GivenConstraint.DISTINCT and len(set(values)) < len(values):
                     raise TraceError(f"`{variable.name}` must be distinct, but two {kind.name}s have the same value")
                 constants.append(((kind.name, variable.name), values))
+    if (violated := find_violated_assumption(model.protocol, model.sizes, tuple(constants))) is not None:
+        raise TraceError(f"the constants violate the assumption `{violated.name}`")
     return tuple(constants)
 
 

@@ -26,7 +26,7 @@ SECONDS = 5.0
 def add_blocking_bounds(protocol: Protocol, check: Check, verdict: Verdict, options: Options) -> Verdict:
     """Return the verdict, annotated with the raised bounds under which each uncovered item is reached."""
     uncovered = {*verdict.coverage.missing, *((name, 0) for name in verdict.coverage.unwitnessed)}
-    if not uncovered:
+    if not uncovered or options.given:  # The chosen constants fit only one size.
         return verdict
     blocking_bounds: dict[tuple[str, int], str] = {}
     run = replace(options.run, cache=NO_CACHE).within(SECONDS).limit_optimization(QUICKLY_COMPILED).quiet()

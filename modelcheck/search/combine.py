@@ -5,7 +5,7 @@ from __future__ import annotations
 from oneleader.modelcheck.base.outcome import Status, bound_omission_probability, describe_probability
 from oneleader.modelcheck.search.answers import describe_exhaustive_search
 from oneleader.modelcheck.search.exploration import report_unstarted
-from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.models import describe_fixed_constants, describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Coverage, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Check, PropertyKind, Protocol
@@ -62,7 +62,9 @@ def combine_answers(explorations: list[Exploration], coverage: Coverage) -> tupl
             if exploration.answer is answer and not (answer is Answer.UNKNOWN and exploration.model.for_proofs):
                 return answer, f"{describe_sizes(exploration.model)}: {exploration.reason}"
     outcomes = [item.outcome for item in explorations if item.outcome is not None]
-    if coverage.missing or coverage.unwitnessed:
+    # The chosen constants may well rule out a part of the spec, such as the handlers of a witness.
+    chosen = describe_fixed_constants(explorations[0].model) if explorations else ""
+    if (coverage.missing or coverage.unwitnessed) and not chosen:
         chance = bound_omission_probability(outcomes)
         caveat = "" if chance is None else f", unless hash compaction missed it: {describe_probability(chance)}"
         return (
@@ -70,6 +72,8 @@ def combine_answers(explorations: list[Exploration], coverage: Coverage) -> tupl
             f"vacuous: a handler, branch or `reachable` property is never reached within the bounds{caveat}",
         )
     reason = describe_exhaustive_search(outcomes)
+    if chosen:
+        reason += f", only for {chosen}"
     if any(item.answer is Answer.UNKNOWN for item in explorations):
         reason += ", but the search for the proof-only invariants is incomplete"
     return Answer.HOLDS, reason

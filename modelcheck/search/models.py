@@ -50,7 +50,8 @@ def build_model(
         faults,
         row.channel or DEFAULT_CHANNEL,
         only=options.only,
-        given=enumerate_given_values(protocol, sizes, model_caps)[0],
+        given=enumerate_given_values(protocol, sizes, model_caps, options.given)[0],
+        fixed=tuple(dict.fromkeys(name for (_, name), _ in options.given)),
     )
 
 
@@ -90,7 +91,8 @@ def build_models(protocol: Protocol, check: Check, options: Options) -> list[Mod
                     protocol, founded_row, sizes, replace(options, faults=active_faults, only=only), stated
                 )
                 models += [
-                    replace(model, given=given) for given in enumerate_given_values(model.protocol, sizes, model.caps)
+                    replace(model, given=given)
+                    for given in enumerate_given_values(model.protocol, sizes, model.caps, options.given)
                 ]
     for model in models:
         if problems := tuple(
@@ -160,6 +162,13 @@ def describe_sizes(model: Model) -> str:
         names = ", ".join(f"{kind}{number + 1}" for number in sorted(founding.initial))
         parts.append(f"{count} founder{'' if count == 1 else 's'}" + (f" ({names})" * model.kinds[kind].ordered))
     return ", ".join(parts)
+
+
+def describe_fixed_constants(model: Model) -> str:
+    """Describe the constants that the user has chosen, as in `weight 2, 1, 1`, or return an empty string."""
+    chosen = replace(model, given=tuple(entry for entry in model.given if entry[0][1] in model.fixed))
+    parts = (describe_given_constants(chosen, kind).removeprefix(" with ") for kind in model.protocol.kinds)
+    return " and ".join(filter(None, parts))
 
 
 def describe_given_constants(model: Model, kind: ProcessKind) -> str:

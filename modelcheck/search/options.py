@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.immutable import immutable
@@ -79,6 +80,8 @@ class Options:
     only: frozenset[str] | None = None
     fairness: Fairness | None = None
     timing: Timing | None = None
+    given: Beginning = ()
+    """The values of the `given` constants that are not enumerated. They must fit every size of the check."""
     sampling: Sampling | None = None
     """The settings for random walks, if they replace the exhaustive search."""
     checkpoint_directory: Path | None = None

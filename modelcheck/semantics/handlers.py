@@ -8,13 +8,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import NamedTuple, assert_never
 
-from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
+from oneleader.modelcheck.semantics.evaluate import Scope, evaluate, make_reader
 from oneleader.modelcheck.semantics.model import (
     Failure,
     Model,
     Name,
     Packet,
     ProcessState,
+    State,
 )
 from oneleader.spec import protocol as ir
 from oneleader.spec.source import Span
@@ -37,9 +38,13 @@ class StepError(Exception):
 
 
 class HandlerExecution:
-    """The mutable state of one handler execution: the process's variables, and the effects so far."""
+    """The mutable state of one handler execution: the process's variables, and the effects so far.
 
-    def __init__(self, model: Model, me: Name, state: ProcessState) -> None:
+    `quorum` can read the constants of other processes. They come from `cluster`, in which a reduction may have renamed
+    the processes, or from the model if there is no such state.
+    """
+
+    def __init__(self, model: Model, me: Name, state: ProcessState, cluster: State | None = None) -> None:
         self.model = model
         self.me = me
         self.kind = model.kinds[me.kind]
@@ -48,13 +53,15 @@ class HandlerExecution:
         self.locals: dict[int, Value] = {}
         self.sent: list[Packet] = []
         self.taken: set[int] = set()
-        self.scope = Scope(model, _make_local_reader(model, me, self.values), me, self.locals)
+        self.scope = Scope(model, _make_local_reader(model, me, self.values, cluster), me, self.locals)
 
     def result(self) -> ProcessState:
         return ProcessState(tuple(self.values), tuple(self.armed), True)
 
 
-def _make_local_reader(model: Model, me: Name, values: list[Value]) -> Callable[[Name, str], Value]:
+def _make_local_reader(
+    model: Model, me: Name, values: list[Value], cluster: State | None
+) -> Callable[[Name, str], Value]:
     """Return a function that reads the current variables of a running process.
 
     A bound method of `HandlerExecution` would form a reference cycle and leave every `HandlerExecution` to the garbage
@@ -63,8 +70,12 @@ def _make_local_reader(model: Model, me: Name, values: list[Value]) -> Callable[
     index = model.variable_index
 
     def read(process: Name, variable: str) -> Value:
-        assert process == me, "a handler reads its own process only"
-        return values[index[process.kind, variable]]
+        if process == me:
+            return values[index[process.kind, variable]]
+        assert model.kinds[process.kind].variable(variable).given, "a handler reads only constants of other processes"
+        if cluster is None:
+            return model.given_to(process.kind, process.number, variable)
+        return make_reader(model, cluster)(process, variable)
 
     return read
 
@@ -189,10 +200,12 @@ class EventEffect(NamedTuple):
     failure: Failure | None = None
 
 
-def run_handlers(model: Model, name: Name, process: ProcessState, candidates: list[Candidate]) -> EventEffect:
+def run_handlers(
+    model: Model, name: Name, process: ProcessState, candidates: list[Candidate], cluster: State | None = None
+) -> EventEffect:
     """Run the first candidate whose guard holds. The process is unchanged if there is none."""
     for handler, arguments in candidates:
-        run = HandlerExecution(model, name, process)
+        run = HandlerExecution(model, name, process, cluster)
         run.locals.update(arguments)
         try:
             if handler.guard is None or evaluate(handler.guard, run.scope):

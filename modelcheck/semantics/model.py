@@ -173,6 +173,9 @@ class Model(Instance):
     for_proofs: bool = False
     """Whether the model checks only invariants that support a proof. Its search gets a short time limit."""
 
+    fixed: tuple[str, ...] = ()
+    """The constants whose values the user has chosen, so that the check does not cover their other values."""
+
     lower: Caps | None = None
     """The caps that apply while faults occur, if others apply after stabilization. See `modelcheck.liveness`."""
 

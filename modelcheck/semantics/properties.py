@@ -6,9 +6,11 @@ from collections.abc import Iterator
 from itertools import combinations
 from typing import NamedTuple
 
-from oneleader.modelcheck.semantics.evaluate import Scope, build_property_scope, evaluate
+from oneleader.modelcheck.semantics.evaluate import Scope, build_property_scope, evaluate, make_reader
+from oneleader.modelcheck.semantics.initial_states import make_constant_reader
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import get_leader_token
+from oneleader.spec.constants import find_constant_quorum
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import is_own_quorum
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Definition, Property, PropertyKind, Protocol
@@ -134,7 +136,7 @@ def holds_quorum(model: Model, state: State, name: Name) -> bool:
     own_quorum = is_own_quorum(model.protocol, leader.elected_by)
     if own_quorum is not None:
         return bool(evaluate(own_quorum, build_property_scope(model, state, name)))
-    return is_quorum(model, leader.elected_by.type.of.kind, find_supporters(model, state, name))
+    return is_quorum(model, leader.elected_by.type.of.kind, find_supporters(model, state, name), state)
 
 
 def _holds(model: Model, declared: Property, before: State, after: State | None) -> bool:
@@ -170,17 +172,21 @@ def quorum_definitions(model: Model) -> Iterator[tuple[str, Definition]]:
             yield of.of.kind, definition
 
 
-def is_quorum(model: Model, kind: str, members: frozenset[int]) -> bool:
-    """Return whether `members` is a quorum by the spec's definition, or a majority if there is no definition."""
+def is_quorum(model: Model, kind: str, members: frozenset[int], state: State | None = None) -> bool:
+    """Return whether `members` is a quorum by the spec's definition, or a majority if there is no definition.
+
+    The constants are those of `state`, or else those of the model.
+    """
     for of, definition in quorum_definitions(model):
         if of == kind:
-            return meets_definition(model, definition, members)
+            return meets_definition(model, definition, members, state)
     return 2 * len(members) > model.size(kind)
 
 
-def meets_definition(model: Model, definition: Definition, members: frozenset[int]) -> bool:
-    """Return whether `members` satisfies a definition that reads nothing but its set argument."""
-    scope = Scope(model, _reject_read, None, {definition.parameters[0].identity: members})
+def meets_definition(model: Model, definition: Definition, members: frozenset[int], state: State | None = None) -> bool:
+    """Return whether `members` satisfies a definition that reads nothing but its set argument and constants."""
+    read = make_constant_reader(model.given) if state is None else make_reader(model, state)
+    scope = Scope(model, read, None, {definition.parameters[0].identity: members})
     return bool(evaluate(definition.body, scope))
 
 
@@ -195,12 +201,11 @@ class DisjointQuorums(NamedTuple):
 def find_disjoint_quorums(model: Model) -> DisjointQuorums | None:
     """Return a process type and two disjoint quorums of it, or None if all quorums intersect.
 
-    For an `ordered` type, every subset is tried. For interchangeable processes, one subset of each size is enough,
-    because a quorum definition reads nothing but the set.
+    One subset of each size is enough if quorums depend only on their size. Otherwise every subset is tried.
     """
     for kind, _ in quorum_definitions(model):
         everyone = range(model.size(kind))
-        if model.protocol.kind(kind).ordered:
+        if not are_quorums_counted(model.protocol, kind):
             subsets = [
                 frozenset(subset) for size in range(len(everyone) + 1) for subset in combinations(everyone, size)
             ]
@@ -226,5 +231,6 @@ def find_disjoint_quorums(model: Model) -> DisjointQuorums | None:
     return None
 
 
-def _reject_read(process: Name, variable: str) -> object:
-    raise AssertionError(f"a quorum reads no variable, but {variable} of {process}")
+def are_quorums_counted(protocol: Protocol, kind: str) -> bool:
+    """Return whether it depends only on its size whether a set of a process type is a quorum."""
+    return not protocol.kind(kind).ordered and find_constant_quorum(protocol) is None

@@ -193,7 +193,7 @@ def _find_exceeded_bound(model: Model, state: State, name: Name, sent: list[Pack
 
 def _apply_event(model: Model, state: State, step: Step, name: Name, candidates: list[Candidate]) -> Successor:
     """Return the global successor of `state` after process `name` handles an event."""
-    process, sent, taken, failure = run_handlers(model, name, process_state(model, state, name), candidates)
+    process, sent, taken, failure = run_handlers(model, name, process_state(model, state, name), candidates, state)
     if process is None:
         return Successor(step, None, failure, None, taken, sent)
     if not taken:
@@ -242,20 +242,20 @@ def _iter_event_offers(
     if not chooses:
         yield _make_offer(model, state, step, name, candidates)
         return
-    for chosen, bound in resolve_choices(model, name, process_state(model, state, name), candidates()):
+    for chosen, bound in resolve_choices(model, name, process_state(model, state, name), candidates(), state):
         chosen_step = step._replace(arguments=(*step.arguments, *chosen))
         yield CandidateStep(chosen_step, partial(_apply_event, model, state, chosen_step, name, bound))
 
 
 def resolve_choices(
-    model: Model, name: Name, process: ProcessState, candidates: list[Candidate]
+    model: Model, name: Name, process: ProcessState, candidates: list[Candidate], cluster: State | None = None
 ) -> Iterator[tuple[tuple[Name, ...], list[Candidate]]]:
     """Yield each choice of the handler that will run, with that handler bound to the choice.
 
     If no handler will run, or a guard fails, yield the empty choice with the original candidates.
     """
     for handler, arguments in candidates:
-        run = HandlerExecution(model, name, process)
+        run = HandlerExecution(model, name, process, cluster)
         run.locals.update(arguments)
         try:
             if handler.guard is not None and not evaluate(handler.guard, run.scope):
@@ -329,7 +329,7 @@ def _is_deferred(model: Model, state: State, packet: Packet) -> bool:
     """Return whether the receiver defers a message with `wait`, which disables its delivery."""
     if not any(handler.waits for handler, _ in model.receivers[packet.message]):
         return False
-    run = HandlerExecution(model, packet.receiver, process_state(model, state, packet.receiver))
+    run = HandlerExecution(model, packet.receiver, process_state(model, state, packet.receiver), state)
     for handler, arguments in match_receivers(model, packet):
         run.locals.update(arguments)
         if handler.guard is None or evaluate(handler.guard, run.scope):

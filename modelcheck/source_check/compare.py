@@ -179,6 +179,8 @@ def _list_clauses(spec: Declarations, protocol: ir.Protocol) -> Iterator[Subject
         elif isinstance(item, syntax.WritesItem):
             (inferred,) = (claim.about for claim in protocol.properties if claim.name == subjects.WRITES_FOLLOW_TOKENS)
             yield subjects.Writes(item, str(spec.resolve_kind(item.kind) or inferred))
+        elif isinstance(item, syntax.AssumeItem):
+            yield subjects.Assumption(item)
         elif isinstance(item, syntax.RefinesItem) and protocol.refines is not None:
             for entry, typed in zip(item.seen, protocol.refines.seen, strict=True):
                 yield subjects.Mapping(entry, spec.resolve_kind(entry.kind) or typed.kind)

@@ -122,6 +122,8 @@ def _list_written_facts(item: syntax.Item, spec: Declarations, protocol: ir.Prot
         yield f"property {WRITES_FOLLOW_TOKENS}", ("step", [], None, None, False)
     elif isinstance(item, syntax.RefinesItem):
         yield "refines", (item.core.text, [entry.variable.text for entry in item.seen])
+    elif isinstance(item, syntax.AssumeItem):
+        yield f"assume {item.name}", item.description
     elif isinstance(item, syntax.CheckItem):
         yield f"check {item.name}", [settings.read_row(spec, row) for row in item.rows]
 
@@ -226,6 +228,7 @@ def _list_typed_facts(protocol: ir.Protocol) -> Iterator[Fact]:
                 f"property {claim.name}",
                 (claim.kind.value, without, claim.within, claim.quorum_of, claim.one_is_enough),
             )
+    yield from ((f"assume {item.name}", item.description) for item in protocol.assumptions)
     if protocol.refines is not None:
         yield "refines", (protocol.refines.core, [entry.variable for entry in protocol.refines.seen])
     yield from ((f"check {check.name}", list(map(_describe_row, check.rows))) for check in protocol.checks)

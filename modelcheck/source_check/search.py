@@ -349,7 +349,9 @@ class Search:
         smallest, *others = list(self._samplers.values())[:4]
         avoids_smallest = others and (sample.cluster is smallest.cluster or self._rng.random() < 0.4)
         sampler = self._rng.choice(others) if avoids_smallest else smallest
-        return sampler.adopt(sample, is_whole=not isinstance(self._subject, Event))
+        return sampler.adopt(
+            sample, is_whole=sample.cluster.spec.may_read_peers or not isinstance(self._subject, Event)
+        )
 
     def _pick_small(self, witnesses: Sequence[_Witness]) -> _Witness:
         """Prefer small clusters, which are cheaper and hide less in a quantifier.
@@ -393,11 +395,12 @@ class Search:
         sample, is_repeat = witness.sample, len(decision.witnesses) == decision.possible_outcomes
         if is_repeat and isinstance(self._subject, Event) and rng.random() < 0.5:
             # The witnesses descend from few states. Fresh values elsewhere let the handler's statements show effects.
-            ((me, state),) = sample.world.processes.items()
+            assert sample.me is not None
+            me, state = sample.me, sample.world.processes[sample.me]
             fresh = self._samplers[sample.cluster].draw_state(me.kind)
             kept = {read.name for read in witness.recent_reads}
             fresh.variables.update((name, value) for name, value in state.variables.items() if name in kept)
-            return sample._replace(world=World({me: fresh}))
+            return sample._replace(world=World({**sample.world.processes, me: fresh}))
         missing_gaps = [gap for gap in (-1, 0, 1) if not decision.is_condition and gap not in decision.witnesses]
         for _ in range(rng.choice((1, 2, 3) if is_repeat else (1, 1, 2))):
             is_aimed = witness.reads and (witness.operands or not is_repeat) and rng.random() < 0.8

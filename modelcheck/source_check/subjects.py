@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections import abc
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -93,18 +94,23 @@ class Event(Subject):
     def draw(self, sampler: Sampler) -> Sample:
         me = sampler.rng.choice(sampler.cluster.processes[self.kind])
         state = sampler.draw_state(self.kind) if sampler.rng.random() < 0.5 else sampler.pick_state(self.kind)
-        return Sample(sampler.cluster, World({me: state}), me, tuple(sampler.draw(of) for _, of in self.arguments))
+        others = sampler.draw_world(()).processes if sampler.cluster.spec.may_read_peers else {}
+        return Sample(
+            sampler.cluster, World({**others, me: state}), me, tuple(sampler.draw(of) for _, of in self.arguments)
+        )
 
     def _get_state(self, sample: Sample) -> ProcessState:
         """Return the state of a process that can take a step. A timer is disarmed before its handler runs."""
-        (state,) = sample.world.processes.values()
+        assert sample.me is not None
+        state = sample.world.processes[sample.me]
         timers = {name: age for name, age in state.timers.items() if (self.sort, self.name) != ("timeout", name)}
         is_ready = state.is_up and not state.is_paused and timers == state.timers
         return state if is_ready else ProcessState(state.variables, timers)
 
     def run_text(self, evaluator: Evaluator, sample: Sample) -> list[Reaction]:
         assert sample.me is not None
-        return list_reactions(evaluator, self.handlers, sample.me, self._get_state(sample), sample.arguments)
+        state = self._get_state(sample)
+        return list_reactions(evaluator, self.handlers, sample.me, state, sample.arguments, _get_peers(sample))
 
     def encode(self, meaning: list[Reaction], form: Form, sample: Sample) -> Effects:
         effects: Effects = {}
@@ -120,7 +126,7 @@ class Event(Subject):
         model, me = form.model, typed.Name(*sample.me)
         state = form.encode_state(self.kind, self._get_state(sample))
         if self.sort == "timeout":  # The step disarms the timer, but leaves it to a handler to clear the counter.
-            (before,) = sample.world.processes.values()
+            before = sample.world.processes[sample.me]
             state = state._replace(values=form.encode_state(self.kind, replace(before, is_paused=False)).values)
         if self.sort == "message":
             *fields, sender = sample.arguments
@@ -135,8 +141,9 @@ class Event(Subject):
     def run_form(self, form: Form, sample: Sample) -> Effects:
         me, state, candidates = self._match(form, sample)
         effects: Effects = {}
-        for chosen, bound in resolve_choices(form.model, me, state, candidates):
-            after, sent, _, _ = run_handlers(form.model, me, state, bound)
+        cluster = _encode_peers(form, sample)
+        for chosen, bound in resolve_choices(form.model, me, state, candidates, cluster):
+            after, sent, _, _ = run_handlers(form.model, me, state, bound, cluster)
             if after is None:
                 effects[None] = NoEffect.FAILS
             else:
@@ -177,7 +184,7 @@ class Event(Subject):
         lines: set[int] = set() if handler is None else {handler.head.line}
         with suppress(*FORM_ERRORS):
             me, state, candidates = self._match(form, sample)
-            choices = resolve_choices(form.model, me, state, candidates)
+            choices = resolve_choices(form.model, me, state, candidates, _encode_peers(form, sample))
             lines |= {bound[0][0].span.line for _, bound in choices if bound is not candidates}
         return min(lines & {item.head.line for item in self.handlers}, default=self.line)
 
@@ -203,6 +210,14 @@ def _sort_by_link(packets: Sequence[typed.Packet]) -> list[typed.Packet]:
     return sorted(packets, key=lambda packet: packet.receiver)
 
 
+def _get_peers(sample: Sample) -> abc.Mapping[Process, ProcessState] | None:
+    return sample.world.processes if sample.cluster.spec.may_read_peers else None
+
+
+def _encode_peers(form: Form, sample: Sample) -> typed.State | None:
+    return None if _get_peers(sample) is None else form.encode_world(sample.world)
+
+
 def _format_packet(packet: typed.Packet, form: Form) -> str:
     fields = zip(packet.arguments, form.model.messages[packet.message].parameters, strict=False)
     return (
@@ -216,7 +231,14 @@ def _format_packet(packet: typed.Packet, form: Form) -> str:
 class _ClusterSubject(Subject):
     """A declaration that is evaluated for one process of `kind`, if that is not None, in the state of a cluster."""
 
-    item: syntax.PropertyItem | syntax.WritesItem | syntax.LeaderItem | syntax.MappingPart | syntax.DefinitionItem
+    item: (
+        syntax.PropertyItem
+        | syntax.AssumeItem
+        | syntax.WritesItem
+        | syntax.LeaderItem
+        | syntax.MappingPart
+        | syntax.DefinitionItem
+    )
     kind: str | None
 
     @property
@@ -234,7 +256,7 @@ class _ClusterSubject(Subject):
 
 def _make_scope(sample: Sample, *, is_local: bool = False) -> Scope:
     if is_local and sample.me is not None:
-        return Scope(World({sample.me: sample.world.processes[sample.me]}), sample.me, {})
+        return Scope(World({sample.me: sample.world.processes[sample.me]}, peers=_get_peers(sample)), sample.me, {})
     return Scope(sample.world, sample.me, {}, sample.after)
 
 
@@ -312,6 +334,24 @@ class _ReadRecorder(Evaluator):
         if (member := self.spec.variables[process.kind].get(name)) is not None:
             self.parts |= {(process.kind, name + suffix) for suffix, _ in self.spec.list_parts(member.type)}
         return value
+
+
+@dataclass
+class Assumption(_ClusterSubject):
+    """An assumption. A condition with a runtime error is false."""
+
+    item: syntax.AssumeItem
+    kind: None = None
+
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> bool:
+        try:
+            return evaluator.test(self.item.body, _make_scope(sample))
+        except SpecRuntimeError:
+            return False
+
+    def run_form(self, form: Form, sample: Sample) -> Value:
+        (assumption,) = (item for item in form.protocol.assumptions if item.name == self.item.name.text)
+        return _evaluate(assumption.expression, None, form, sample)
 
 
 @dataclass

@@ -22,7 +22,7 @@ ALL: Range = (-math.inf, math.inf)
 def check_type_claims(protocol: ir.Protocol) -> None:
     """Raise SourceMismatchError if a type does not follow from the declared ones."""
     code = protocol.handlers, protocol.procedures, protocol.definitions, protocol.properties, protocol.leader
-    for claimed, expression in _iter_claims(protocol, code):
+    for claimed, expression in _iter_claims(protocol, (*code, protocol.assumptions)):
         (low, high), (least, greatest) = _derive_range(expression, protocol), _get_range(claimed)
         if types.find_numeric_type(claimed) is not None and not (least <= low and high <= greatest):
             by_text = f"`{show(expression)}` may be any number from {low} to {high}"

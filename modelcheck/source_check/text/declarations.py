@@ -50,6 +50,9 @@ class Declarations:
             kind: {member.name.text: member for member in item.members if isinstance(member, syntax.TimerMember)}
             for kind, item in self.kinds.items()
         }
+        has_constants = any(isinstance(node, syntax.GivenMember) for node in self.nodes)
+        self.may_read_peers = has_constants and "quorum" in self.definitions
+        """Whether a handler may depend on the constants of other processes."""
 
     def select(self, item_class: type[ItemT]) -> list[ItemT]:
         return [item for item in self.items if isinstance(item, item_class)]

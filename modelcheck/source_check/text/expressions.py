@@ -259,7 +259,16 @@ class Evaluator:
         self, item: syntax.DefinitionItem, values: Sequence[Value], process: Process | None, scope: Scope
     ) -> Value:
         """Evaluate a definition. Its body sees only the parameters, and `process` as `self`."""
-        return self.evaluate(item.body, Scope(scope.world, process, self.pass_values(values, item.parameters)))
+        world = scope.world
+        if item.name.text == "quorum" and world.peers is not None:
+            peers = {name: self._keep_constants(name, state) for name, state in world.peers.items()}
+            world = World({**peers, **world.processes})
+        return self.evaluate(item.body, Scope(world, process, self.pass_values(values, item.parameters)))
+
+    def _keep_constants(self, process: Process, state: ProcessState) -> ProcessState:
+        members = self.spec.variables[process.kind].items()
+        names = (name for name, member in members if isinstance(member, syntax.GivenMember))
+        return ProcessState({name: state.variables[name] for name in names}, {})
 
     def pass_values(self, values: Sequence[Value], parameters: Sequence[syntax.Parameter]) -> dict[str, Value]:
         pairs = zip(values, parameters, strict=True)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from enum import Enum
 from typing import NamedTuple, assert_never
 
@@ -48,13 +48,14 @@ def list_reactions(
     me: Process,
     state: ProcessState,
     arguments: Sequence[Value],
+    peers: Mapping[Process, ProcessState] | None = None,
 ) -> list[Reaction]:
     """Run the first handler of an event whose guard is true, once for each choice that it can make.
 
-    `arguments` holds the arguments of an input, or the fields and the sender of a message.
+    `arguments` holds the arguments of an input, or the fields and the sender of a message. `peers` is as in `World`.
     """
     for handler in handlers:
-        scope = Scope(World({me: state}), me, dict(zip(list_bound_names(handler), arguments, strict=True)))
+        scope = Scope(World({me: state}, peers=peers), me, dict(zip(list_bound_names(handler), arguments, strict=True)))
         try:
             if handler.guard is not None and not evaluator.test(handler.guard, scope):
                 continue
@@ -77,7 +78,7 @@ def _iter_choices(
             yield Reaction(handler, chosen, NoEffect.WAITS)
         else:
             execution = _Execution(evaluator, me, scope.get_state(me))
-            execution.run(body, Scope(World({me: execution.state}), me, scope.locals))
+            execution.run(body, Scope(World({me: execution.state}, peers=scope.world.peers), me, scope.locals))
             yield Reaction(handler, chosen, execution.state, tuple(execution.sent))
     except SpecRuntimeError:
         yield Reaction(handler, chosen, NoEffect.FAILS)

@@ -82,11 +82,13 @@ class World(NamedTuple):
     Attributes:
         messages: The messages in flight, oldest first, on a network that keeps them in order.
         past_leaders: Each process that has led, with its token.
+        peers: Further processes, of which only `quorum` may read anything, and only their `given` constants.
     """
 
     processes: Mapping[Process, ProcessState]
     messages: tuple[Message, ...] = ()
     past_leaders: tuple[tuple[Process, int], ...] = ()
+    peers: Mapping[Process, ProcessState] | None = None
 
 
 def are_equal(left: Value, right: Value) -> bool:

@@ -25,6 +25,7 @@ from oneleader.modelcheck.traces.describe import (
 from oneleader.modelcheck.traces.explain import explain_conjuncts, explain_standard
 from oneleader.modelcheck.traces.step_text import describe_packet
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec import constants
 from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.protocol import LIVENESS_KINDS, ProcessKind, Property, PropertyKind, Read
 from oneleader.spec.show import show, show_duration, show_value
@@ -90,6 +91,7 @@ def describe_assumptions(model: Model) -> tuple[str, ...]:
     return (
         f"network: {describe_network(model.network)}",
         f"faults: {describe_model_faults(model)}",
+        *constants.describe_assumptions(model.protocol),
         describe_bounds(model),
         *(() if clocks is None else describe_timing(clocks, drifts=model.drifts)),
     )
