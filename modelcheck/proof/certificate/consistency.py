@@ -27,6 +27,7 @@ from oneleader.modelcheck.proof.statements import (
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
 from oneleader.spec import syntax
+from oneleader.spec.constants import describe_assumption
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import reads_of_step
@@ -136,6 +137,8 @@ def verify_claims(
         yield "spec.elect does not match the spec hash in the manifest"
     if not is_about(original, spec):
         yield f"the certificate is about another spec: {_describe_difference(original, spec)}"
+    if manifest.assume != tuple(map(describe_assumption, original.assumptions)):
+        yield "the manifest's list of assumptions about the constants differs from the spec"
     if original.name != manifest.protocol:
         yield f"the spec is `{original.name}`, not `{manifest.protocol}`"
     if (base := rebuild_spec(claimed, original)) is None:

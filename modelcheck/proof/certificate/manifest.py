@@ -28,7 +28,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text
 
-FIELDS_ADDED = {"recovery": 3, "guarantees": 4, "counters": 4, "source_check": 5}
+FIELDS_ADDED = {"recovery": 3, "guarantees": 4, "counters": 4, "source_check": 5, "assume": 5}
 """The first version of the format that allows each field."""
 
 
@@ -150,6 +150,7 @@ class Manifest(_Part, frozen=True):
     guarantees: tuple[ClaimedGuarantee, ...] = ()
     counters: _Counters | None = None
     source_check: _SourceCheck | None = None
+    assume: tuple[OneLine, ...] = ()
 
     @property
     def is_legacy(self) -> bool:

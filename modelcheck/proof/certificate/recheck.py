@@ -299,7 +299,8 @@ def _describe_assumptions(claimed: CertificateContents, whole: Protocol | None) 
     faults = describe_faults(claimed.faults, timed=whole is not None and whole.timed)
     description = f"network: {describe_network(claimed.network)}; faults: {faults}"
     is_other = whole is not None and (claimed.network, claimed.faults) != (whole.network, whole.faults)
-    return f"{description} (NOT the spec's own assumptions)" if is_other else description
+    description += " (NOT the spec's own assumptions)" * is_other
+    return "; ".join((description, *(f"assume {line}" for line in claimed.manifest.assume)))
 
 
 def _covers_partitions(claimed: CertificateContents, original: Protocol) -> bool:

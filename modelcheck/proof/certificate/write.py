@@ -51,6 +51,7 @@ from oneleader.modelcheck.proof.statements import list_unproved_claims
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.modelcheck.source_check.result import SourceCheck
+from oneleader.spec.constants import describe_assumption
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network
 
@@ -60,6 +61,8 @@ MANIFEST = "manifest.json"
 RECOVERY = "recovery/"
 GUARANTEES = "guarantees/"
 COUNTERS = "counters/"
+MAX_REFUTED_SIZE_WITH_CONSTANTS = 3
+"""The most processes for which goals get a SAT proof if `quorum` reads constants."""
 MAX_REFUTED_TERMS = 30_000
 """The estimated size above which a goal gets no DRUP refutation, which would take many seconds. The largest goal of
 `production` with five nodes has about half that size.
@@ -229,6 +232,7 @@ def _build_files(proof: Proof, version: str, run: RunContext, contents: Certific
         "spec_sha256": proof.original.source.sha256,
         "network": network_to_json(proof.claimed_network),
         "faults": faults_to_json(proof.faults),
+        **({"assume": assumed} if (assumed := list(map(describe_assumption, proof.original.assumptions))) else {}),
         "solver": proof.solver,
         "source_check": asdict(check_proof_against_text(proof)),
         **first,
@@ -345,7 +349,9 @@ def _refute_goal(
     setting: Setting, title: str, obligation: Obligation, contents: CertificateOptions
 ) -> tuple[str, bytes, bytes] | str:
     """Return a goal's CNF hash, its CNF (if requested) and its refutation, or the reason why it has none."""
-    if estimate_size(setting, obligation) > MAX_REFUTED_TERMS:
+    # A SAT proof that weighted sets intersect has to go through the cases, and takes minutes for five nodes.
+    has_many_cases = setting.constant_quorum is not None and max(setting.model.sizes) > MAX_REFUTED_SIZE_WITH_CONSTANTS
+    if has_many_cases or estimate_size(setting, obligation) > MAX_REFUTED_TERMS:
         return TOO_LARGE
     try:
         clauses, meaning = obligation_to_cnf(setting, obligation, MAX_REFUTED_CONGRUENCES)
@@ -375,6 +381,7 @@ def render_report(manifest: dict[str, Any]) -> str:
         f"- Spec: SHA-256 {manifest['spec_sha256']}",
         f"- Network: {network}. Faults: {faults or 'none'}. There is no bound on numbers, steps or messages.",
         *(f"- {line[:1].upper()}{line[1:]}." for line in manifest.get("time", [])),
+        *(f"- Only for constants that satisfy {line}." for line in manifest.get("assume", [])),
         *_describe_counters(manifest.get("counters") or {}),
         f"- Proved for: {named}. Other sizes are not covered.",
         f"- Solver: {manifest['solver']}. Written by {manifest['made_by']}.",

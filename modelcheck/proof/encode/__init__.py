@@ -14,6 +14,9 @@ with the round and then with the process. Quorums are a sort with a membership r
 Obligations over integers prove from the spec's definition that quorums intersect, that a superset of a quorum is a
 quorum, and that all nodes together form one. Groups of nodes with extra weight are counted separately.
 
+The `given` constants are unconstrained symbols, apart from their types and the spec's assumptions. A quorum that reads
+them is expanded to its definition at a fixed size. For any number, the nodes with equal constants are counted together.
+
 In a timed spec, `elapsed(T)` counts the ticks since timer T was reset. A timer can fire only after its shortest
 duration, and a tick is disabled while a running timer, a pause or a deliverable message is at its limit.
 """

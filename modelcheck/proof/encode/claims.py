@@ -48,6 +48,7 @@ from oneleader.modelcheck.proof.encode.setting import (
     process_sort,
     spent_symbol,
 )
+from oneleader.modelcheck.proof.encode.smtlib import Printer
 from oneleader.modelcheck.proof.encode.values import (
     Entries,
     Members,
@@ -58,6 +59,7 @@ from oneleader.modelcheck.proof.encode.values import (
     encode_in_range,
     read_variable,
 )
+from oneleader.modelcheck.semantics.initial_states import find_given_values
 from oneleader.modelcheck.semantics.properties import (
     LEADER_HOLDS_QUORUM,
     ONE_LEADER_PER_TOKEN,
@@ -73,6 +75,7 @@ from oneleader.spec.types import MapType, OptionType, ProcessType, Type, find_nu
 
 LEADERS_ARE_RECORDED = "leaders_are_recorded"
 MINORITY_CANNOT_ELECT = "minority_cannot_elect"
+ASSUMED_PREFIX = "assumed_"
 MINORITY_TEXT = "a partition that contains no quorum cannot elect a leader on its own"
 
 
@@ -327,6 +330,7 @@ def list_constant_claims(setting: Setting) -> tuple[Claim, ...]:
         if variable.given
     }
     names = {f"{word}_{name}" for name in constants for word in ("type_of", "distinct")}
+    names |= {ASSUMED_PREFIX + assumption.name for assumption in setting.protocol.assumptions}
     return tuple(claim for claim in list_well_formedness_claims(setting) if claim.name in names)
 
 
@@ -362,6 +366,7 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[Claim]:
                 yield Claim(
                     f"distinct_{kind.name}_{variable.name}", f"no two {kind.name}s have the same {name}", are_distinct
                 )
+    yield from _iter_usable_assumptions(setting)
     for clock in setting.protocol.clocks.timers if setting.protocol.clocks is not None else ():
         yield Claim(
             f"clock_of_{clock.kind}_{clock.timer}",
@@ -413,6 +418,32 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[Claim]:
                 f"a {leader.kind} has led only with its own ballots",
                 lambda view: _encode_token_ownership(setting, leader.kind, view),
             )
+
+
+def list_assumption_claims(setting: Setting) -> tuple[Claim, ...]:
+    """Return a claim for each `assume` declaration."""
+    return tuple(
+        claim_from_expression(setting, ASSUMED_PREFIX + item.name, item.expression, None)
+        for item in setting.protocol.assumptions
+    )
+
+
+def _iter_usable_assumptions(setting: Setting) -> Iterator[Claim]:
+    """Yield the assumptions that a proof may rely on. Leaving one out is sound, because it covers more assignments.
+
+    For any number of processes, those that the encoding cannot express are left out. At a fixed size, all are left out
+    unless some assignment satisfies them, so that neither a proof nor a search for an invariant is vacuous.
+    """
+    if not setting.protocol.assumptions:
+        return
+    if not setting.any_number and find_given_values(setting.protocol, setting.model.sizes) is None:
+        return
+    for claim in list_assumption_claims(setting):
+        try:
+            Printer(setting).expression(claim.holds(base_view(setting)))
+        except UnprovableError:
+            continue
+        yield claim
 
 
 def _iter_age_claims(setting: Setting) -> Iterator[Claim]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from oneleader.modelcheck.proof.encode.constant_counts import ClassCounter
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_expression
 from oneleader.modelcheck.proof.encode.logic import apply, conjunction, equal, implication, negation
 from oneleader.modelcheck.proof.encode.quorum_systems import SAMPLE_SIZES, QuorumSystem
@@ -40,7 +41,8 @@ def iter_quorum_obligations(setting: Setting, system: QuorumSystem) -> Iterator[
     kind, definition = system.kind, system.definition
     prefix = f"quorums-of-{kind}" if system.is_built_in else f"{definition.name}-of-{kind}"
     groups = CountTranslator(setting.protocol, definition)
-    groups.condition("a")
+    if definition != setting.constant_quorum:
+        groups.condition("a")
     if groups.groups:
         _require_satisfiable(setting, kind, definition)
     grows = _render_counting_query(setting, system, system, "(<= {a} {b})", "(not {other})")
@@ -79,6 +81,8 @@ def _render_counting_query(
     The sizes satisfy the template `related` overall, and inside and outside each group. The templates `first` and
     `wrong` are asserted, where `{one}` says that `a` is a quorum of `system`, and `{other}` that `b` is one of `other`.
     """
+    if setting.constant_quorum in (system.definition, other.definition):
+        return _render_class_query(setting, system, other, related, (first, wrong))
     groups: dict[str, Expression] = {}
     conditions = {
         "one": CountTranslator(setting.protocol, system.definition, groups=groups).condition("a"),
@@ -99,6 +103,41 @@ def _render_counting_query(
         lines.append(f"(assert (and (<= 0 {n}) (<= 0 {a}) (<= {a} {n}) (<= 0 {b}) (<= {b} {n})))")
         lines.append(f"(assert {related.format(n=n, a=a, b=b)})")
     lines += [f"(assert {first.format(**conditions)})", f"(assert {wrong.format(**conditions)})", "(check-sat)"]
+    return "\n".join(lines) + "\n"
+
+
+def _render_class_query(
+    setting: Setting, system: QuorumSystem, other: QuorumSystem, related: str, asserted: tuple[str, ...]
+) -> str:
+    """Render the same query for a quorum that reads constants. Each class of `constant_counts` is counted apart."""
+    quorum = setting.constant_quorum
+    assert quorum is not None
+    counter = ClassCounter(setting.protocol, quorum)
+
+    def translate(definition: Definition, some: str) -> str:
+        if definition == quorum:
+            return counter.translate_quorum(some)
+        counts = CountTranslator(setting.protocol, definition)
+        condition = counts.condition(some)
+        if counts.groups:
+            raise UnprovableError("a quorum that reads constants, beside one that counts fixed groups", definition.span)
+        return condition
+
+    conditions = {"one": translate(system.definition, "a"), "other": translate(other.definition, "b")}
+    lines = [f"; {item.definition.name}: {show(item.definition.body)}" for item in dict.fromkeys((system, other))]
+    lines.append("(set-logic ALL)")
+    numbers = range(1, len(counter.classes) + 1)
+    for number, values in zip(numbers, counter.classes, strict=True):
+        n, a, b = (f"{item}.{number}" for item in "nab")
+        lines.append(f"; among those with {', '.join(f'{name} = {value}' for name, value in values.items())}")
+        lines += [f"(declare-const {item} Int)" for item in (n, a, b)]
+        lines.append(f"(assert (and (<= 0 {a}) (<= {a} {n}) (<= 0 {b}) (<= {b} {n})))")
+        lines.append(f"(assert {related.format(n=n, a=a, b=b)})")
+    lines += [f"(define-fun {item} () Int (+ 0 {' '.join(f'{item}.{k}' for k in numbers)}))" for item in "nab"]
+    lines.append("(assert (<= 1 n))")
+    for assumption, condition in counter.translate_assumptions():
+        lines += [f"; assume {assumption.name}: {show(assumption.expression)}", f"(assert {condition})"]
+    lines += [*(f"(assert {template.format(**conditions)})" for template in asserted), "(check-sat)"]
     return "\n".join(lines) + "\n"
 
 

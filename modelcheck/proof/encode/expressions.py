@@ -14,6 +14,7 @@ from oneleader.modelcheck.proof.encode.setting import (
     Setting,
     UnprovableError,
     View,
+    base_view,
     finite_values,
     fresh_variable,
     process_sort,
@@ -410,8 +411,19 @@ def encode_is_quorum(setting: Setting, members: Members) -> logic.Term:
 
     At a fixed size, this is a function of the membership bits. For any number of processes, it says that the set
     contains some quorum.
+
+    If quorums depend on constants, a fixed size has no such function, and the formula is the definition itself.
     """
     if members.kind in setting.processes:
+        quorum = setting.constant_quorum
+        if (
+            quorum is not None
+            and setting.has_constant_quorum(members.kind)
+            and quorum.name not in setting.quorum_systems
+        ):
+            # No step changes a constant, so the base state has the constants of every state.
+            scope = Scope(setting, base_view(setting), None, {quorum.parameters[0].identity: members})
+            return encode_condition(quorum.body, scope)
         return logic.apply(
             f"quorum/{members.kind}", logic.BOOL, *(members.has(process) for process in setting.processes[members.kind])
         )

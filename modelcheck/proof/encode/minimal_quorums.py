@@ -10,7 +10,13 @@ from oneleader.modelcheck.semantics.properties import is_quorum
 
 
 def minimal_quorums(setting: Setting, kind: str) -> tuple[frozenset[int], ...]:
-    """Return the minimal quorums at a fixed size. Raises UnprovableError if a superset of a quorum is not a quorum."""
+    """Return the minimal quorums at a fixed size.
+
+    Raises:
+        UnprovableError: A superset of a quorum is not a quorum, or the quorums depend on constants.
+    """
+    if setting.has_constant_quorum(kind):
+        raise UnprovableError("a `quorum` that reads `given` constants")
     return _enumerate_minimal(setting, kind)
 
 

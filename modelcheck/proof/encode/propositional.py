@@ -29,6 +29,7 @@ from oneleader.modelcheck.proof.encode.numbers import (
 )
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.encode.smtlib import quorum_kinds
+from oneleader.spec.constants import find_cluster_wide_construct
 
 Clause = tuple[int, ...]
 Case = tuple[int, logic.Term | None, int]
@@ -59,6 +60,8 @@ class CnfBuilder:
         self.setting = setting
         self.clauses: list[Clause] = [(TRUE_LITERAL,)]
         self.variables = 1
+        # Weighted votes need this. Released certificates hold hashes of clauses, so other specs must keep theirs.
+        self._merges_sums = find_cluster_wide_construct(setting.protocol) is not None
         self.meaning: dict[int, str] = {}
         self._literals: dict[logic.Term, int] = {}
         self._atoms: dict[tuple[object, ...], int] = {}
@@ -269,6 +272,13 @@ class CnfBuilder:
             result = self._numbers[term] = self._encode_number(term)
         return result
 
+    def _merge_cases(self, cases: Iterable[Case]) -> list[Case]:
+        """Join the cases that have the same value, so that a sum of n bits has n + 1 cases instead of 2 ** n."""
+        gathered: dict[tuple[logic.Term | None, int], list[int]] = {}
+        for condition, base, offset in cases:
+            gathered.setdefault((base, offset), []).append(condition)
+        return [(self._encode_or(conditions), *key) for key, conditions in gathered.items()]
+
     def _encode_number(self, term: logic.Term) -> list[Case]:
         match term.operator:
             case "number":
@@ -294,7 +304,7 @@ class CnfBuilder:
                     result.append(
                         (self.all_of((left_condition, right_condition)), unknown, offset + sign * other_offset)
                     )
-                return result
+                return self._merge_cases(result) if self._merges_sums else result
             case "*":
                 products: dict[tuple[logic.Term | None, int], list[int]] = {}
                 for (left_condition, base, offset), (right_condition, other_base, other_offset) in product(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
+from oneleader.modelcheck.proof.encode.constant_quorums import build_fixed_intersection_obligation
 from oneleader.modelcheck.proof.encode.counted_quorums import (
     QuorumObligation,
     build_intersection_obligation,
@@ -35,7 +36,9 @@ def build_quorum_obligations(setting: Setting) -> tuple[QuorumObligation, ...]:
     files = list(_list_member_majorities(setting))
     for kind, definition in quorum_definitions(setting.model):
         size = setting.size[kind]
-        if size is not None:
+        if size is not None and setting.has_constant_quorum(kind):
+            files.append(build_fixed_intersection_obligation(setting, kind))
+        elif size is not None:
             files += _build_fixed_size_obligations(setting, kind, definition, size)
     files += [build_intersection_obligation(setting, first, second) for first, second in setting.meeting_quorums]
     for system in setting.quorum_systems.values():

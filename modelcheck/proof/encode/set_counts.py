@@ -46,7 +46,7 @@ class CountTranslator:
                 both = ir.SetOperation(ir.SetOperator.INTERSECTION, left, right, left.type)  # type: ignore[arg-type]
                 return f"(= {self._translate_size(both, count)} {self._translate_size(left, count)})"
             case ir.Arithmetic(operator, left, right):
-                return _format_arithmetic(operator, self._translate(left, count), self._translate(right, count))
+                return format_arithmetic(operator, self._translate(left, count), self._translate(right, count))
             case ir.Compare(ir.Comparison.DIFFERENT, left, right) if is_number(left.type):
                 return f"(not (= {self._translate(left, count)} {self._translate(right, count)}))"
             case ir.Compare(comparison, left, right) if is_number(left.type):
@@ -111,7 +111,7 @@ class CountTranslator:
         )
 
 
-def _format_arithmetic(operator: ir.Operator, left: str, right: str) -> str:
+def format_arithmetic(operator: ir.Operator, left: str, right: str) -> str:
     match operator:
         case ir.Operator.PLUS | ir.Operator.MINUS | ir.Operator.TIMES:
             return f"({operator.value} {left} {right})"

@@ -17,10 +17,11 @@ from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.logic import number
 from oneleader.modelcheck.semantics.initial_states import pick_given_values
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.constants import find_constant_quorum
 from oneleader.spec.environment import may_be_down, may_be_split
 from oneleader.spec.founders import assign_founders
 from oneleader.spec.instance import Caps
-from oneleader.spec.protocol import Fault, GivenConstraint, Let, Message, Network, ProcessKind, Protocol
+from oneleader.spec.protocol import Definition, Fault, GivenConstraint, Let, Message, Network, ProcessKind, Protocol
 from oneleader.spec.source import NOWHERE, Span
 from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import (
@@ -36,6 +37,7 @@ from oneleader.spec.types import (
     Type,
     Value,
     count_of,
+    kind_of,
 )
 
 if TYPE_CHECKING:
@@ -257,6 +259,19 @@ class Setting:
             1 << 30,
             given=given,
         )
+
+    @cached_property
+    def constant_quorum(self) -> Definition | None:
+        """The `quorum` definition, if all processes share it and it reads constants.
+
+        Its quorums differ between assignments, so they cannot be enumerated, and `model` shows only some of them.
+        """
+        definition = find_constant_quorum(self.protocol)
+        return definition if definition is not None and definition.kind is None else None
+
+    def has_constant_quorum(self, kind: str) -> bool:
+        """Return whether `constant_quorum` defines the quorums of a process type."""
+        return self.constant_quorum is not None and kind_of(self.constant_quorum.parameters[0].type) == kind
 
     @property
     def has_enough_values(self) -> bool:

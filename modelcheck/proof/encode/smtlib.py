@@ -428,14 +428,14 @@ def _declare_payload_sorts(setting: Setting) -> Iterator[str]:
 
 
 def quorum_kinds(setting: Setting) -> tuple[str, ...]:
-    """Return the process types for which the protocol defines `quorum`."""
+    """Return the process types for which the protocol defines `quorum`, unless it reads constants."""
     kinds = []
     for definition in setting.protocol.definitions:
         if definition.name == "quorum" or definition.name.startswith("quorum:"):
             set_type = definition.parameters[0].type
             assert isinstance(set_type, SetType)
             kinds.append(kind_of(set_type))
-    return tuple(dict.fromkeys(kinds))
+    return tuple(kind for kind in dict.fromkeys(kinds) if not setting.has_constant_quorum(kind))
 
 
 def largest_literal(terms: Iterable[Term]) -> int:

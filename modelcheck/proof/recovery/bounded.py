@@ -6,7 +6,7 @@ inductive relative to them. It therefore holds in all states within the bounds, 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from functools import lru_cache
 
@@ -55,14 +55,23 @@ def prove_recovers(
     def is_proved(invariant: tuple[Claim, ...]) -> bool:
         return is_provable(setting, invariant, claim.name, seconds, run)
 
-    try:
-        known = (*_encode_verified(setting, verified), *(_encode_bounds(setting, model) if assumes_bounds else ()))
-        if is_proved(known):
-            return True
-        lemmas = _encode_lemmas(setting, verified, run)
-        return bool(lemmas) and is_proved((*known, *lemmas))
-    except (UnprovableError, MissingSolverError):
-        return False
+    def attempt() -> bool:
+        try:
+            known = (*_encode_verified(setting, verified), *(_encode_bounds(setting, model) if assumes_bounds else ()))
+            if is_proved(known):
+                return True
+            lemmas = _encode_lemmas(setting, verified, run)
+            return bool(lemmas) and is_proved((*known, *lemmas))
+        except (UnprovableError, MissingSolverError):
+            return False
+
+    if not model.given:
+        return attempt()
+    # The proof is for all constants at once, so the models of the other assignments would repeat it.
+    results = _list_results(setting, verified, tuple(model.caps.declared.items()) if assumes_bounds else ())
+    if claim.name not in results:
+        results[claim.name] = attempt()
+    return results[claim.name]
 
 
 def add_verified_lemmas(model: Model, lemmas: Protocol, run: RunContext) -> Model | None:
@@ -111,6 +120,12 @@ def _verify_all_invariants(model: Model, run: RunContext) -> Model:
 
 # A model usually has several `recovers` properties, and they need the same encoding and the same lemmas.
 _share_setting = lru_cache(maxsize=1)(Setting)
+
+
+@lru_cache(maxsize=2)
+def _list_results(*_: Hashable) -> dict[str, bool]:
+    """Return the table in which the attempts with the same setting, invariants and bounds record their results."""
+    return {}
 
 
 @lru_cache(maxsize=1)

@@ -9,6 +9,7 @@ from weakref import WeakKeyDictionary
 
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
+from oneleader.modelcheck.proof.encode.constant_quorums import has_only_proper_quorums
 from oneleader.modelcheck.proof.encode.expressions import (
     Scope,
     encode_condition,
@@ -79,11 +80,14 @@ def list_sides(setting: Setting, goal: str) -> list[Side]:
             raise UnprovableError("a quorum other than the built-in majority, for any number of nodes")
         return [None]
     sides: list[tuple[int, ...]]
+    if setting.constant_quorum is not None and not has_only_proper_quorums(setting):
+        raise UnprovableError("a quorum definition that may accept the empty set, or no set")
     if claim is not None and claim.quorum_of is None:
         sides = [tuple(range(size))]
     elif claim is not None and claim.one_is_enough:
         sides = list(combinations(range(size), 1))
-    elif claim is not None and claim.quorum_is_own:  # Which groups are quorums depends on the state.
+    elif (claim is not None and claim.quorum_is_own) or setting.constant_quorum is not None:
+        # Which groups are quorums depends on the state.
         sides = [side for count in range(1, size + 1) for side in combinations(range(size), count)]
     else:
         sides = [tuple(sorted(quorum)) for quorum in minimal_quorums(setting, kind.name)]
@@ -229,6 +233,8 @@ class RecoveryObligation:
             yield self.rounds.all_survivors(lambda p: before(f"{self._kind.name}/up", (p,)))
         if self.claim is not None and self.claim.quorum_is_own:
             yield from self._encode_minimal_quorum(setting)
+        elif setting.constant_quorum is not None and self._needs_quorum:
+            yield from self._encode_minimal_constant_quorum(setting)
         if setting.protocol.leader is not None:
             yield logic.disjunction(
                 (logic.equal(GREATEST_TOKEN, logic.number(-1)), before("led", (last_leader, GREATEST_TOKEN)))
@@ -250,6 +256,22 @@ class RecoveryObligation:
             yield is_quorum(survivors)
         if len(survivors) > 1:
             yield from (logic.negation(is_quorum(group)) for group in combinations(survivors, len(survivors) - 1))
+
+    @property
+    def _needs_quorum(self) -> bool:
+        return self.claim is None or (self.claim.quorum_of is not None and not self.claim.one_is_enough)
+
+    def _encode_minimal_constant_quorum(self, setting: Setting) -> Iterator[logic.Term]:
+        """Yield that the survivors are a quorum under the state's constants, but not without one of them."""
+        assert self.side is not None
+        survivors = [self._processes[index] for index in self.side]
+
+        def is_quorum(group: Sequence[logic.Term]) -> logic.Term:
+            members = Members(self._kind.name, lambda p: logic.disjunction(logic.equal(p, other) for other in group))
+            return encode_is_quorum(setting, members)
+
+        yield is_quorum(survivors)
+        yield from (logic.negation(is_quorum(group)) for group in combinations(survivors, len(survivors) - 1))
 
     def _has_leader(self, view: View, *, is_new: bool) -> logic.Term:
         return self.rounds.some_survivor(lambda p: self._leads(view, p, is_new=is_new))

@@ -15,7 +15,9 @@ from oneleader.modelcheck.proof.recovery.schedule import Event, Round, Schedule,
 from oneleader.modelcheck.proof.solvers import UNSAT, z3_values
 from oneleader.modelcheck.semantics import handlers, reference
 from oneleader.modelcheck.semantics.evaluate import evaluate
+from oneleader.modelcheck.semantics.initial_states import read_given_values
 from oneleader.modelcheck.semantics.model import Model, Packet, ProcessState, State
+from oneleader.spec.constants import find_constant_quorum
 from oneleader.spec.protocol import OnAction, OnTimeout
 
 MAX_ROUNDS = 12
@@ -74,7 +76,10 @@ def _extend(obligation: RecoveryObligation, strategy: Strategy, seconds: float, 
         greatest_token, *values = map(_parse_value, texts)
         state = _build_state(obligation, dict(zip(cells, values, strict=True)))
         is_goal = _build_goal(obligation, state, int(greatest_token))
-        schedule = find_schedule(setting.model, state, side, obligation.list_coordinators(strategy), is_goal)
+        model = setting.model
+        if find_constant_quorum(setting.protocol) is not None:  # The solver has chosen the constants too.
+            model = replace(model, given=read_given_values(model, state))
+        schedule = find_schedule(model, state, side, obligation.list_coordinators(strategy), is_goal)
         if schedule is None:
             return None
         if schedule in strategy.schedules:
