@@ -29,6 +29,7 @@ from oneleader.modelcheck.render.layout import count, format_heading, format_sec
 from oneleader.modelcheck.render.report import describe_faults, describe_network, time_to_json
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.spec.constants import describe_assumptions
 from oneleader.spec.protocol import LIVENESS_KINDS, Compare, Everyone, OnInput, PropertyKind, Protocol, Row, Size
 from oneleader.spec.render import sanitize_line
 from oneleader.spec.time_assumptions import suggest_smaller_tick
@@ -158,6 +159,7 @@ def _list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[st
     if proof.counters is not None and proof.counters.lemma is not None and not proof.claimed_network.duplication:
         yield f"no message is duplicated, which the proof for {_name_counters(proof.counters.rewriting.sets)} needs"
     yield f"faults: {describe_faults(faults, timed=proof.original.timed)}"
+    yield from describe_assumptions(proof.original)
     excluded = {kind for part in proof.parts for kind in part.without}
     if proof.proved and covers_unlisted_partitions(proof.original, proof.claimed_network, faults, excluded):
         yield PARTITIONS

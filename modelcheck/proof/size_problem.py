@@ -7,6 +7,7 @@ from dataclasses import field, replace
 from functools import cached_property
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.encode.constant_quorums import find_model_with_disjoint_quorums
 from oneleader.modelcheck.proof.encode.obligations import (
     Obligation,
     ObligationFile,
@@ -16,9 +17,11 @@ from oneleader.modelcheck.proof.encode.obligations import (
     render_obligation,
 )
 from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
+from oneleader.modelcheck.proof.encode.satisfiable import reject_vacuous
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM, apply_theorem, build_theorem_files
 from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool, strip_push_pop, z3_answers
+from oneleader.modelcheck.search.models import describe_given_constants
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import PropertyKind, Protocol
@@ -154,6 +157,7 @@ class SizeProblem:
     def refusal(self) -> str:
         """Return the reason why this size cannot be proved, or an empty string."""
         try:
+            reject_vacuous(self.setting)
             if apart := describe_disjoint_quorums(self.setting):
                 return apart
             _ = self.quorums, self.obligations
@@ -164,12 +168,13 @@ class SizeProblem:
 
 def describe_disjoint_quorums(setting: Setting) -> str:
     """Describe two disjoint quorums at a fixed size, or return an empty string."""
-    disjoint = None if setting.any_number else find_disjoint_quorums(setting.model)
-    if disjoint is None:
+    model = None if setting.any_number else find_model_with_disjoint_quorums(setting)
+    if model is None or (disjoint := find_disjoint_quorums(model)) is None:
         return ""
     kind, first, second = disjoint
     names = [", ".join(f"{kind}{number + 1}" for number in sorted(quorum)) for quorum in (first, second)]
-    return f"two quorums do not intersect: {{{names[0]}}} and {{{names[1]}}}"
+    constants = describe_given_constants(model, setting.kinds[kind]) if setting.constant_quorum else ""
+    return f"two quorums do not intersect{constants}: {{{names[0]}}} and {{{names[1]}}}"
 
 
 def is_hopeless(setting: Setting, clauses: tuple[str, ...], seconds: float, run: RunContext) -> bool:

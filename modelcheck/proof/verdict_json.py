@@ -17,6 +17,7 @@ from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeRes
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.render.json_parts import (
+    Assumed,
     Count,
     FaultPart,
     NetworkPart,
@@ -27,6 +28,7 @@ from oneleader.modelcheck.render.json_parts import (
     TimeInWords,
     TraceFile,
     Unbounded,
+    convert_assumed,
     fault_part,
     network_part,
     one_of,
@@ -173,6 +175,7 @@ class ProofFile(Part):
             "clause, from a state that satisfies the invariant but may be unreachable."
         ),
     ]
+    assume: Assumed | msgspec.UnsetType = msgspec.UNSET
 
 
 def proof_to_json(
@@ -197,6 +200,7 @@ def proof_to_json(
             exit_status=EXIT_STATUS[answer],
             network=network_part(proof.claimed_network),
             faults=[fault_part(fault) for fault in proof.faults],
+            assume=convert_assumed(proof.original),
             numbers="unbounded",
             time=_list_timing_assumptions(proof),
             sizes=_build_size_parts(proof),

@@ -27,12 +27,13 @@ from oneleader.modelcheck.proof.as_text import describe_proof
 from oneleader.modelcheck.proof.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, check_output_directory, save_certificate
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
+from oneleader.modelcheck.proof.encode.satisfiable import require_satisfiable_sizes
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
-from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE
+from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE, expand_size
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.proof.verdict_json import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED, proof_to_json
 from oneleader.modelcheck.semantics.timed import with_time
@@ -229,6 +230,8 @@ def plan_proof(
     with_time(
         extended, options.network or extended.network, extended.faults if options.faults is None else options.faults
     )
+    for size in options.sizes:
+        require_satisfiable_sizes(protocol, expand_size(protocol, size))
     return ProofPlan(protocol, extended, clauses, options, use_stored)
 
 
