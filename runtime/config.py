@@ -25,11 +25,11 @@ from oneleader.runtime.durations import (
     parse_duration_range,
     resolve_timers,
 )
-from oneleader.runtime.given import GivenValue, GivenValues, bind_given, parse_given
+from oneleader.runtime.given import GivenValue, GivenValues, bind_given, check_assumptions, parse_given
 from oneleader.runtime.lease.terms import LeaseTerms, parse_lease_terms
 from oneleader.runtime.member_names import HostName, find_own_name, name_addresses, number_members, parse_name
 from oneleader.runtime.old_constants import split_old_constants
-from oneleader.runtime.process import Name, Process, Timer
+from oneleader.runtime.process import ConfiguredEveryone, Name, Process, Timer
 from oneleader.runtime.sole_member import warn_about_sole_member
 from oneleader.runtime.storage import CONFIGURED_WITH, FOUNDED_BY
 from oneleader.runtime.transport.addresses import Address, AddressError, parse_address
@@ -157,7 +157,7 @@ class Settings(msgspec.Struct, frozen=True):
         """The numbers of all known processes by type, and those of the initial members under `FOUNDERS`."""
         numbers = {kind: frozenset(range(size)) for kind, size in self.sizes.items()}
         if not self.founders:
-            return numbers
+            return ConfiguredEveryone(numbers, self.given) if self.given else numbers
         known = {name.number for name in self.addresses if name.kind == self.me.kind}
         return {**numbers, self.me.kind: self.founders | known, FOUNDERS: self.founders}
 
@@ -391,6 +391,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     tables, old_given = split_old_constants(config.given, names, kinds)
     given = parse_given(tables, names, kinds)
     settings = Settings(config, me, addresses, listen, sizes, own_timers, (), lease, longest, founders, given)
+    check_assumptions(kinds[me.kind], settings.everyone)
     warnings += warn_about_sole_member(bind_given(kinds[me.kind], given, me), settings.everyone)
     lease_terms = _parse_lease_terms(config, kinds[me.kind], own_timers, kinds)
     return msgspec.structs.replace(
@@ -515,6 +516,8 @@ def _validate_client_config(config: Config, url: str, me: Name, kinds: Mapping[s
         raise ConfigError("a client of a lock service has no members; remove `founders` and `wanted-members`")
     if config.given or process.given:
         raise ConfigError("given: a client of a lock service has no peers with which to agree on `given` constants")
+    if process.assumptions:
+        raise ConfigError("a client of a lock service does not know the other clients, so it cannot check `assume`")
     if SERVICE.kind not in kinds or LEASE not in kinds[SERVICE.kind].timers:
         raise ConfigError(
             f"coordination: {process.protocol} cannot use a lock service, because its spec has no "

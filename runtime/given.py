@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.config_error import ConfigError
-from oneleader.runtime.process import Given, Name, Process
+from oneleader.runtime.process import Everyone, Given, Name, Process
 
 GivenValue = bool | int | str
 GivenValues = dict[str, dict[Name, GivenValue]]
@@ -26,6 +26,16 @@ def parse_given(
             declared = ", ".join(constants) or "none"
             raise ConfigError(f"given.{constant}: the spec has no such `given` constant; it declares {declared}")
     return {constant: _parse_table(constant, tables.get(constant, {}), members, kinds) for constant in constants}
+
+
+def check_assumptions(process: Process[Any, Any], everyone: Everyone) -> None:
+    """Raise `ConfigError` unless a cluster satisfies the spec's assumptions, outside which nothing was verified."""
+    for name, text in process.assumptions.items():
+        if process.meets_assumption is None or not process.meets_assumption(everyone, name):
+            raise ConfigError(
+                f"given: the members and their constants violate the spec's assumption `{name}` ({text}). "
+                "Change the configuration, or weaken the assumption and verify the spec again"
+            )
 
 
 def _parse_table(

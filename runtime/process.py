@@ -28,6 +28,21 @@ class Name(NamedTuple):
         return f"{self.kind}{self.number + 1}"
 
 
+class ConfiguredEveryone(dict[str, frozenset[int]]):
+    """An `Everyone` that also has the value of each `given` constant for each process."""
+
+    def __init__(self, numbers: Everyone, given: Mapping[str, Mapping[Name, bool | int | str]]) -> None:
+        super().__init__(numbers)
+        self.given = given
+
+
+def given_to(everyone: Everyone, kind: str, constant: str, number: int) -> Any:
+    """Return the value of a `given` constant for any process, as `quorum` and the assumptions read it."""
+    if not isinstance(everyone, ConfiguredEveryone):
+        raise TypeError(f"the spec reads `{constant}` of every {kind}, so `everyone` must be a ConfiguredEveryone")
+    return everyone.given[constant][Name(kind, number)]
+
+
 @dataclass(frozen=True)
 class Timer:
     """The range of a timer's duration, in seconds. Each reset picks a random duration from it."""
@@ -179,6 +194,10 @@ class Process(Generic[StateT, MessageT]):
     predecessor: Predecessor | None = None
     given: Mapping[str, Given] = field(default_factory=dict)
     """The variables that are configured constants. `initial` leaves placeholders in them for `bind_given`."""
+    assumptions: Mapping[str, str] = field(default_factory=dict)
+    """The text of each of the spec's `assume` declarations, by name."""
+    meets_assumption: Callable[[Everyone, str], bool] | None = None
+    """Tests whether a cluster satisfies the assumption with this name."""
     rejoining: Rejoining | None = None
     """How a node rebuilds its durable state. None if the spec does not meet the assumptions of rejoining."""
     other_timers: tuple[str, ...] = ()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from itertools import chain, count
 
 from oneleader.codegen.python.module import Module
@@ -14,7 +14,7 @@ from oneleader.codegen.templates import create_environment
 from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import GivenConstraint, OnAction, Protocol, Variable
-from oneleader.spec.types import BoolType, EnumType, IntType, kind_of
+from oneleader.spec.types import BoolType, EnumType, IntType, Value, kind_of
 
 DEFAULT_REPLICAS = 3
 """The number of processes to deploy of a type that is not a singleton."""
@@ -31,6 +31,9 @@ FILES = {
 }
 
 TEMPLATES = create_environment("oneleader.codegen.deployment")
+
+Examples = Mapping[tuple[str, str], Sequence[Value]]
+"""A value for each process, by the process type and the name of a `given` constant."""
 
 
 @immutable
@@ -73,8 +76,8 @@ class Deployment:
     http_port: int = HTTP_PORT
 
 
-def render_deployment(protocol: Protocol, wheel: Wheel) -> tuple[Module, ...]:
-    """Render all deployment files."""
+def render_deployment(protocol: Protocol, wheel: Wheel, examples: Examples | None = None) -> tuple[Module, ...]:
+    """Render all deployment files. `examples` replaces the default values of the `given` constants."""
     app = to_host_name(wheel.name)
     groups = list_groups(protocol, app)
     timers = (
@@ -91,7 +94,7 @@ def render_deployment(protocol: Protocol, wheel: Wheel) -> tuple[Module, ...]:
     ]
     founders = f"[{', '.join(names)}]" if names else ""
     me = f"{groups[0].kind}1"
-    given = _format_given(protocol, groups)
+    given = _format_given(protocol, groups, examples or {})
     events = (handler.event for handler in protocol.handlers)
     spontaneous = list(dict.fromkeys(event.name for event in events if isinstance(event, OnAction)))
     actions = json.dumps(spontaneous) if spontaneous else ""
@@ -102,13 +105,14 @@ def render_deployment(protocol: Protocol, wheel: Wheel) -> tuple[Module, ...]:
     )
 
 
-def _format_given(protocol: Protocol, groups: tuple[Group, ...]) -> tuple[str, ...]:
+def _format_given(protocol: Protocol, groups: tuple[Group, ...], examples: Examples) -> tuple[str, ...]:
     entries: dict[str, list[str]] = {}
     for kind, group in zip(protocol.kinds, groups, strict=True):
         for constant in (variable for variable in kind.variables if variable.given):
+            defaults = [_choose_example(constant, index) for index in range(group.count)]
             entries.setdefault(attribute_name(constant.name), []).extend(
-                f"{kind.name}{index + 1} = {json.dumps(_choose_example(constant, index))}"
-                for index in range(group.count)
+                f"{kind.name}{number} = {json.dumps(value)}"
+                for number, value in enumerate(examples.get((kind.name, constant.name), defaults), 1)
             )
     return tuple(f"given.{name} = {{ {', '.join(values)} }}" for name, values in entries.items())
 

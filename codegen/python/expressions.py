@@ -10,6 +10,7 @@ from oneleader.codegen.python.values import format_literal
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.show import show
+from oneleader.spec.types import kind_of
 
 # Python's precedence levels, lowest first. An operand is parenthesized if its level is below that of its context.
 CONDITIONAL, OR, AND, NOT, COMPARED, UNION, INTERSECTION, SUM, PRODUCT, NEGATIVE, POSTFIX = range(11)
@@ -73,6 +74,9 @@ def _translate(expression: ir.Expression, names: Names) -> tuple[str, int]:
             return f"{names.now}.me", POSTFIX
         case ir.Read(ir.Self(), variable):
             return f"{names.now}.{attribute_name(variable)}", POSTFIX
+        case ir.Read(process, variable):  # Only the constants of other processes can be read.
+            place = f'"{kind_of(process.type)}", "{attribute_name(variable)}"'
+            return f"given_to({names.now}.everyone, {place}, {translate(process)})", POSTFIX
         case ir.Entry(of_map, key):
             return f"{translate(of_map, POSTFIX)}[{translate(key)}]", POSTFIX
         case ir.Not(ir.Member(element, inside)):
@@ -126,7 +130,7 @@ def _translate(expression: ir.Expression, names: Names) -> tuple[str, int]:
         case ir.Neighbour(process, offset, of_process):
             moved = f"{translate(process, SUM)} {'+' if offset > 0 else '-'} {abs(offset)}"
             return f'({moved}) % len({names.now}.everyone["{of_process.kind}"])', PRODUCT
-        case ir.Apply(definition, _, arguments):
+        case ir.Apply(definition, None | ir.Self(), arguments):
             call_arguments = [names.now, *map(translate, arguments)]
             return f"{names.definitions[definition]}({', '.join(call_arguments)})", POSTFIX
         case ir.IsArmed(_, timer):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 from typing import TypedDict
 
 from oneleader.codegen.python.expressions import OR, Names, UnsupportedConstructError, translate_expression
@@ -18,6 +19,7 @@ from oneleader.codegen.python.quoting import format_module_summary, source_name
 from oneleader.codegen.python.statements import Emission
 from oneleader.codegen.python.template_values import (
     UNCHECKED,
+    AssumedCondition,
     Confirmation,
     EntryPoint,
     KindModule,
@@ -36,6 +38,7 @@ from oneleader.codegen.python.values import (
 )
 from oneleader.codegen.templates import create_environment, format_stacked
 from oneleader.spec import protocol as ir
+from oneleader.spec.constants import reads_others
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.identity import spec_names
@@ -43,7 +46,8 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.protocol import Variable as DeclaredVariable
 from oneleader.spec.renewal import find_other_timers
-from oneleader.spec.traversal import find_nodes, list_bodies, walk_with_callees
+from oneleader.spec.show import show
+from oneleader.spec.traversal import find_nodes, inline_definitions, list_bodies, transform_tree, walk_with_callees
 from oneleader.spec.types import EnumType, MapType, NatType, ProcessType, SetType
 
 TEMPLATES = create_environment("oneleader.codegen.python")
@@ -99,6 +103,10 @@ def generate_modules(
         raise UnsupportedConstructError(
             f"`given` constants together with `founders` (`{constant.name}`, line {constant.span.line})"
         )
+    for assumption in protocol.assumptions if find_founder_variables(protocol) else ():
+        raise UnsupportedConstructError(
+            f"`assume` together with `founders` (`{assumption.name}`, line {assumption.span.line})"
+        )
     enums = enum_names(protocol)
     messages = TEMPLATES.get_template("messages.py.j2").render(vars(build_messages_module(protocol, enums)))
     modules = [Module("messages.py", messages)]
@@ -138,6 +146,7 @@ def map_python_names(protocol: Protocol) -> dict[str, PythonNames]:
     """Return the Python names for each process type."""
     enums = enum_names(protocol)
     names: dict[str, PythonNames] = {}
+    protocol = _inline_calls_on_others(protocol)
     for kind in protocol.kinds:
         asked = allocate_function_names(protocol, kind.name, _find_used_definitions(protocol, kind), enums).entry_points
         names[kind.name] = {
@@ -192,6 +201,7 @@ def build_process_module(
     support: RuntimeSupport,
 ) -> KindModule:
     """Return the template variables for the module of one process type."""
+    protocol = _inline_calls_on_others(protocol)
     definitions = _find_used_definitions(protocol, kind)
     procedures = {declared.name: declared for declared in protocol.procedures if declared.kind == kind.name}
     functions = allocate_function_names(protocol, kind.name, definitions, enums)
@@ -233,7 +243,13 @@ def build_process_module(
         timeouts={timer.name: functions.emit_dispatch((ir.OnTimeout, timer.name)) for timer in kind.timers},
         asked=tuple(_build_entry_points(kind, functions, writer)),
         leading=_build_leadership(protocol, kind, names),
-        tables=_build_tables(kind, received, functions),
+        assumptions=tuple(
+            AssumedCondition(
+                item.name, translate_expression(item.expression, replace(names, taken=names.taken | {"name"}))
+            )
+            for item in protocol.assumptions
+        ),
+        tables=_build_tables(protocol, kind, received, functions),
         is_timed=protocol.timed,
         may_restart=StateLoss.MEMORY in find_state_losses(protocol.faults, kind.name),
         may_lose_disk=StateLoss.DISK in find_state_losses(protocol.faults, kind.name),
@@ -241,6 +257,16 @@ def build_process_module(
         unmet=support.unmet and json.dumps(support.unmet),
         rejoining=tuple(map(attribute_name, support.rejoining or ())),
     )
+
+
+def _inline_calls_on_others(protocol: Protocol) -> Protocol:
+    """Inline each call such as `n.is_voter()`, because a generated definition reads the state of its own process."""
+
+    def inline(node: object) -> object:
+        return inline_definitions(node, protocol) if isinstance(node, ir.Apply) and reads_others(node) else node
+
+    definitions, assumptions = transform_tree((protocol.definitions, protocol.assumptions), inline)
+    return replace(protocol, definitions=definitions, assumptions=assumptions)
 
 
 def _build_variables(kind: ir.ProcessKind, enums: Mapping[EnumType, str]) -> Iterator[Variable]:
@@ -273,7 +299,9 @@ def _build_entry_points(kind: ir.ProcessKind, functions: FunctionNames, writer: 
         yield EntryPoint(name, parameters, calls, about)
 
 
-def _build_tables(kind: ir.ProcessKind, received: Iterable[ir.Message], functions: FunctionNames) -> Tables:
+def _build_tables(
+    protocol: Protocol, kind: ir.ProcessKind, received: Iterable[ir.Message], functions: FunctionNames
+) -> Tables:
     return Tables(
         receives={message.name: f'"{message.sender}"' for message in received},
         names={
@@ -285,6 +313,10 @@ def _build_tables(kind: ir.ProcessKind, received: Iterable[ir.Message], function
             timer.name: f'Timer("{timer.name}", {timer.low / 1000!r}, {timer.high / 1000!r})' for timer in kind.timers
         },
         given={attribute_name(variable.name): _format_given(variable) for variable in kind.variables if variable.given},
+        assumptions={
+            item.name: json.dumps(item.description or show(item.expression), ensure_ascii=False)
+            for item in protocol.assumptions
+        },
         arguments=_format_accepted_arguments(functions),
         inputs={spec_name: name for (sort, spec_name), name in functions.entry_points.items() if sort is ir.OnInput},
         actions={spec_name: name for (sort, spec_name), name in functions.entry_points.items() if sort is ir.OnAction},
@@ -339,6 +371,7 @@ def _find_used_definitions(protocol: Protocol, kind: ir.ProcessKind) -> tuple[ir
     leader = _get_leader(protocol, kind)
     roots: list[object] = [handler for handler in protocol.handlers if handler.kind == kind.name]
     roots += [procedure for procedure in protocol.procedures if procedure.kind == kind.name]
+    roots += protocol.assumptions
     needed: set[str] = set()
     if leader is not None:
         roots += [leader.condition, leader.token]

@@ -98,6 +98,14 @@ class Confirmation:
 
 
 @immutable
+class AssumedCondition:
+    """An `assume` declaration, with its condition in Python."""
+
+    name: str
+    condition: str
+
+
+@immutable
 class Tables:
     """The entries of `PROCESS` for each message, variable, timer, input and action."""
 
@@ -105,6 +113,7 @@ class Tables:
     names: Mapping[str, str]
     timers: Mapping[str, str]
     given: Mapping[str, str]
+    assumptions: Mapping[str, str]
     arguments: Mapping[str, str]
     inputs: Mapping[str, str]
     actions: Mapping[str, str]
@@ -133,6 +142,7 @@ class KindModule:
     timeouts: Mapping[str, str]
     asked: tuple[EntryPoint, ...]
     leading: LeaderCondition | None
+    assumptions: tuple[AssumedCondition, ...]
     tables: Tables
     is_timed: bool
     may_restart: bool

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
 from oneleader.modelcheck.proof.encode.handler_paths import begin_handler
 from oneleader.modelcheck.proof.encode.logic import TRUE, Term, apply
@@ -14,6 +14,7 @@ from oneleader.modelcheck.translation_validation.effects import Effects
 from oneleader.modelcheck.translation_validation.expressions import Module
 from oneleader.modelcheck.translation_validation.obligations import (
     PreState,
+    build_assumption_goals,
     build_leader_goals,
     build_quorum_goals,
     build_restart_goals,
@@ -38,7 +39,7 @@ from oneleader.modelcheck.translation_validation.values import (
 )
 from oneleader.modelcheck.translation_validation.wiring import Names
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Event, Message, OnAction, OnInput, OnStart, OnTimeout, Protocol
+from oneleader.spec.protocol import Event, Message, OnAction, OnInput, OnStart, OnTimeout, Protocol, Variable
 from oneleader.spec.types import OptionType, ProcessType, SetType, Type
 
 
@@ -81,12 +82,20 @@ def _in_range(setting: Setting, value: Symbolic, type_: Type) -> Iterator[Term]:
         yield at_most_one(setting, value)
 
 
-def iter_cases(protocol: Protocol, setting: Setting, kind: str, source: Source, names: Names) -> Iterator[Case]:
-    """Yield a case for each event of a process type, and for leadership, quorums and restarts.
+def iter_cases(
+    protocol: Protocol,
+    setting: Setting,
+    kind: str,
+    source: Source,
+    names: Names,
+    constants: Mapping[tuple[str, str], Variable] | None = None,
+) -> Iterator[Case]:
+    """Yield a case for each event of a process type, and for leadership, quorums, assumptions and restarts.
 
-    Raises UnsupportedSourceError.
+    `constants` is as in `Module`. Raises UnsupportedSourceError.
     """
     both = _build_pre_state(setting, kind, source, names)
+    both = replace(both, module=replace(both.module, constants=constants or {}))
     for message in protocol.messages:
         if message.receiver == kind:
             yield _delivery_case(both, message)
@@ -102,6 +111,8 @@ def iter_cases(protocol: Protocol, setting: Setting, kind: str, source: Source, 
         unknown = Unknowns(setting)
         some = unknown.make_arbitrary("some", SetType(ProcessType(kind)))
         yield _case(both, "confirmed", build_quorum_goals(both, some), unknown)
+    for assumption in protocol.assumptions:
+        yield _case(both, f"assume {assumption.name}", build_assumption_goals(both, assumption), Unknowns(setting))
     yield _case(both, "restarts", build_restart_goals(both), Unknowns(setting))
 
 

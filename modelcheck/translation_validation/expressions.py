@@ -9,11 +9,11 @@ from __future__ import annotations
 import ast
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.encode.values import Entries, Maybe, Members, Symbolic
+from oneleader.modelcheck.proof.encode.setting import Setting, base_view, process_sort
+from oneleader.modelcheck.proof.encode.values import Entries, Maybe, Members, Symbolic, read_variable
 from oneleader.modelcheck.translation_validation.effects import Effects
 from oneleader.modelcheck.translation_validation.operators import (
     PYTHONS,
@@ -33,6 +33,7 @@ from oneleader.modelcheck.translation_validation.source import (
     resolve_import,
 )
 from oneleader.modelcheck.translation_validation.values import (
+    AllProcesses,
     MessageValue,
     NoneValue,
     ObjectValue,
@@ -47,6 +48,7 @@ from oneleader.modelcheck.translation_validation.values import (
     set_of,
 )
 from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import Variable
 from oneleader.spec.types import Type
 
 
@@ -60,6 +62,8 @@ class Module:
     variables: Mapping[str, Type]
     messages: Mapping[str, tuple[str, Mapping[str, Type]]]
     """For each message class, the message's name and its parameters."""
+    constants: Mapping[tuple[str, str], Variable] = field(default_factory=dict)
+    """The `given` constants of all process types, by the type and their name in Python."""
 
 
 @dataclass
@@ -169,6 +173,9 @@ class Evaluation(ABC):
                 return self._tuple(given[0], node)
             case ast.Name(name) if name in self.locals:
                 raise UnsupportedSourceError(f"a call of `{name}`", node)
+            case ast.Name("given_to") if not keywords:
+                self.is_imported("given_to", node)
+                return self._read_constant([self.evaluate(argument) for argument in given], node)
             case ast.Name(name) if name in self.module.source.functions and not keywords:
                 values = [self.evaluate(argument) for argument in given]
                 before = self.effects.fails
@@ -187,6 +194,18 @@ class Evaluation(ABC):
                 return result
             case _:
                 raise UnsupportedSourceError("a call", node)
+
+    def _read_constant(self, arguments: Sequence[Value], node: ast.AST) -> Value:
+        """Evaluate `given_to`, which reads the configured value of a constant for any process."""
+        match arguments:
+            case [AllProcesses(), StringValue(kind), StringValue(python), logic.Term() as process] if (
+                process.sort == process_sort(kind) and (kind, python) in self.module.constants
+            ):
+                constant = self.module.constants[kind, python]
+                symbol = f"{kind}.{constant.name}"
+                return read_variable(self.setting, base_view(self.setting), symbol, constant.type, (process,))
+            case _:
+                raise UnsupportedSourceError("the arguments of `given_to`", node)
 
     def is_imported(self, name: str, node: ast.AST) -> None:
         """Raise UnsupportedSourceError unless `name` is imported. Its origin is checked in `wiring`."""

@@ -42,6 +42,7 @@ from oneleader.modelcheck.translation_validation.values import (
     NoneValue,
     ObjectValue,
     OptionalObject,
+    StringValue,
     TimerSet,
     Value,
     coerce_to_type,
@@ -49,6 +50,7 @@ from oneleader.modelcheck.translation_validation.values import (
 from oneleader.modelcheck.translation_validation.wiring import Names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
+from oneleader.spec.protocol import Assumption
 from oneleader.spec.types import NAT, OptionType, ProcessType, SetType, Type, kind_of
 
 
@@ -227,6 +229,19 @@ def build_quorum_goals(both: PreState, some: Symbolic) -> list[Goal]:
     return [
         Goal("fails", "the condition for a runtime error", negation(effects.fails)),
         Goal("quorum", "the quorum definition", equal(encode_condition(quorum.body, scope), result)),
+    ]
+
+
+def build_assumption_goals(both: PreState, assumption: Assumption) -> list[Goal]:
+    """Return the goals that `meets_assumption` agrees with one of the spec's assumptions."""
+    setting, effects = both.module.setting, Effects()
+    result = call(both.module, "meets_assumption", [AllProcesses(), StringValue(assumption.name)], effects)
+    if not isinstance(result, Term) or result.sort != BOOL:
+        raise UnsupportedSourceError(f"the assumption `{assumption.name}`")
+    meaning = encode_condition(assumption.expression, Scope(setting, base_view(setting), None, {}))
+    return [
+        Goal("fails", "the condition for a runtime error", negation(effects.fails)),
+        Goal("assumption", "the assumption", equal(meaning, result)),
     ]
 
 

@@ -68,7 +68,7 @@ def find_differences(
         return tuple(
             difference
             for kind in protocol.kinds
-            for difference in _validate_module(protocol, kind, texts, names[kind.name], settings, runtime, solve)
+            for difference in _validate_module(protocol, kind, texts, names, settings, runtime, solve)
         )
 
 
@@ -76,13 +76,19 @@ def _validate_module(
     protocol: Protocol,
     kind: ProcessKind,
     texts: Mapping[str, str],
-    names: Names,
+    all_names: Mapping[str, Names],
     settings: Mapping[int, Setting],
     runtime: str,
     ask: Callable[[str], list[tuple[str, tuple[str, ...]]]],
 ) -> Iterator[Difference]:
     """Compare one process type's module with the spec: first its declarations, and then its behaviour."""
-    size = 0
+    size, names = 0, all_names[kind.name]
+    constants = {
+        (owner.name, python): owner.variable(name)
+        for owner in protocol.kinds
+        for python, name in all_names[owner.name].variables.items()
+        if owner.variable(name).given is not None
+    }
     try:
         source, messages = parse_module(texts[names.module]), parse_module(texts[MESSAGES])
         mismatches = [*check_messages_module(protocol, messages, names)]
@@ -91,7 +97,7 @@ def _validate_module(
             yield from (Difference(kind.name, "", size, what) for what in mismatches)
             return
         for size, setting in settings.items():
-            for case in list(iter_cases(protocol, setting, kind.name, source, names)):
+            for case in list(iter_cases(protocol, setting, kind.name, source, names, constants)):
                 yield from (
                     Difference(kind.name, case.event, size, what) for what in _find_unproved(setting, case, ask)
                 )

@@ -13,6 +13,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Read, Reset, Variable
 from oneleader.spec.renewal import find_other_timers
+from oneleader.spec.show import show
 from oneleader.spec.traversal import find_nodes, list_bodies
 
 
@@ -207,6 +208,9 @@ def _build_description(protocol: Protocol, kind: ProcessKind, names: Names) -> d
             expected.setdefault("founders", repr(python[variable.name]))
     if given := ", ".join(f"{python[v.name]!r}: {_format_given(v)}" for v in kind.variables if v.given is not None):
         expected["given"] = f"{{{given}}}"
+    if protocol.assumptions:
+        texts = {item.name: item.description or show(item.expression) for item in protocol.assumptions}
+        expected |= {"assumptions": repr(texts), "meets_assumption": "meets_assumption"}
     leader = protocol.leader
     if leader is not None and leader.kind == kind.name and leader.confirmed_by is not None:
         confirmed = leader.confirmed_by
@@ -301,7 +305,7 @@ def _check_constant(constants: Mapping[str, ast.expr], name: str, expected: str)
 
 
 RUNTIME = {
-    "process": ("Confirmation", "Everyone", "Given", "Process", "Rejoining", "Timer"),
+    "process": ("Confirmation", "Everyone", "Given", "Process", "Rejoining", "Timer", "given_to"),
     "steps": ("Impossible", "Step", "Turn", "natural", "optional_natural", "optional_within", "replaced", "within"),
 }
 """The names that a generated module may import from each runtime module."""

@@ -14,7 +14,7 @@ from oneleader.runtime.lease.layer import LeaseWorld
 from oneleader.runtime.lease.terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
 from oneleader.runtime.old_constants import bind_old_constants
 from oneleader.runtime.peer_registry import Promises
-from oneleader.runtime.process import Everyone, Name, Process, Timer
+from oneleader.runtime.process import ConfiguredEveryone, Everyone, Name, Process, Timer
 from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.simulation.application import Application, BlockLog
 from oneleader.runtime.simulation.application import TwoLeadersError as TwoLeadersError
@@ -305,6 +305,8 @@ def cluster_of(
     for kind, process in processes.items():
         if process.founders is not None:
             everyone[FOUNDERS] = everyone[kind] if founders is None else frozenset(range(founders))
+    if given:
+        everyone = ConfiguredEveryone(everyone, given)
 
     def configure(process: Process[Any, Any], me: Name) -> Process[Any, Any]:
         if given is not None:

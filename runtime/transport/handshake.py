@@ -25,6 +25,7 @@ from typing import Annotated, TypeVar
 import msgspec
 
 from oneleader.runtime.process import Name
+from oneleader.runtime.storage import CONFIGURED_WITH
 from oneleader.runtime.transport.stats import Reason
 
 WIRE_VERSION = 1
@@ -243,8 +244,7 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
     if beside and terms.beside is not None and not _claims_spec(hello, terms.own):
         cluster = terms.beside.cluster or cluster
     if hello.cluster != cluster:
-        detail = f"{other} is in cluster {_quote(hello.cluster)}, but {terms.me} is in {_quote(cluster)}"
-        return _refuse(Reason.CLUSTER, detail, claimed)
+        return _refuse(Reason.CLUSTER, _describe_other_cluster(other, hello.cluster, terms.me, cluster), claimed)
     if not beside and not _runs_spec(hello, terms.own) and not _claims_spec(hello, terms.own):
         return _refuse_other_spec(terms, hello, other, claimed)
     if claimed is None:
@@ -268,6 +268,14 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
     if claimed != handshake.dialled:
         return _refuse(Reason.ADDRESSEE, f"expected {handshake.dialled}, but reached {claimed}", claimed)
     return Turn(_encode(_Ready()), claimed, hello.notes, beside, hello.layers, hello.met)
+
+
+def _describe_other_cluster(other: str, cluster: str, me: Name, own_cluster: str) -> str:
+    """Describe the difference. A cluster's identity is its name, followed by its host names and `given` constants."""
+    (name, _, theirs), (own_name, _, ours) = cluster.partition(CONFIGURED_WITH), own_cluster.partition(CONFIGURED_WITH)
+    if name != own_name or not (theirs and ours):
+        return f"{other} is in cluster {_quote(cluster)}, but {me} is in {_quote(own_cluster)}"
+    return f"[given] or [members] differs: {other} has {_quote(theirs)}, but {me} has {_quote(ours)}"
 
 
 def _runs_spec(hello: _Hello, called: ProtocolIdentity) -> bool:
