@@ -7,6 +7,7 @@ from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
+from oneleader.spec.constants import find_cluster_wide_construct
 from oneleader.spec.control_characters import to_single_line
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.environment import is_covered
@@ -58,8 +59,17 @@ def refuse_founders(protocol: Protocol) -> None:
         raise InexpressibleError(protocol.source, "a `quorum` that reads variables", reason, own.span)
 
 
+def refuse_assumptions(protocol: Protocol) -> None:
+    """Raise `InexpressibleError` for an `assume` declaration, or for a quorum that reads constants."""
+    if (found := find_cluster_wide_construct(protocol)) is not None:
+        construct, declaration = found
+        reason = "the exported model does not support conditions on the constants of a whole cluster"
+        raise InexpressibleError(protocol.source, construct, reason, declaration.span)
+
+
 def refuse_constants(protocol: Protocol) -> None:
     """Raise `InexpressibleError` for per-process constants, because a fixed-size export has one initial state."""
+    refuse_assumptions(protocol)
     for kind in protocol.kinds:
         for variable in kind.variables:
             if variable.given is not None:

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from oneleader.codegen.instance import (
     InexpressibleError,
     describe_assumptions,
+    refuse_assumptions,
     refuse_founders,
     refuse_what_no_export_has,
 )
@@ -53,6 +54,7 @@ def export_lean(instance: Instance, advice: ProofHints | None = None) -> str:
     protocol = instance.protocol
     refuse_what_no_export_has(protocol)
     refuse_founders(protocol)
+    refuse_assumptions(protocol)
     _refuse_time_and_order(instance)
     _refuse_negative_numbers(protocol)
     output = HandlerOutput(allocate_names(instance, may_fail(protocol)))

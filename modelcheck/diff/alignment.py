@@ -11,6 +11,7 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.initial_states import Beginning, enumerate_given_values
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.constants import find_cluster_wide_construct
 from oneleader.spec.founders import expand_founder_choices
 from oneleader.spec.protocol import GivenConstraint, OnInput, Protocol, Row
 from oneleader.spec.types import Type
@@ -109,6 +110,9 @@ def _collect_given(protocol: Protocol) -> set[tuple[str, str, Type, GivenConstra
 
 def _find_incompatibilities(old: Protocol, new: Protocol) -> Iterator[str]:
     """Yield the reasons why two protocols cannot be compared."""
+    for protocol in (old, new):
+        if (found := find_cluster_wide_construct(protocol)) is not None:
+            yield f"{protocol.name} has {found[0]} (line {found[1].span.line}), which `diff` does not support"
     kinds = {kind.name: kind.ordered for kind in old.kinds}
     if kinds.keys() != {kind.name for kind in new.kinds}:
         names = (", ".join(f"`{kind.name}`" for kind in item.kinds) for item in (old, new))

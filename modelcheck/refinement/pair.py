@@ -7,6 +7,7 @@ from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
+from oneleader.spec.constants import find_cluster_wide_construct
 from oneleader.spec.identity import type_form
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -93,6 +94,8 @@ def _find_incompatibilities(full: Protocol, core: Protocol) -> Iterator[str]:
     for item in (full, core):
         if item.timed:
             yield f"{item.name} is `timed`, and refinement does not support timed specs"
+        if (found := find_cluster_wide_construct(item)) is not None:
+            yield f"{item.name} has {found[0]} (line {found[1].span.line}), which refinement does not support"
     if not core.network.is_growing_set:
         yield f"the network of {core.name} needs `duplication, reordering`, so that it can match any delivery"
     if core.leader is not None and (full.leader is None or full.leader.kind != core.leader.kind):

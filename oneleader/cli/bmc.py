@@ -25,6 +25,7 @@ from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.constants import find_cluster_wide_construct
 from oneleader.spec.names import STANDARD_PROPERTIES
 from oneleader.spec.overrides import check_from, parse_faults, parse_network
 from oneleader.spec.protocol import Check, PropertyKind, Protocol
@@ -36,6 +37,8 @@ LOOKED_FOR = (PropertyKind.SAFETY, PropertyKind.INVARIANT, PropertyKind.STEP)
 def run(request: BmcOptions) -> None:
     """Search for a violation at each requested size, and exit with the status of the worst verdict."""
     protocol = read_checked(request.spec)
+    if (found := find_cluster_wide_construct(protocol)) is not None:
+        fail(f"{protocol.source.name}:{found[1].span.line}: `bmc` does not support {found[0]}; use `check` or `prove`")
     only = _select_properties(protocol, request)
     settings = _build_settings(protocol, request, only)
     try:
