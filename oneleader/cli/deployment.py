@@ -6,8 +6,9 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from oneleader.cli.console import exit_on_error, fail, write
-from oneleader.codegen.deployment.files import render_deployment
+from oneleader.codegen.deployment.files import list_groups, render_deployment
 from oneleader.codegen.python.wheel import Wheel
+from oneleader.modelcheck.semantics.initial_states import find_given_values
 from oneleader.spec.protocol import Protocol
 
 
@@ -15,7 +16,9 @@ def plan_deployment(folder: Path, protocol: Protocol, wheel: Wheel) -> dict[Path
     """Return the deployment files by path. Exit with status 2 if `folder` is unusable or a file already exists."""
     if not folder.is_dir() and (folder.exists() or not folder.parent.is_dir()):
         fail(f"--with-deployment: {folder} is not a directory and cannot be created")
-    files = {folder / file.name: file.text for file in render_deployment(protocol, wheel)}
+    sizes = tuple(group.count for group in list_groups(protocol, wheel.name))
+    examples = dict(find_given_values(protocol, sizes) or ()) if protocol.assumptions else None
+    files = {folder / file.name: file.text for file in render_deployment(protocol, wheel, examples)}
     for path in files:
         if path.exists():
             fail(f"--with-deployment: {path} already exists; move it or choose another directory")

@@ -11,6 +11,7 @@ from oneleader.cli.console import exit_on_error, fail, write, write_bytes
 from oneleader.cli.sampled_steps import sample_reference_steps, select_models
 from oneleader.codegen.testing.files import PackageLocation, Steps, describe_sizes, file_names, render_suite
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.constants import find_cluster_wide_construct
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
@@ -46,6 +47,8 @@ def plan_tests(folder: Path, out: Path, protocol: Protocol, runtime_from: str | 
         )
     if not protocol.checks:
         fail(f"--with-tests: {protocol.source.name} has no `check` to take the cluster size from; add one")
+    if (found := find_cluster_wide_construct(protocol)) is not None:
+        fail(f"--with-tests: {protocol.source.name}:{found[1].span.line}: generated tests do not support {found[0]}")
     runtime = runtime_from or ".runtime"
     if runtime.startswith(".."):
         fail(
