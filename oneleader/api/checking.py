@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from itertools import zip_longest
@@ -27,13 +27,14 @@ from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format
 from oneleader.modelcheck.search.no_compiler import count_python_states
 from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Verdict, collect_needs
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, property_names
 from oneleader.modelcheck.source_check.background import check_source_beside
 from oneleader.spec.diagnostics import suggest_name
 from oneleader.spec.immutable import immutable
 from oneleader.spec.overrides import check_from, parse_fairness, parse_faults, parse_network, parse_timing
 from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.protocol import Check, Protocol
+from oneleader.spec.protocol import Check, Protocol, Row
 
 
 class CheckResult(Result):
@@ -118,6 +119,7 @@ def check(
     faults: str | None = None,
     fairness: str | None = None,
     timed: str | None = None,
+    given: Mapping[str, str] | None = None,
     seconds: float | None = None,
     jobs: int | None = None,
     cancel: Event | None = None,
@@ -134,6 +136,8 @@ def check(
         faults: Faults to use instead of the spec's, such as `"crash up to 2"`.
         fairness: Fairness assumptions to use instead of the spec's.
         timed: Timing assumptions that extend or replace the spec's, such as `"drift 1 in 20"`.
+        given: The values of some `given` constants for one cluster, such as `{"weight": "2,1,1"}`. Only the size of
+            that cluster is checked. By default, all values that satisfy the spec's assumptions are checked.
         seconds: A time limit for the whole call, after which the answer is unknown.
         jobs: The number of cores to use. By default, all of them are used.
         cancel: An event that another thread can set to stop the call.
@@ -147,7 +151,15 @@ def check(
     require_positive("seconds", seconds)
     run = make_run(progress, jobs, cancel).within(seconds)
     plan = plan_checks(
-        protocol, checks, within, properties, network=network, faults=faults, fairness=fairness, timed=timed
+        protocol,
+        checks,
+        within,
+        properties,
+        network=network,
+        faults=faults,
+        fairness=fairness,
+        timed=timed,
+        given=given,
     )
     options = replace(plan.options, choice=Choice(reduced_after=CHECK_THRESHOLD_STATES))
     options = options.with_limits(threads=run.jobs, seconds=seconds or 0.0)
@@ -179,18 +191,55 @@ def plan_checks(
     faults: str | None = None,
     fairness: str | None = None,
     timed: str | None = None,
+    given: Mapping[str, str] | None = None,
 ) -> CheckPlan:
     """Validate the arguments of `check`, and return a plan with the default engine options."""
     selected = select_checks(protocol, checks, within)
+    selected, fixed = _fix_constants(protocol, selected, given) if given else (selected, ())
     options = Options(
         network=None if network is None else parse_network(network, protocol, "<network>"),
         faults=None if faults is None else parse_faults(faults, protocol, "<faults>"),
         fairness=None if fairness is None else parse_fairness(fairness, protocol, "<fairness>"),
         timing=None if timed is None else parse_timing(timed, protocol, "<timed>"),
         only=select_properties(protocol, properties),
+        given=fixed,
         recovery_prover=ScheduleProver(),
     )
     return CheckPlan(protocol, selected, options)
+
+
+def _fix_constants(
+    protocol: Protocol, checks: tuple[Check, ...], lists: Mapping[str, str]
+) -> tuple[tuple[Check, ...], Beginning]:
+    """Return the checks with only the sizes that have one process for each value in `lists`, and those values."""
+    from oneleader.tools.given import GivenValuesError, choose_given_values  # loads part of the runtime
+
+    counts = [
+        (index, len(lists[variable.name].split(",")))
+        for index, kind in enumerate(protocol.kinds)
+        for variable in kind.variables
+        if variable.given and variable.name in lists
+    ][:1]
+
+    def restrict(row: Row) -> Row:
+        return replace(row, sizes=tuple(sizes for sizes in row.sizes if all(sizes[i] == n for i, n in counts)))
+
+    restricted = [replace(item, rows=tuple(row for row in map(restrict, item.rows) if row.sizes)) for item in checks]
+    rows = [row for item in restricted for row in item.rows]
+    if not rows:
+        ((index, count),) = counts
+        cluster = f"{count} {protocol.kinds[index].name}{'s' * (count != 1)}"
+        raise InputError(f"these values are for {cluster}, but no selected check has that size; use --within", "given")
+    try:
+        assignments = [
+            choose_given_values(protocol, sizes, lists, {bound.variable: bound.limit for bound in row.bounds})
+            for row in rows
+            for sizes in row.sizes
+        ]
+    except GivenValuesError as problem:
+        raise InputError(str(problem), "given") from None
+    fixed = tuple(entry for entry in assignments[0] if entry[0][1] in lists)
+    return tuple(item for item in restricted if item.rows), fixed
 
 
 def run_checks(

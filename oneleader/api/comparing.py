@@ -174,7 +174,9 @@ def compare(
     world = _build_world(protocol, delay, round_trips, store, loss)
     durations = parse_timers(protocol, timers or {})
     limits = {bound.variable: bound.limit for bound in row.bounds}
-    values = parse_given(protocol, sizes_of(protocol, max(nodes)), given or {}, limits)
+    values = parse_given(
+        protocol, sizes_of(protocol, max(nodes)), given or {}, limits, [sizes_of(protocol, n) for n in nodes]
+    )
     world = replace(world, given=convert_for_nodes(values))
     assumptions = Assumptions(
         _within(protocol, row), availability, world, durations, Plan(trials, seed), samples, values
@@ -235,11 +237,15 @@ def parse_timers(protocol: Protocol, timers: Mapping[str, str]) -> dict[str, tup
 
 
 def parse_given(
-    protocol: Protocol, sizes: tuple[int, ...], lists: Mapping[str, str], limits: Mapping[str, int] | None = None
+    protocol: Protocol,
+    sizes: tuple[int, ...],
+    lists: Mapping[str, str],
+    limits: Mapping[str, int] | None = None,
+    smaller: Sequence[tuple[int, ...]] = (),
 ) -> Beginning:
     """Return the result of `choose_given_values`, or raise `InputError`."""
     try:
-        return choose_given_values(protocol, sizes, lists, limits)
+        return choose_given_values(protocol, sizes, lists, limits, smaller)
     except GivenValuesError as problem:
         raise InputError(str(problem), "given" if lists else None) from None
 

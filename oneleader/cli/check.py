@@ -28,6 +28,7 @@ from oneleader.cli.console import (
 )
 from oneleader.cli.distribution import open_distribution
 from oneleader.cli.formats import CHART
+from oneleader.cli.given_option import split_given
 from oneleader.cli.memory import parse_memory
 from oneleader.cli.options.checking import CheckOptions
 from oneleader.cli.resume import UnfinishedExit, open_run
@@ -203,6 +204,7 @@ def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
             faults=request.faults,
             fairness=request.fairness,
             timed=request.timed,
+            given=split_given(request.given),
         )
     limits = Limits(
         threads=threads, memory_bytes=parse_memory(request.memory), seconds=seconds, max_depth=request.depth
@@ -215,6 +217,8 @@ def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
         )
     if _parse_extra_seconds(request.beyond) and request.sample:
         fail("--for cannot be combined with --sample, because it needs an exhaustive search")
+    if request.beyond is not None and request.given:
+        fail("--for cannot be combined with --given, because it also tries larger clusters")
     liveness = {declared.name for declared in protocol.properties if declared.kind in LIVENESS_KINDS}
     if request.sample and options.only is not None and options.only <= liveness:
         fail(f"--sample cannot check the liveness property `{min(options.only)}`; remove --sample or --property")

@@ -23,10 +23,11 @@ from oneleader.cli.console import (
     write_bytes,
 )
 from oneleader.cli.distribution import exit_on_cluster_error
+from oneleader.cli.given_option import split_given
 from oneleader.cli.memory import parse_memory
 from oneleader.cli.options.nodes import CompareOptions
 from oneleader.cli.resume import open_run
-from oneleader.cli.simulation_options import split_given, split_timers
+from oneleader.cli.simulation_options import split_timers
 from oneleader.cli.terminal import unwrap_stream
 from oneleader.tools.compare.as_csv import comparison_to_csv
 

@@ -11,10 +11,12 @@ from pathlib import Path
 from click.exceptions import Exit
 
 from oneleader.cli.console import exit_on_error, fail, read
-from oneleader.cli.generate import emit, reject_given_constants
+from oneleader.cli.generate import emit
 from oneleader.cli.options.nodes import DemoOptions
 from oneleader.cli.preflight import list_warnings, print_warnings
+from oneleader.cli.simulation_options import parse_given_values
 from oneleader.cli.terminal import unwrap_stream
+from oneleader.codegen.python.names import attribute_name
 from oneleader.modelcheck.proof.scope import make_untimed_setting
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.founders import find_founder_variables
@@ -22,6 +24,7 @@ from oneleader.tools.demo.cluster import NodeStartError
 from oneleader.tools.demo.script import ScriptError, parse_script
 from oneleader.tools.demo.session import run_live, run_plain
 from oneleader.tools.demo.timeout_messages import explain_no_leader
+from oneleader.tools.given import convert_for_json, convert_for_nodes, describe_given_values
 
 DEFAULT = "production"
 SIZES = (3, 5)
@@ -44,9 +47,12 @@ def run(request: DemoOptions) -> None:
         steps = parse_script(request.script, names)
     except ScriptError as error:
         fail(f"--script: {error}")
-    reject_given_constants(protocol, "demo")
+    given = convert_for_nodes(parse_given_values(protocol, tuple(size or 0 for size in sizes.values()), request.given))
+    if given:
+        print(f"oneleader: the constants are {describe_given_values(given)} (see --given)", file=sys.stderr)
     print_warnings(list_warnings(protocol, request.spec or DEFAULT))
     changes = bool(find_founder_variables(protocol))
+    tables = {attribute_name(name): values for name, values in convert_for_json(given).items()}
     files = emit(protocol, PACKAGE).files
     with (
         exit_on_error("the demo's temporary directory"),
@@ -60,10 +66,12 @@ def run(request: DemoOptions) -> None:
         is_plain = request.plain or not (sys.stdin.isatty() and sys.stdout.isatty())
         try:
             if is_plain:
-                outcome = asyncio.run(run_plain(package, names, steps, request.seconds, changes))
+                outcome = asyncio.run(run_plain(package, names, steps, request.seconds, changes, tables))
             else:
                 with redirect_stdout(unwrap_stream(sys.stdout)):  # the screen is drawn with escape sequences
-                    outcome = asyncio.run(run_live(package, protocol.kinds, names, steps, request.seconds, changes))
+                    outcome = asyncio.run(
+                        run_live(package, protocol.kinds, names, steps, request.seconds, changes, tables)
+                    )
         except ExceptionGroup as errors:  # raised by the tasks that monitor the nodes
             if (start_errors := errors.subgroup(NodeStartError)) is None:
                 raise

@@ -15,7 +15,12 @@ from oneleader.api.generating import GeneratedPackage
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, write_bytes
 from oneleader.cli.options.nodes import PRODUCTION
 from oneleader.cli.options.reporting import ALL, FORMATS, PARTS, ReportOptions
-from oneleader.cli.report_sections import compute_optional_sections, find_unavailable_sections, try_generate_node
+from oneleader.cli.report_sections import (
+    compute_optional_sections,
+    find_unavailable_sections,
+    try_generate_node,
+    validate_given,
+)
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.solvers import MissingSolverError
@@ -23,7 +28,7 @@ from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.tools.report.build import CHECKS, REFUTATIONS, report_of
+from oneleader.tools.report.build import CHECKS, COMPARISON, REFUTATIONS, report_of
 from oneleader.tools.report.certificates import build_certificate
 from oneleader.tools.report.collect import Certify, collect_inputs
 from oneleader.tools.report.html import render_page
@@ -58,8 +63,9 @@ def run(request: ReportOptions) -> None:
 
 def _write_report(protocol: Protocol, form: str, out: Path, request: ReportOptions, context: RunContext) -> None:
     requested_parts = frozenset(PARTS if ALL in request.parts else request.parts)
+    requested_parts |= {COMPARISON} if request.given else set()
     certify = partial(build_certificate, refutations=REFUTATIONS in requested_parts)
-    report, certificate, measured = build_report(protocol, requested_parts, certify, context)
+    report, certificate, measured = build_report(protocol, requested_parts, certify, context, given=request.given)
     context.report(f"writing {out}")
     content = _render(form, report, certificate, measured)
     write_bytes(out, content)
@@ -78,10 +84,12 @@ def build_report(
     version: str = __version__,
     generate: Callable[[Protocol], GeneratedPackage | str] = try_generate_node,
     report_format: int = FORMAT,
+    given: tuple[str, ...] = (),
 ) -> tuple[Report, bytes, tuple[StepDuration, ...]]:
-    """Return a report, its certificate if any, and its timings. Exit on failure."""
+    """Return a report, its certificate if any, and its timings. Exit on failure. `given` is as in `--given`."""
     if not protocol.checks:
         fail(f"{protocol.source.name} has no check; add `check quick: 3 nodes, ...`")
+    sizes = validate_given(protocol, given)
     with exit_on_error():
         try:
             context.report("validating the generated code")
@@ -90,7 +98,7 @@ def build_report(
             parts = requested_parts - set(impossible)
 
             def extras() -> Extras:
-                return compute_optional_sections(protocol, emitted, parts, context)
+                return compute_optional_sections(protocol, emitted, parts, context, given, sizes)
 
             evidence = collect_inputs(protocol, CHECKS in parts, certify, extras, context)
         except EngineUnavailableError as error:
@@ -99,7 +107,7 @@ def build_report(
             print(f"oneleader: {error}", file=sys.stderr)
             raise Exit(EXIT_UNKNOWN) from None
     certificate = b"" if evidence.certified is None else evidence.certified.content
-    return report_of(evidence, parts, impossible, version), certificate, evidence.measured
+    return report_of(evidence, parts, impossible, version, given), certificate, evidence.measured
 
 
 def _strip_source_directory(protocol: Protocol, spec: Path) -> Protocol:

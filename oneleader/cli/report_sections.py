@@ -7,11 +7,13 @@ from pathlib import Path
 
 from oneleader.api.errors import CodeValidationError
 from oneleader.api.generating import GeneratedPackage, generate_and_validate
+from oneleader.cli.given_option import split_given
 from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.module import find_given_constant
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.requirements import find_objection
 from oneleader.tools.report.build import COMPARISON, MISTAKES, NODE, SIMULATION
@@ -62,10 +64,30 @@ def find_unavailable_sections(
     return reasons
 
 
+def validate_given(protocol: Protocol, given: tuple[str, ...]) -> tuple[int, ...]:
+    """Return the sizes of the cluster that the values of `--given` describe, if any. Exit if they are invalid."""
+    if not given:
+        return ()
+    from oneleader.cli.simulation_options import parse_given_values
+    from oneleader.tools.compare.sizes import sizes_of
+
+    sizes = sizes_of(protocol, max(len(values.split(",")) for values in split_given(given).values()))
+    parse_given_values(protocol, sizes, given)
+    return sizes
+
+
 def compute_optional_sections(
-    protocol: Protocol, emitted: GeneratedPackage | str, parts: frozenset[str], run: RunContext
+    protocol: Protocol,
+    emitted: GeneratedPackage | str,
+    parts: frozenset[str],
+    run: RunContext,
+    given: tuple[str, ...] = (),
+    sizes: tuple[int, ...] = (),
 ) -> Extras:
-    """Run the simulation, comparison and mutation tests that `parts` requests. Exit if one cannot be run."""
+    """Run the simulation, comparison and mutation tests that `parts` requests. Exit if one cannot be run.
+
+    If there are values in `given`, the simulation and the comparison are for those, and for a cluster of `sizes`.
+    """
     if isinstance(emitted, str):
         return Extras(mistakes=run_mutation_testing(protocol, run) if MISTAKES in parts else None)
     spec = Path(protocol.source.name)
@@ -75,13 +97,19 @@ def compute_optional_sections(
         from oneleader.cli import simulate
         from oneleader.tools.simulate.campaign import run_campaign
 
-        options = SimulateOptions(spec=spec)
+        options = SimulateOptions(spec=spec, given=given, within=describe_cluster(protocol, sizes) if given else None)
         seeds = range(options.seed, options.seed + options.runs)
         world = simulate.build_world(protocol, options)
         simulation = run_campaign(protocol, emitted.files, world, seeds, run.labelled("simulation"))
     if COMPARISON in parts:
         from oneleader.api.comparing import compare
 
-        comparison = compare(protocol, context=run, progress=run.labelled("comparison").report).comparison
+        comparison = compare(
+            protocol,
+            nodes=[max(sizes)] if given else None,
+            given=split_given(given),
+            context=run,
+            progress=run.labelled("comparison").report,
+        ).comparison
     mutants = run_mutation_testing(protocol, run) if MISTAKES in parts else None
     return Extras(Node(emitted.sizes, emitted.solver, emitted.seconds), comparison, simulation, mutants)

@@ -41,7 +41,12 @@ MAX_PRINTED_DIFFERENCES = 20
 def check_report(request: ReportOptions) -> NoReturn:
     """Prove a report's claims again, recompute the rest of it, and print the differences."""
     assert request.check is not None
-    for option, value in (("out", request.out), ("format", request.format), ("with", request.parts)):
+    for option, value in (
+        ("out", request.out),
+        ("format", request.format),
+        ("with", request.parts),
+        ("given", request.given),
+    ):
         if value:
             fail(f"--{option} cannot be combined with --check, which writes no report")
     expected_spec = read(request.spec) if request.spec is not None else None
@@ -65,7 +70,14 @@ def check_report(request: ReportOptions) -> NoReturn:
         version = __version__ if is_this_build(received.report.made_by) else received.version or __version__
         parts = frozenset(received.report.asked)
         report, _, _ = build_report(
-            protocol, parts, lambda *_: certified, context, version, generate, received.report.format
+            protocol,
+            parts,
+            lambda *_: certified,
+            context,
+            version,
+            generate,
+            received.report.format,
+            received.report.given or (),
         )
         differences = compare_reports(received, report, protocol)
         unconfirmed = [*differences.open, *(() if rechecked is None else rechecked.found.open)]

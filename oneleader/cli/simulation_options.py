@@ -6,6 +6,7 @@ from pathlib import Path
 
 from oneleader.api.comparing import parse_given, parse_timers
 from oneleader.cli.console import exit_on_error, fail
+from oneleader.cli.given_option import split_given
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol, Row
@@ -45,14 +46,6 @@ def parse_timer_durations(protocol: Protocol, texts: tuple[str, ...]) -> dict[st
     """Return the shortest and the longest duration of each `--timer`, in seconds."""
     with exit_on_error():
         return parse_timers(protocol, split_timers(texts))
-
-
-def split_given(texts: tuple[str, ...]) -> dict[str, str]:
-    """Split each `--given NAME=VALUES` into its name and its values."""
-    for text in texts:
-        if "=" not in text:
-            fail(f"--given: invalid value {text!r}; expected NAME=VALUES, such as priority=3,1,1,2,2")
-    return {name.strip(): values for name, _, values in (text.partition("=") for text in texts)}
 
 
 def parse_given_values(protocol: Protocol, sizes: tuple[int, ...], texts: tuple[str, ...]) -> Beginning:

@@ -1,14 +1,21 @@
-"""Choose the values of a spec's `given` constants for a simulated cluster, which has no configuration file."""
+"""Choose the values of a spec's `given` constants for a cluster that has no configuration file."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
-from oneleader.modelcheck.semantics.initial_states import Beginning, pick_given_values
+from oneleader.modelcheck.semantics.initial_states import (
+    Beginning,
+    describe_cluster,
+    find_violated_assumption,
+    iter_candidates,
+    make_consecutive_values,
+    require_satisfiable,
+)
 from oneleader.runtime.given import GivenValue, GivenValues
 from oneleader.runtime.process import Name
 from oneleader.spec.protocol import GivenConstraint, Protocol, Variable
-from oneleader.spec.types import BoolType, EnumType, IntType, Value
+from oneleader.spec.types import BoolType, EnumType, IntType, NatType, Value
 
 MAX_NAT = 2**63 - 1
 
@@ -18,39 +25,96 @@ class GivenValuesError(Exception):
 
 
 def choose_given_values(
-    protocol: Protocol, sizes: tuple[int, ...], lists: Mapping[str, str], limits: Mapping[str, int] | None = None
+    protocol: Protocol,
+    sizes: tuple[int, ...],
+    lists: Mapping[str, str],
+    limits: Mapping[str, int] | None = None,
+    smaller: Sequence[tuple[int, ...]] = (),
 ) -> Beginning:
-    """Return a value of each constant for each process.
+    """Return a value of each constant for each process, such that the spec's assumptions hold.
 
     Args:
         protocol: The spec.
         sizes: The number of processes of each type.
-        lists: The comma-separated values of some constants. The other constants get consecutive values.
+        lists: The comma-separated values of some constants. The other constants get consecutive values, unless an
+            assumption rules those out.
         limits: The largest value of the `nat` constants that have a bound.
+        smaller: Further sizes, which take the first values of each constant and must satisfy the assumptions too.
 
     Raises:
-        GivenValuesError: A name or a value is invalid, or a list has the wrong length.
+        GivenValuesError: A name or a value is invalid, a list has the wrong length, or an assumption is violated.
+        SpecError: No values satisfy the assumptions for one of the sizes.
     """
-    defaults = pick_given_values(protocol, sizes)
-    declared = sorted({name for (_, name), _ in defaults})
+    limits = limits or {}
+    fixed = parse_given_lists(protocol, sizes, lists, limits)
+    first = []
+    for (kind, name), values in make_consecutive_values(protocol, sizes):
+        variable = protocol.kind(kind).variable(name)
+        if name in limits and isinstance(variable.type, NatType):
+            values = tuple(number % (limits[name] + 1) for number in range(len(values)))
+        values = dict(fixed).get((kind, name), values)
+        _require_distinct(variable, kind, values, "; allow more values, or use fewer processes")
+        first.append(((kind, name), values))
+    for each in (sizes, *smaller):
+        require_satisfiable(protocol, each)
+    problem = _describe_violation(protocol, (sizes, *smaller), tuple(first))
+    if not problem:
+        return tuple(first)
+    if len(fixed) < len(first):
+        for candidate in iter_candidates(protocol, sizes, fixed):
+            if _is_within(protocol, candidate, limits) and not _describe_violation(
+                protocol, (sizes, *smaller), candidate
+            ):
+                return candidate
+    raise GivenValuesError(problem if lists else f"{problem}; choose other values with --given")
+
+
+def parse_given_lists(
+    protocol: Protocol, sizes: tuple[int, ...], lists: Mapping[str, str], limits: Mapping[str, int]
+) -> Beginning:
+    """Return the values of the constants in `lists`. The arguments and errors are those of `choose_given_values`."""
+    constants = [
+        (kind, size, item) for kind, size in zip(protocol.kinds, sizes, strict=True) for item in kind.variables
+    ]
+    declared = sorted({item.name for _, _, item in constants if item.given})
     for name in lists:
         if name not in declared:
             raise GivenValuesError(f"unknown constant `{name}`; the spec has {', '.join(declared) or 'none'}")
     assignment = []
-    for (kind, name), default in defaults:
-        variable, limit = protocol.kind(kind).variable(name), (limits or {}).get(name, MAX_NAT)
-        values = default
-        if name in lists:
+    for kind, size, variable in constants:
+        if variable.given and (name := variable.name) in lists:
+            limit = limits.get(name, MAX_NAT)
             values = tuple(_parse_value(variable, word.strip(), limit) for word in lists[name].split(","))
-        elif limit < MAX_NAT and not isinstance(variable.type, BoolType | EnumType | IntType):
-            values = tuple(number % (limit + 1) for number in range(len(default)))
-        if len(values) != len(default):
-            raise GivenValuesError(f"{name}: expected {len(default)} values, one for each {kind}, not {len(values)}")
-        if variable.given is GivenConstraint.DISTINCT and len(set(values)) < len(values):
-            advice = "" if name in lists else "; allow more values, or use fewer processes"
-            raise GivenValuesError(f"`{name}` needs a distinct value for each of {len(values)} {kind}s{advice}")
-        assignment.append(((kind, name), values))
+            if len(values) != size:
+                raise GivenValuesError(f"{name}: expected {size} values, one for each {kind.name}, not {len(values)}")
+            _require_distinct(variable, kind.name, values)
+            assignment.append(((kind.name, name), values))
     return tuple(assignment)
+
+
+def _require_distinct(variable: Variable, kind: str, values: tuple[Value, ...], advice: str = "") -> None:
+    if variable.given is GivenConstraint.DISTINCT and len(set(values)) < len(values):
+        raise GivenValuesError(f"`{variable.name}` needs a distinct value for each of {len(values)} {kind}s{advice}")
+
+
+def _is_within(protocol: Protocol, given: Beginning, limits: Mapping[str, int]) -> bool:
+    return all(
+        max(values) <= limits.get(name, MAX_NAT)
+        for (kind, name), values in given
+        if isinstance(protocol.kind(kind).variable(name).type, NatType)
+    )
+
+
+def _describe_violation(protocol: Protocol, all_sizes: Sequence[tuple[int, ...]], given: Beginning) -> str:
+    """Say which assumption the first values violate for one of the sizes, or return an empty string."""
+    for sizes in all_sizes:
+        counts = {kind.name: size for kind, size in zip(protocol.kinds, sizes, strict=True)}
+        own = tuple(((kind, name), values[: counts[kind]]) for (kind, name), values in given)
+        if (violated := find_violated_assumption(protocol, sizes, own)) is not None:
+            cluster = f"{describe_cluster(protocol, sizes)} with {describe_given_values(convert_for_nodes(own))}"
+            place = f"{protocol.source.name}:{violated.span.line}"
+            return f"a cluster of {cluster} violates the assumption `{violated.name}` ({place})"
+    return ""
 
 
 def _parse_value(variable: Variable, word: str, limit: int) -> Value:

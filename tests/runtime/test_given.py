@@ -122,10 +122,10 @@ def test_deployment_files_have_valid_example_values():
             assert list(settings.given["rank"].values()) == [1, 2, 3]
 
 
-def test_demo_rejects_constants():
-    result = run_cli("demo", "priority")
-    assert result.returncode == 2
-    assert "`given`" in result.stderr
+def test_demo_runs_with_given_constants():
+    result = run_cli("demo", "priority", "--given", "priority=1,3,1", "--plain", "--script", "wait")
+    assert result.returncode == 0
+    assert "priority=1,3,1" in result.stderr
 
 
 def test_preferred_node_takes_over_and_peers_must_agree(tmp_path, caplog):

@@ -78,6 +78,15 @@ class CheckOptions:
         ),
     ] = None
     timed: Timed = None
+    given: Annotated[
+        tuple[str, ...],
+        Option(
+            "Check only the cluster whose nodes have these values of a `given` constant, for example weight=2,1,1 "
+            "(repeatable).",
+            metavar="NAME=VALUES",
+            shown="all values",
+        ),
+    ] = ()
     engine: Annotated[
         str,
         Option(

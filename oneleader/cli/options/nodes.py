@@ -132,6 +132,7 @@ class DemoOptions:
     script: Annotated[
         str, Option("Run these steps, for example 'kill leader; wait; restart all'.", metavar="STEPS", shown="none")
     ] = ""
+    given: Given = ()
 
 
 @immutable

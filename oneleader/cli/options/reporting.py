@@ -53,6 +53,15 @@ class ReportOptions:
             shown="none",
         ),
     ] = ()
+    given: Annotated[
+        tuple[str, ...],
+        Option(
+            "Add the comparison for the cluster whose nodes have these values of a `given` constant, for example "
+            "weight=2,1,1 (repeatable). The simulation uses them too. Checks and proofs still cover all values.",
+            metavar="NAME=VALUES",
+            shown="consecutive values",
+        ),
+    ] = ()
     check: Annotated[
         Path | None, Option("Verify this report instead of writing one.", metavar="FILE", shown="none")
     ] = None

@@ -5,9 +5,11 @@ from __future__ import annotations
 from typing import Annotated, Any, Literal
 
 import msgspec
+from msgspec import UNSET, UnsetType
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult
 from oneleader.modelcheck.render.json_parts import (
+    Assumed,
     Count,
     GivenPart,
     Hash,
@@ -17,6 +19,7 @@ from oneleader.modelcheck.render.json_parts import (
     Seconds,
     Share,
     Sizes,
+    convert_assumed,
     convert_needs,
     one_of,
     to_builtins,
@@ -261,6 +264,7 @@ class ComparisonFile(Part):
         ),
     ]
     placements: Annotated[list[PlacementPart], with_description("One entry for each value of `--zones`.")]
+    assume: Assumed | UnsetType = UNSET
 
 
 def comparison_to_json(comparison: Comparison, exit_status: int) -> dict[str, Any]:
@@ -279,6 +283,7 @@ def comparison_to_json(comparison: Comparison, exit_status: int) -> dict[str, An
             recommendation=recommend(comparison) or None,
             any_number=comparison.any_number_goal,
             placements=[_convert_placement(placement) for placement in comparison.placements],
+            assume=convert_assumed(comparison.protocol),
         )
     )
 

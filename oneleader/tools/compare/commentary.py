@@ -13,6 +13,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, describe_scenario
 from oneleader.modelcheck.liveness.needs import describe_needs
 from oneleader.modelcheck.search.verdict import Answer
+from oneleader.spec.constants import describe_assumption
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.number_format import (
@@ -158,6 +159,7 @@ def _compare_estimates(
 def describe_constants(comparison: Comparison) -> Iterator[str]:
     """Yield the sentences that say which values of the `given` constants the results cover, if the spec has any."""
     if given := comparison.assumptions.world.given:
-        yield "The safety result covers all values of the constants."
+        assumed = "; ".join(map(describe_assumption, comparison.protocol.assumptions))
+        yield f"The safety result covers all values of the constants{assumed and f' that satisfy {assumed}'}."
         smaller = ", of which smaller sizes take the first" if len(comparison.of_sizes) > 1 else ""
         yield f"The other results are for {describe_given_values(given)}{smaller} (see --given)."

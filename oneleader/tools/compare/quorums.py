@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from itertools import combinations
 
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.semantics.properties import is_quorum, quorum_definitions
+from oneleader.modelcheck.semantics.properties import are_quorums_counted, is_quorum, quorum_definitions
 from oneleader.spec.immutable import immutable
 
 
@@ -57,7 +57,7 @@ def iter_leader_contributions(model: Model, kind: str) -> Iterator[frozenset[int
     if leader is None or leader.kind != kind:
         yield frozenset()
         return
-    count = model.size(kind) if model.protocol.kind(kind).ordered else 1
+    count = 1 if are_quorums_counted(model.protocol, kind) else model.size(kind)
     yield from (frozenset({number}) for number in range(count))
 
 

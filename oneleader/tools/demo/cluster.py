@@ -11,11 +11,12 @@ import random
 import signal
 import socket
 import sys
-from collections.abc import AsyncIterator, Iterator, Sequence
+from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal, assert_never
 
+from oneleader.runtime.given import GivenValue
 from oneleader.tools.demo import random_inputs
 from oneleader.tools.demo.links import Link
 from oneleader.tools.demo.script import Action, Verb
@@ -27,6 +28,10 @@ FAILURE_EXIT_STATUSES = (1, 2)
 """The exit statuses of a node that failed or that rejected its configuration."""
 NODE_PORTS = range(30_000, 32_768)
 """These ports are below the ephemeral range, so no other socket is given the port of a node that is stopped."""
+
+
+GivenTables = Mapping[str, Mapping[str, GivenValue]]
+"""The value of each `given` constant for each node, as in a configuration file."""
 
 
 class NodeStartError(Exception):
@@ -65,6 +70,7 @@ class Cluster:
     members_change: bool
     """Whether the configuration has to list the initial members."""
     links: dict[tuple[int, int], Link]
+    given: GivenTables | None = None
 
     def leader(self) -> Member | None:
         """Return the running node that claims to lead with the highest token, if any."""
@@ -195,7 +201,9 @@ async def ask(port: int, path: str) -> str:
 
 
 @contextlib.asynccontextmanager
-async def run_cluster(package: Path, names: Sequence[str], members_change: bool) -> AsyncIterator[Cluster]:
+async def run_cluster(
+    package: Path, names: Sequence[str], members_change: bool, given: GivenTables | None = None
+) -> AsyncIterator[Cluster]:
     """Start a cluster of nodes from a generated package, and kill all of them when the context exits.
 
     Raises:
@@ -207,7 +215,7 @@ async def run_cluster(package: Path, names: Sequence[str], members_change: bool)
     links = {
         (source, target): Link(members[target].port) for source in members for target in members if source != target
     }
-    cluster = Cluster(package, members, members_change, links)
+    cluster = Cluster(package, members, members_change, links, given)
     try:
         for link in links.values():
             await link.open()
@@ -231,6 +239,8 @@ def _render_config(cluster: Cluster, member: Member) -> str:
     ]
     if cluster.members_change:
         lines.append(f"founders = {json.dumps([founder.name for founder in cluster.members.values()])}")
+    for constant, values in (cluster.given or {}).items():
+        lines += [f"given.{constant}.{name} = {json.dumps(value)}" for name, value in values.items()]
     lines.append("[members]")
     for number, other in cluster.members.items():
         port = member.port if other is member else cluster.links[member.number, number].port

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import assert_never
 
 from oneleader.spec.protocol import ProcessKind
-from oneleader.tools.demo.cluster import POLL_SECONDS, Cluster, run_cluster
+from oneleader.tools.demo.cluster import POLL_SECONDS, Cluster, GivenTables, run_cluster
 from oneleader.tools.demo.events import LeadershipHistory
 from oneleader.tools.demo.keys import UserQuitError, capture_keys, handle_key
 from oneleader.tools.demo.script import Action, Step, Verb, Wait
@@ -98,10 +98,14 @@ class Demonstration:
 
 @contextlib.asynccontextmanager
 async def start_demo(
-    package: Path, names: Sequence[str], notify: Callable[[float, str], None], members_change: bool
+    package: Path,
+    names: Sequence[str],
+    notify: Callable[[float, str], None],
+    members_change: bool,
+    given: GivenTables | None = None,
 ) -> AsyncIterator[tuple[Demonstration, asyncio.TaskGroup]]:
     """Start a demo and yield it with its task group. The nodes and monitoring tasks stop when the context exits."""
-    async with run_cluster(package, names, members_change) as cluster:
+    async with run_cluster(package, names, members_change, given) as cluster:
         demo = Demonstration(cluster, notify)
         async with asyncio.TaskGroup() as group:
             tasks = [group.create_task(cluster.watch(number)) for number in cluster.members]
@@ -114,7 +118,12 @@ async def start_demo(
 
 
 async def run_plain(
-    package: Path, names: Sequence[str], steps: tuple[Step, ...], seconds: float | None, members_change: bool
+    package: Path,
+    names: Sequence[str],
+    steps: tuple[Step, ...],
+    seconds: float | None,
+    members_change: bool,
+    given: GivenTables | None = None,
 ) -> DemoOutcome:
     """Print events as lines for `seconds` or, if that is None, until the script ends. A signal stops it early."""
 
@@ -127,7 +136,7 @@ async def run_plain(
                 stopped.set_result(None)
 
     stopped = _watch_stop_signals()
-    async with start_demo(package, names, tell, members_change) as (demo, _):
+    async with start_demo(package, names, tell, members_change, given) as (demo, _):
         playing = asyncio.ensure_future(demo.play(steps))
         try:
             ends: set[asyncio.Future[None]] = {stopped}
@@ -148,6 +157,7 @@ async def run_live(
     steps: tuple[Step, ...],
     seconds: float | None,
     members_change: bool,
+    given: GivenTables | None = None,
 ) -> DemoOutcome:
     """Show the cluster in the terminal and handle keys until `q`, a signal or the time limit."""
     from rich.console import Console
@@ -186,7 +196,7 @@ async def run_live(
         events.append(f"{now:7.2f} s  {sentence}")
 
     with capture_keys(on_key), Live(console=Console(), auto_refresh=False, screen=True) as display:
-        async with start_demo(package, names, tell, members_change) as (demo, group):
+        async with start_demo(package, names, tell, members_change, given) as (demo, group):
             tasks = [group.create_task(run_actions(demo)), group.create_task(paint(demo, display))]
             try:
                 await asyncio.wait({stopped}, timeout=seconds)

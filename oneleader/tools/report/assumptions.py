@@ -33,6 +33,7 @@ def list_assumptions(protocol: Protocol) -> tuple[Fact, ...]:
         Fact(about=state(f"topic.{topic}"), text=text)
         for topic, texts in (
             ("members", _describe_members(protocol)),
+            ("constants", _describe_constants(protocol)),
             ("leadership", _describe_leadership(protocol)),
             ("quorums", _describe_quorums(protocol)),
             ("messages", _describe_messages(protocol)),
@@ -48,6 +49,12 @@ def list_assumptions(protocol: Protocol) -> tuple[Fact, ...]:
 def _describe_members(protocol: Protocol) -> Iterator[Statement]:
     kinds = (state("assumption.ring" if kind.ordered else "assumption.kind", kind=kind.name) for kind in protocol.kinds)
     yield state("assumption.members", kinds=tuple(kinds))
+
+
+def _describe_constants(protocol: Protocol) -> Iterator[Statement]:
+    for item in protocol.assumptions:
+        label = item.description or item.name
+        yield state("assumption.constants", label=label, condition=show(item.expression))
 
 
 def _describe_leadership(protocol: Protocol) -> Iterator[Statement]:

@@ -14,6 +14,7 @@ import msgspec
 from oneleader.build_id import describe_build
 from oneleader.modelcheck.proof.solvers import z3_version
 from oneleader.modelcheck.render.layout import count
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.tools.report.archive import ENDING
 from oneleader.tools.report.assumptions import define_terms, describe_trusted_base, list_assumptions
 from oneleader.tools.report.checks import build_check_section
@@ -46,8 +47,18 @@ PARTS = (CHECKS, REFUTATIONS, MISTAKES, COMPARISON, SIMULATION)
 """The optional sections, which are included only on request."""
 
 
-def report_of(inputs: ReportInputs, wanted: frozenset[str], impossible: Mapping[str, str], version: str) -> Report:
-    """Build the report. `wanted` names the requested sections; `impossible` maps unavailable ones to the reason."""
+def report_of(
+    inputs: ReportInputs,
+    wanted: frozenset[str],
+    impossible: Mapping[str, str],
+    version: str,
+    given: tuple[str, ...] = (),
+) -> Report:
+    """Build the report.
+
+    `wanted` names the requested sections, and `impossible` maps unavailable ones to the reason. `given` holds the
+    arguments of `--given`.
+    """
     evidence, extras = inputs.evidence, inputs.extras
     protocol = evidence.protocol
     source = protocol.source
@@ -75,7 +86,8 @@ def report_of(inputs: ReportInputs, wanted: frozenset[str], impossible: Mapping[
         proofs=() if inputs.certified is None else tuple(_build_proofs(inputs, inputs.certified)),
         runs=tuple(_list_counterexamples(evidence)),
         left_out=tuple(_list_omissions(inputs, wanted, impossible)),
-        again=tuple(_list_commands(inputs, wanted)),
+        again=tuple(_list_commands(inputs, wanted, given)),
+        given=given or msgspec.UNSET,
         node="" if node is None else state("node.validated", sizes=node.sizes, solver=node.solver),
         compared=None if extras.comparison is None else build_comparison_section(extras.comparison),
         simulated=None if extras.simulation is None else build_simulation_section(protocol, extras.simulation),
@@ -159,7 +171,7 @@ def _list_omissions(
             yield OmittedSection(part=part, what=state(f"part.{part}"), command=command)
 
 
-def _list_commands(gathered: ReportInputs, wanted: frozenset[str]) -> Iterator[Fact]:
+def _list_commands(gathered: ReportInputs, wanted: frozenset[str], given: tuple[str, ...]) -> Iterator[Fact]:
     name, extras, checks = gathered.evidence.protocol.source.name, gathered.extras, gathered.evidence.protocol.checks
     for verdict in gathered.evidence.verdicts:
         yield Fact(
@@ -172,16 +184,23 @@ def _list_commands(gathered: ReportInputs, wanted: frozenset[str]) -> Iterator[F
         yield Fact(about=state("command.recheck"), text=_format_command("recheck", folder))
     elif not gathered.evidence.refuted:
         yield Fact(about=state("command.no_proof"), text=_format_command("prove", name))
+    constants = tuple(word for values in given for word in ("--given", values))
+    nodes: tuple[str, ...] = ()
+    within: tuple[str, ...] = ()
+    if given and extras.comparison is not None:
+        nodes = ("--nodes", str(max(extras.comparison.of_sizes[0].model.sizes)))
+    if given and extras.simulation is not None:
+        within = ("--within", describe_cluster(gathered.evidence.protocol, extras.simulation.world.sizes))
     for part, command, options in (
         (extras.node, "generate", ("--out", "elector")),
-        (extras.comparison, "compare", ()),
-        (extras.simulation, "simulate", ()),
+        (extras.comparison, "compare", (*nodes, *constants)),
+        (extras.simulation, "simulate", (*within, *constants)),
         (extras.mistakes, "mutate", ("--check", checks[0].name)),
     ):
         if part is not None:
             yield Fact(about=state(f"command.{command}"), text=_format_command(command, name, *options))
     flags = [word for part in PARTS if part in wanted for word in ("--with", part)]
-    yield Fact(about=state("command.report"), text=_format_command("report", name, *flags))
+    yield Fact(about=state("command.report"), text=_format_command("report", name, *flags, *constants))
 
 
 def _format_command(*words: str) -> str:

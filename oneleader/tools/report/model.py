@@ -259,6 +259,8 @@ class Report(Part, frozen=True, kw_only=True):
     mistakes: tuple[Mutant, ...] = ()
     simulated: SimulationSection | None = None
     certificate: Attachment | None = None
+    given: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The arguments of `--given`, for which the comparison and the simulation ran."""
 
     @property
     def standing(self) -> ClaimStatus:
