@@ -14,7 +14,6 @@ from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.preflight import list_warnings, print_warnings, shrink_check
 from oneleader.cli.unattended import warn_about_requests
 from oneleader.cli.upgrade_options import VerifiedUpgrade, print_upgrade_advice, verify_upgrade
-from oneleader.codegen.python.module import find_given_constant
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
 from oneleader.modelcheck.proof.layers.claims import describe_unmet
@@ -73,13 +72,6 @@ def emit(
     """Return the validated files of a package, or print why there are none and exit."""
     with exit_on_error():
         return build_package(protocol, package, runtime_from, follows)
-
-
-def reject_given_constants(protocol: Protocol, command: str) -> None:
-    """Exit if the spec has `given` constants, because `command` has no configuration to take their values from."""
-    if (constant := find_given_constant(protocol)) is not None:
-        where = f"{protocol.source.name}:{constant.span.line}"
-        fail(f"{where}: `{command}` does not support `given` constants; replace `{constant.name}` with a fixed value")
 
 
 def print_package_summary(where: Path, spec: Path, protocol: Protocol, emitted: GeneratedPackage) -> None:
