@@ -289,6 +289,12 @@ def _generate_spec(lineage: SpecChange, names: Names, sides: Sides, world: World
         item for item in (*sides.new, *sides.old) if isinstance(item, syntax.DefinitionItem | syntax.ProcedureItem)
     )
     yield from dict.fromkeys(map(format_declaration, called))
+    # The nodes of each spec enforce its assumptions, so a cluster that runs both satisfies all of them.
+    assumed = {
+        format_expression(item.body): item for item in (*sides.old, *sides.new) if isinstance(item, syntax.AssumeItem)
+    }
+    for number, item in enumerate(assumed.values(), 1):
+        yield format_declaration(replace(item, name=Word(f"{item.name}_{number}", NOWHERE)))
     yield from _generate_handlers(names, lineage, sides, mode, same)
     is_alike = new.leader is not None and new.leader.kind in same
     # If quorums are per process and differ between the specs, neither determines which processes may be down.

@@ -10,11 +10,13 @@ from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.python_engine import PythonSearch
-from oneleader.modelcheck.semantics.initial_states import sample_given_values
+from oneleader.modelcheck.semantics.initial_states import enumerate_given_values, sample_given_values
 from oneleader.modelcheck.semantics.properties import find_disjoint_quorums
 from oneleader.modelcheck.source_check.compare import compare_with_text
 from oneleader.modelcheck.source_check.result import SourceMismatchError
+from oneleader.modelcheck.upgrades.mixed_cluster import build_unchecked_cluster
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.instance import Caps
 from oneleader.spec.source import Source
 from tests.compiler import needs_compiler
 from tests.constants_support import ASSUMPTION, CHIEF, MANY_CHIEFS, WEIGHTS, parse
@@ -92,3 +94,12 @@ def test_source_check_accepts_the_typed_form(text):
 def test_source_check_finds_a_mistranslation(text, old, new):
     with pytest.raises(SourceMismatchError):
         compare_with_text(replace(parse(text.replace(old, new)), source=Source("p.elect", text)))
+
+
+def test_mixed_cluster_keeps_the_assumptions_of_both_specs():
+    old = parse(MANY_CHIEFS)
+    new = parse(
+        MANY_CHIEFS.replace("protocol p", "protocol q").replace(">= 1", "<= 1").replace(":= true", ":= not leads")
+    )
+    mixed = build_unchecked_cluster(old, new).protocol
+    assert [values for ((_, values),) in enumerate_given_values(mixed, (3,), Caps({}, {}, 0))] == [(False, False, True)]
