@@ -203,7 +203,7 @@ class _Candidates:
     def _list_marks(self) -> list[ir.Expression]:
         """Return the conditions by which a voter may remember that it has replied."""
         reads = self._list_reads(self._voter)
-        marks = [case for read in reads for case in _list_cases(read)]
+        marks = [case for read in reads for case in _list_records(read)]
         options = (read for read in reads if isinstance(read.type, OptionType))
         return [*marks, *(_differ(read, ir.Constant(None, read.type)) for read in options)]
 
@@ -280,7 +280,7 @@ class _Candidates:
             records: list[ir.Expression] = [is_listed, ir.Not(is_listed)] if read.type == self._counted.type else []
             if isinstance(read.type, MapType) and read.type.key == self._voter.type:
                 entry = ir.Entry(read, self._voter, read.type.value)
-                records += _list_cases(entry)
+                records += _list_records(entry)
                 if isinstance(entry.type, OptionType | NatType):  # A table of calls, or of their results.
                     unset = ir.Constant(0 if isinstance(entry.type, NatType) else None, entry.type)
                     records += [equality(entry, unset), _differ(entry, unset)]
@@ -335,6 +335,15 @@ def _list_cases(value: ir.Expression) -> list[ir.Expression]:
     if isinstance(value.type, EnumType):
         return [equality(value, ir.Constant(name, value.type)) for name in value.type.values]
     return [value, ir.Not(value)] if isinstance(value.type, BoolType) else []
+
+
+def _list_records(value: ir.Expression) -> list[ir.Expression]:
+    """Return the conditions on a boolean or an enumeration that may record a vote.
+
+    The value may move on after the vote. Any set of values is a conjunction of conditions that each exclude one value.
+    """
+    names = value.type.values if isinstance(value.type, EnumType) and len(value.type.values) > 2 else ()
+    return [*_list_cases(value), *(_differ(value, ir.Constant(name, value.type)) for name in names)]
 
 
 def _may_hold(declared: Type, value: Type) -> bool:

@@ -56,6 +56,15 @@ REMEMBERED = edit(
     ("    votes := 0\n", "    heard := {self}\n    votes := 0\n"),
     ("and granted:\n", "and granted and v not in heard:\n    heard := heard + {v}\n"),
 )
+PEER_STATES = edit(
+    DUPLICATED,
+    ("process node:", "type peer_state = asked | answered | greeted\nprocess node:"),
+    ("    votes: nat", "    peer: map from node to peer_state = asked\n    votes: nat"),
+    ("    votes := 0\n", "    peer := asked\n    votes := 0\n"),
+    ("and granted:\n", "and granted and peer[v] == asked:\n    peer[v] := answered\n"),
+    ("leader if", "input greet(n: node) if peer[n] == answered: peer[n] := greeted\nleader if"),
+)
+"""A counted voter moves on to a third state, but never back to the one in which it is counted."""
 WITHOUT_OWN_VOTE = edit(
     ONE_REQUEST,
     ("    votes := 0\n    count_vote()\n", "    votes := 0\n"),

@@ -10,7 +10,10 @@ from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import prove as driver
 from oneleader.modelcheck.proof.certificate.write import digest, render_report
+from oneleader.modelcheck.proof.counters import prove as counter_proofs
+from oneleader.modelcheck.proof.counters.analysis import find_counters
 from oneleader.modelcheck.proof.counters.prove import prove_with_counters
+from oneleader.modelcheck.proof.counters.rewrite import Rewriting, rewrite_counters
 from tests.modelcheck.proof.counters import specs
 from tests.support.commands import run_cli
 
@@ -30,6 +33,7 @@ def list_rewritten(result):
         "ONE_VOTE",
         "WITHOUT_OWN_VOTE",
         "REMEMBERED",
+        "PEER_STATES",
         "EXACT_MAJORITY",
         "EARLY_RESET",
         "NAMED_PEERS",
@@ -41,7 +45,7 @@ def test_a_counter_is_proved_for_any_number_of_nodes(name):
     result = prove(getattr(specs, name))
     assert result.answer == "proved"
     assert list_rewritten(result) == [["votes"], []]
-    assert result.to_json()["network"]["duplication"] == (name == "REMEMBERED")
+    assert result.to_json()["network"]["duplication"] == (name in ("REMEMBERED", "PEER_STATES"))
 
 
 def test_a_counter_that_safety_does_not_need_is_ignored():
@@ -76,6 +80,24 @@ def test_two_counts_are_proved_and_rechecked(name, expected, tmp_path):
 def test_a_broken_count_is_not_proved_even_without_a_check(name, change):
     text = specs.edit(getattr(specs, name), change).partition("check small")[0]
     assert prove(text, search_seconds=30).answer != "proved"
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        ("peer[n] := greeted", "peer[n] := asked"),
+        ("and peer[v] == asked", "and peer[v] != answered"),
+        ("leader if", "input ask_again(n: node) if peer[n] == greeted: peer[n] := asked\nleader if"),
+    ],
+    ids=["returns at once", "counts a greeted voter", "returns later"],
+)
+def test_a_voter_whose_state_lets_it_count_twice_has_no_counting_lemma(change, monkeypatch):
+    monkeypatch.setattr(counter_proofs, "_is_violated", lambda *_: False)  # The lemma must fail without this shortcut.
+    protocol = api.parse(specs.edit(specs.PEER_STATES, change))
+    rewriting = Rewriting(find_counters(protocol), ())
+    options = driver.ProofOptions((None,), search_seconds=1800.0).start_clock()
+    assert rewrite_counters(protocol, rewriting, is_lemma=True) is not None
+    assert counter_proofs._prove_lemma(protocol, rewriting, options, RunContext()) is None
 
 
 def test_an_unsupported_counter_is_named_in_the_result():
