@@ -10,7 +10,7 @@ therefore depend only on each other and on shallow lemmas. All other goals are d
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from itertools import product
 
@@ -188,6 +188,38 @@ class BackwardSearch:
         swaps = product([needed, *chained], (lemma for lemma in lemmas if lemma not in needed))
         if len(needed) > 1 and any(self._replace_parts(old, (lemma,)) for old, lemma in swaps):
             self.drop_redundant_parts()
+
+    def avoid_quorum_lemmas(self, goals: Iterable[Goal], summary: Lemma) -> bool:
+        """Prove `goals` from a `summary` of the argument about quorums, instead of repeating that argument for each.
+
+        SMT solvers intersect quorums reliably only if the goal names their owners. A property may reach them through a
+        variable or a message instead. Return whether any goal has a new proof, and all goals are proved again.
+
+        Raises:
+            OutOfTimeError: The deadline has passed.
+        """
+        in_use = [aim for aim in self.list_needed_goals() if not isinstance(aim, Goal) and not _is_last_resort(aim)]
+        lemmas = [part for part in self.tried if isinstance(part, Lemma) and not (part.is_last_resort or part.is_deep)]
+        others = [summary, *sorted(dict.fromkeys((*in_use, *lemmas)), key=lambda part: part not in in_use)]
+        replacements = {}
+        for goal in goals:
+            for world, place, violation in self._iter_queries(goal):
+                self.run.check()
+                if any(map(_is_last_resort, self.used[goal][place])) and (core := world.core(violation, others)):
+                    minimal = minimize_core(world, violation, [], others, core)
+                    replacements[goal, place] = tuple(part for part in others if part in minimal)
+        if not any(summary in parts for parts in replacements.values()):
+            return False
+        before = self.make_checkpoint()
+        self.tried[summary] = min(self.tried.values()) - 1
+        for world in self.worlds:
+            world.broken(summary)
+        for (goal, place), parts in replacements.items():
+            self.used[goal][place] = parts
+        if self.prove_goals(lambda: None) is None:
+            return True
+        self.restore_checkpoint(before)
+        return False
 
     def _replace_parts(self, old: set[InvariantPart], new: tuple[InvariantPart, ...]) -> bool:
         """Replace the `old` parts by the `new` ones if the invariant stays inductive, and return whether it does."""

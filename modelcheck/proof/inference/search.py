@@ -21,6 +21,7 @@ from oneleader.modelcheck.proof.inference.clause_source import (
 )
 from oneleader.modelcheck.proof.inference.pair_tokens import make_token_bound, reduce_pair_token
 from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal, WorldQueries
+from oneleader.modelcheck.proof.inference.relational.election_lemmas import iter_unique_leader_lemmas
 from oneleader.modelcheck.proof.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.inference.relational.lease_backers import find_backers, merge_backer_clauses
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, has_paxos_acceptors
@@ -90,13 +91,14 @@ class InvariantSearch:
             lemmas.append(make_token_bound(original, reduced))
             names.remove(ONE_LEADER_PER_TOKEN)
         tried: list[InvariantPart] = [*lemmas, *names]
+        self._summaries = list(iter_unique_leader_lemmas(original)) if ONE_LEADER_PER_TOKEN in names else []
         self._state_goals = [goal.name for goal in list_state_goals(first) if goal.name in names]
         goals = [*self._state_goals, *(goal.name for goal in list_step_goals(first)), FAILURE]
         numbered = {item: at - len(tried) for at, item in enumerate(tried)}
         self._backward = BackwardSearch(source, numbered, list(map(Goal, goals)), run)
         self._cache_key, self._shared = (
             run.cache.digest((name, settings, singletons, tried)),
-            (*source.templates, *tried),
+            (*source.templates, *tried, *self._summaries),
         )
         self._stages: list[_Stage] = []
 
@@ -145,12 +147,22 @@ class InvariantSearch:
                 return None
             if drops_redundant:
                 self._backward.drop_redundant_parts()
+                self._simplify_own_properties()
             result = _build_invariant(self._backward)
             self._run.report(f"found a candidate invariant with {len(result.parts)} clauses")
             return result
 
         sizes = [stage.size for stage in self._stages]
         return self._run.cache.compute((self._cache_key, sizes), run_remaining_stages, shared=self._shared)
+
+    def _simplify_own_properties(self) -> None:
+        """Derive the spec's own properties from the uniqueness of leaders rather than from quorums, where possible."""
+        backward = self._backward
+        declared = {claim.name for claim in self._settings[FIRST_SIZE].protocol.properties}
+        own = [goal for goal in backward.goals if isinstance(goal, Goal) and goal.name in declared]
+        for summary in self._summaries:
+            if backward.avoid_quorum_lemmas(own, summary):
+                backward.minimize_hypotheses()
 
     def _add_world(self, stage: _Stage) -> None:
         setting, source = abstract_quorums(self._settings[stage.size], self._singletons), self._backward.source
