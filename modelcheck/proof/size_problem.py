@@ -99,7 +99,8 @@ def render_obligation_files(
 class SizeProblem:
     """The obligations of one size, with caches for their SMT-LIB text.
 
-    `earlier` is a complete proof of this size for a subset of the clauses, if there is one.
+    `earlier` is a complete proof of this size for a subset of the clauses, if there is one. `proved_alone` holds the
+    obligation, the goal and the hypotheses of each query that was proved as a script of its own.
     """
 
     size: int | None
@@ -108,6 +109,7 @@ class SizeProblem:
     earlier: SizeProof | None = None
     cache: dict[object, str] = field(default_factory=dict)
     spelled_cache: dict[object, str] = field(default_factory=dict)
+    proved_alone: set[tuple[str, str, tuple[str, ...]]] = field(default_factory=set)
 
     @property
     def proved_earlier(self) -> Mapping[str, Uses]:

@@ -189,8 +189,11 @@ def is_proved_from(
     hypotheses: tuple[str, ...],
     seconds: float | None = None,
 ) -> bool:
+    """Return whether a goal follows from these hypotheses, and record it if so."""
     responses, _ = queue.wait(queue.submit(strip_push_pop(size.text(obligation, {goal: hypotheses}, [goal])), seconds))
-    return [answer for answer, _ in responses] == [UNSAT]
+    if is_proved := [answer for answer, _ in responses] == [UNSAT]:
+        size.proved_alone.add((obligation.name, goal, hypotheses))
+    return is_proved
 
 
 def solve_obligations(
@@ -208,6 +211,8 @@ def solve_obligations(
     ]
     is_easy = not size.setting.any_number and not size.has_many_messages
     answered = dict(open_goals)
+    # Z3 is weaker in incremental mode, so it may not find such a proof again.
+    answered |= {(name, goal): UNSAT for name, goal, used in size.proved_alone if uses[name].get(goal) == used}
     for obligation in size.obligations:
         file = size.file(obligation, uses[obligation.name])
         for goal, hypotheses in size.proved_earlier.get(obligation.name, {}).items():

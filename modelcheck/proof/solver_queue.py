@@ -18,7 +18,10 @@ Solution = tuple[list[SolverResponse], float]
 
 @immutable
 class SolverQueue:
-    """Submits queries to Z3 in a thread pool or on the cluster, with a time limit. Definite answers are cached."""
+    """Submits queries to Z3 in a thread pool or on the cluster, with a time limit.
+
+    Definite answers are cached. A script that has timed out is solved again only with a longer limit.
+    """
 
     pool: Z3Pool
     seconds: float
@@ -27,15 +30,19 @@ class SolverQueue:
         self.pool.run.check()
         entry = CacheEntry[Solution](self.pool.run.cache, (z3_version(), text))
         if entry.found:
-            cached: Future[Solution] = Future()
-            cached.set_result(entry.found[0])
-            return cached
+            return _make_finished(entry.found[0])
+        limit = min(self.seconds, seconds or self.seconds)
+        if (timeout := self.pool.timeouts.get(text)) is not None and limit <= timeout[0]:
+            return _make_finished((timeout[1], 0.0))
 
         def cache_result(finished: Future[Solution]) -> None:
-            if not finished.cancelled() and finished.exception() is None and _is_decided(text, finished.result()[0]):
+            if finished.cancelled() or finished.exception() is not None:
+                return
+            if _is_decided(text, finished.result()[0]):
                 entry.save(finished.result())
+            else:
+                self.pool.timeouts[text] = limit, finished.result()[0]
 
-        limit = min(self.seconds, seconds or self.seconds)
         if self.pool.run.is_on_cluster:
             future = submit_to_cluster(_solve_remotely, z3_version(), text, limit)
         else:
@@ -46,6 +53,12 @@ class SolverQueue:
     def wait(self, future: Future[Solution]) -> Solution:
         """Return the solution of a submitted script. Raises like `RunContext.wait`."""
         return self.pool.run.wait(future)
+
+
+def _make_finished(solution: Solution) -> Future[Solution]:
+    future: Future[Solution] = Future()
+    future.set_result(solution)
+    return future
 
 
 def _is_decided(text: str, responses: list[SolverResponse]) -> bool:

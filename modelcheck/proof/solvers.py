@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from dataclasses import field
 from functools import cache
 from typing import Any, TypeVar
 
@@ -118,10 +119,14 @@ _thread = _Z3Thread()
 
 @immutable
 class Z3Pool:
-    """The threads in which a run calls Z3, which releases the GIL."""
+    """The threads in which a run calls Z3, which releases the GIL.
+
+    `timeouts` holds the longest time limit with which each script has stayed undecided, and the answers that it got.
+    """
 
     executor: Executor
     run: RunContext
+    timeouts: dict[str, tuple[float, list[SolverResponse]]] = field(default_factory=dict)
 
     def call(self, function: Callable[..., T], *arguments: object) -> T:
         """Call a function that uses Z3, and return its result. Raises like `run.wait`."""
