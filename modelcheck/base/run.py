@@ -66,6 +66,8 @@ class RunContext:
         report: Receives one line of progress at a time.
         max_optimization: The highest optimization level of the C compiler.
         lookahead: The work that has been started early, or None if that is not allowed.
+        on_poll: Called whenever the work checks whether it has to stop, also in other threads and forked processes. Its
+            argument tells whether it may take long, which it must not while a native call runs.
     """
 
     deadline: float = math.inf
@@ -76,6 +78,7 @@ class RunContext:
     report: Callable[[str], None] = _discard
     max_optimization: str = "-O3"
     lookahead: Lookahead | None = None
+    on_poll: Callable[[bool], None] | None = None
 
     def __reduce__(self) -> tuple[Callable[[float, str], RunContext], tuple[float, str]]:
         """Send only the limits to another process. The deadline becomes a duration, because clocks differ."""
@@ -124,10 +127,13 @@ class RunContext:
     @property
     def poll_seconds(self) -> float | None:
         """How long work may block without calling `check`, or None if only Ctrl-C can stop this run."""
-        return None if self.cancellation is None and self.deadline == math.inf else POLL_INTERVAL_SECONDS
+        is_unwatched = self.cancellation is None and self.deadline == math.inf and self.on_poll is None
+        return None if is_unwatched else POLL_INTERVAL_SECONDS
 
     def check(self) -> None:
         """Raise RunCancelledError or OutOfTimeError if the run has to stop."""
+        if self.on_poll is not None:
+            self.on_poll(True)
         if self.is_cancelled:
             raise RunCancelledError
         if self.is_expired:
@@ -167,6 +173,8 @@ class RunContext:
                     if self.is_cancelled or self.is_expired:
                         cancel()
                     poll()
+                    if self.on_poll is not None:
+                        self.on_poll(False)
             finally:
                 if not ended.is_set():
                     cancel()
