@@ -23,6 +23,7 @@ from oneleader.modelcheck.proof.recovery.extend import add_recovery
 from oneleader.modelcheck.proof.recovery.schedule import find_unsupported
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import Assumptions
+from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, may_reuse
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
@@ -48,9 +49,10 @@ def build_certificate(protocol: Protocol, run: RunContext, refutations: bool = F
         MissingSolverError: The solver is not available.
     """
     proving = run.labelled("proof")
-    options = ProofOptions()
+    options = ProofOptions(reuses_invariant=may_reuse(run))
+    previous = load_previous_invariant(protocol) if options.reuses_invariant else ()
     try:
-        proof = prove_from_stored(protocol, options, proving) or prove(protocol, options, proving)
+        proof = prove_from_stored(protocol, options, proving, previous) or prove(protocol, options, proving)
         proof = add_recovery(proof, options, proving)
     except UnprovableError:
         return None

@@ -15,6 +15,7 @@ from oneleader.modelcheck.proof.attempts import ProofOptions
 from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, save_invariant
 from oneleader.tools.compare.proofs import prove_sizes
 from oneleader.tools.compare.result import PROVED
+from oneleader.tools.report import certificates
 from tests.modelcheck.proof.counters.specs import ONE_REQUEST
 
 SPEC = """protocol stages
@@ -119,6 +120,12 @@ def test_comparison_uses_the_previous_invariant():
     assert compare() == {}
     prove(SPEC)
     assert compare()[2].status == PROVED
+
+
+def test_report_uses_the_previous_invariant(monkeypatch):
+    api.prove(api.parse(SPEC))
+    monkeypatch.setattr(certificates, "prove", lambda *_: pytest.fail("the search was repeated"))
+    assert certificates.build_certificate(api.parse(SPEC), DEFAULT_RUN) is not None
 
 
 def test_previous_invariant_is_given_up_after_the_search_time(monkeypatch):
