@@ -7,10 +7,12 @@ from dataclasses import replace
 from functools import partial
 from typing import assert_never
 
+from oneleader.modelcheck.proof.attempts import NOT_FINISHED
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
 from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter
 from oneleader.modelcheck.proof.counters.obstacles import find_obstacle
+from oneleader.modelcheck.proof.findings import Announcement, list_proved_names
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_unmet, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
@@ -51,9 +53,18 @@ RECHECK_VERDICTS = {
 
 
 def describe_proof(
-    proof: Proof, failure: ProofFailure | None, seconds: float, warnings: Sequence[str], *, verbose: bool = False
+    proof: Proof,
+    failure: ProofFailure | None,
+    seconds: float,
+    warnings: Sequence[str],
+    *,
+    verbose: bool = False,
+    found_count: int = 0,
 ) -> Iterator[str]:
-    """Describe a proof attempt, and end with its verdict. With `verbose`, include the invariant and the formulas."""
+    """Describe a proof attempt, and end with its verdict. With `verbose`, include the invariant and the formulas.
+
+    `found_count` is the number of clauses from which the user can continue.
+    """
     is_violated = failure is not None and failure.is_real
     has_proof = not is_violated or proof.proved  # Safety can be proved although a liveness property is violated.
     if verbose and has_proof:
@@ -80,11 +91,56 @@ def describe_proof(
     else:
         yield from format_section("Method", _describe_method(proof, seconds, verbose))
         yield from format_section("Problem", _list_problems(proof, None if is_violated else failure))
-        yield from format_section("Next step", _list_next_steps(proof, failure))
+        yield from format_section("Next step", _list_next_steps(proof, failure, found_count))
         if failure is not None and failure.suggestion is not None:
             yield from _describe_suggestion(proof.original, failure.suggestion)
         yield from describe_lease_templates(proof)
     yield _state_verdict(proof, failure)
+
+
+def describe_announcement(announcement: Announcement) -> str:
+    """Say which properties have just been proved, and name those that have not."""
+    proof, proved = announcement.proof, announcement.names
+    sizes = _join_sizes([size.description for size in proof.sizes if size.size in announcement.sizes])
+    stated = _list_claim_names(proof)
+    if not (others := [name for name in stated if name not in proved]):
+        return _describe_claims(proof, sizes)
+    parts = [part for part in proof.restricted if not proved.isdisjoint(_list_claim_names(part))]
+    scope = sizes + _describe_exclusions(parts)
+    return f"proved some of the safety properties for {scope}; still open: {', '.join(map(label_property, others))}"
+
+
+def describe_interim(proof: Proof, failure: ProofFailure | None, found_count: int) -> Iterator[str]:
+    """Describe an unfinished proof: what is proved, what is open, and what the user can do about it."""
+    proved = {size.size: list_proved_names(proof, size.size) for size in proof.sizes}
+
+    def list_properties(*, is_proved: bool) -> Iterator[str]:
+        names_by_scope: dict[str, list[str]] = {}
+        for part in proof.parts:
+            for name in extract_claim_names(describe_proof_claims(part)):
+                if sizes := [size.description for size in part.sizes if (name in proved[size.size]) == is_proved]:
+                    scope = _join_sizes(sizes) + _describe_restriction(part)
+                    names_by_scope.setdefault(scope, []).append(label_property(name))
+        return (f"for {scope}: {', '.join(names)}" for scope, names in names_by_scope.items())
+
+    yield from format_section("Proved", list(list_properties(is_proved=True)) or ["nothing yet"])
+    yield from format_section("Open", list_properties(is_proved=False))
+    yield from format_section("Assumptions", _list_assumptions(proof, failure))
+    yield from format_section("Problem", _list_problems(proof, failure, omitted=NOT_FINISHED))
+    yield from format_section("Next step", _list_next_steps(proof, failure, found_count))
+    if failure is not None and failure.suggestion is not None:
+        yield from _describe_suggestion(proof.original, failure.suggestion)
+
+
+def _list_claim_names(proof: Proof) -> list[str]:
+    return [name for part in proof.parts for name in extract_claim_names(describe_proof_claims(part))]
+
+
+def _list_settled(proof: Proof) -> list[str]:
+    """Return the properties that are proved for all requested sizes, although others may not be."""
+    parts = (*proof.parts, *filter(None, [proof.reduced]))
+    complete = (part for part in parts if part.is_part_proved and len(part.sizes) >= len(proof.sizes))
+    return [name for part in complete for name in extract_claim_names(describe_proof_claims(part))]
 
 
 def _describe_in_full(proof: Proof) -> Iterator[str]:
@@ -115,10 +171,12 @@ def _list_size_rows(part: Proof) -> Iterator[list[str]]:
 
 
 def _list_proved(proof: Proof) -> Iterator[str]:
-    if proof.reduced is not None:
-        sizes = _join_sizes([size.description for size in proof.reduced.sizes])
+    listed: Collection[str] = ()
+    if proof.reduced is not None and len(proof.reduced.sizes) > sum(size.proved for size in proof.sizes):
+        covered = {size.size for size in proof.reduced.sizes}
+        sizes = _join_sizes([size.description for size in proof.sizes if size.size in covered])
         yield from (f"{line} for {sizes}" for line in _list_proved(proof.reduced))
-    listed = () if proof.reduced is None else extract_claim_names(describe_proof_claims(proof.reduced))
+        listed = extract_claim_names(describe_proof_claims(proof.reduced))
     for part in proof.parts:
         if any(size.proved for size in part.sizes):
             names = [name for name in extract_claim_names(describe_proof_claims(part)) if name != FAILURE]
@@ -175,6 +233,8 @@ def _list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
         yield "all other properties, because the command stops at the first violation"
         return
     yield from describe_unmet(proof.original, proof.guarantees)
+    if proof.was_interrupted:
+        yield "the guarantees of generated nodes and any unfinished check, because the command was interrupted"
     names = proof.not_decided
     provable = {name for part in proof.parts for name in extract_claim_names(describe_proof_claims(part))}
     if unproved := [name for name in names if name in provable]:
@@ -241,12 +301,12 @@ def _name_counters(counters: Sequence[VoteCounter]) -> str:
     return " and ".join(f"`{counter.variable}`" for counter in counters)
 
 
-def _list_problems(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
+def _list_problems(proof: Proof, failure: ProofFailure | None, omitted: str = "") -> Iterator[str]:
     if failure is not None:
         yield failure.reason
-    settled = () if proof.reduced is None else extract_claim_names(describe_proof_claims(proof.reduced))
+    settled = _list_settled(proof)
     for part in proof.parts:
-        for reason in dict.fromkeys(size.refused for size in part.sizes if size.refused):
+        for reason in dict.fromkeys(size.refused for size in part.sizes if size.refused not in ("", omitted)):
             yield f"{_join_sizes([size.description for size in part.sizes if size.refused == reason])}: {reason}"
         yield from _list_open_obligations(part, settled)
         if part.unproved:
@@ -298,15 +358,16 @@ def _describe_suggestion(protocol: Protocol, suggestion: Suggestion) -> Iterator
     yield format_clauses(suggestion.clauses)
 
 
-def _describe_missing_clause(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
+def _describe_missing_clause(proof: Proof, failure: ProofFailure | None, found_count: int) -> Iterator[str]:
     rerun = "and run the command again with --clauses FILE."
+    file = f"the file with the {count(found_count, 'clause')} found so far" if found_count else "a file"
     if failure is None or failure.gap is None:
-        yield f"Write further invariant clauses in a file, {rerun}"
+        yield f"Write further invariant clauses in {file}, {rerun}"
     elif failure.suggestion is not None:
-        yield f"Add the suggestion below to a file, {rerun}"
+        yield f"Add the suggestion below to {file}, {rerun}"
     else:
         yield "Work out whether a run can reach the starting state in the chart."
-        yield f"If not, write the reason as an `invariant` in a file, {rerun}"
+        yield f"If not, write the reason as an `invariant` in {file}, {rerun}"
         if not proof.original.checks:
             yield "Add a `check` to the spec, because the prover suggests only clauses that it has model-checked."
 
@@ -316,17 +377,15 @@ def _list_ranged_counters(proof: Proof) -> list[VoteCounter]:
     return [item for item in sets if proof.original.kind(item.kind).variable(item.variable).type != NAT]
 
 
-def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
+def _list_next_steps(proof: Proof, failure: ProofFailure | None, found_count: int) -> Iterator[str]:
     for part in proof.parts:
         if not part.is_part_proved and not part.is_searchable:
             yield "Rewrite the construct. In a sum of two variables, give one a small range, such as `int 1..2`."
             continue
         if not part.is_part_proved and part.original.timed and lacks_invariant(part):
             yield from iter_clock_advice(part)
-        elif not part.is_part_proved and part.was_out_of_time:
-            yield "The search for an invariant ran out of time. Allow more with --search-time."
-            if failure is None or failure.suggestion is None:
-                yield "To see which clauses are missing without waiting for the search, use --no-search."
+        if _lacks_only_any_size(part):
+            yield "If the fixed sizes are enough for you, leave out `any` with --sizes."
         if any(
             obligation.answer in UNDECIDED
             for size in part.sizes
@@ -334,8 +393,11 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str
             for obligation in size.answers
         ):
             yield "Allow more time for each solver query with --time."
-        if part.unproved:
-            yield from _describe_missing_clause(proof, failure)
+        if part.unproved or (found_count and any(size.refused == NOT_FINISHED for size in part.sizes)):
+            yield from _describe_missing_clause(proof, failure, found_count)
+        is_lease = part.original.timed and lacks_invariant(part)
+        if not part.is_part_proved and part.was_out_of_time and not proof.has_unused_time and not is_lease:
+            yield "The search for an invariant ran out of time. Allow more with --search-time."
         if any(size.is_unsupported for size in part.sizes) and (ranged := _list_ranged_counters(proof)):
             yield f"Declare {_name_counters(ranged)} as `nat`, because a large cluster would exceed any range."
         elif not part.is_part_proved and (obstacle := find_obstacle(part.original)):
@@ -344,6 +406,13 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str
             yield f"If line {line} tests for a majority, collect the voters in a set and use `quorum(voters)`."
         if any(size.is_unsupported for size in part.sizes):
             yield "Leave out the unsupported sizes with --sizes, or use `oneleader check`."
+
+
+def _lacks_only_any_size(part: Proof) -> bool:
+    """Return whether the solver has proved the fixed sizes, and given up on an obligation for any number."""
+    return len(part.sizes) > 1 and [(size.size, bool(size.answers)) for size in part.sizes if not size.proved] == [
+        (None, True)
+    ]
 
 
 def _find_counted_majority(protocol: Protocol) -> int | None:
@@ -391,12 +460,18 @@ def _summarize_exclusivity(results: Sequence[GuaranteeResult]) -> str:
 def describe_safety(proof: Proof) -> str:
     """Say what a complete proof shows. It need not make the spec safe, because it may omit a property or faults."""
     general = [size.description for size in proof.sizes if size.size is None]  # It includes the fixed sizes.
-    sizes = _join_sizes(general or [size.description for size in proof.sizes])
-    names = {name for part in proof.parts for name in extract_claim_names(describe_proof_claims(part))}
-    if names <= {FAILURE}:
+    return _describe_claims(proof, _join_sizes(general or [size.description for size in proof.sizes]))
+
+
+def _describe_claims(proof: Proof, sizes: str) -> str:
+    if set(_list_claim_names(proof)) <= {FAILURE}:
         return f"proved free of runtime errors for {sizes} (the spec has no safety property)"
-    excluded = format_fault_kinds(frozenset(kind for part in proof.restricted for kind in part.without))
-    return f"proved the safety properties for {sizes}" + (f" (some of them without {excluded})" if excluded else "")
+    return f"proved the safety properties for {sizes}{_describe_exclusions(proof.restricted)}"
+
+
+def _describe_exclusions(parts: Sequence[Proof]) -> str:
+    excluded = format_fault_kinds(frozenset(kind for part in parts for kind in part.without))
+    return f" (some of them without {excluded})" if excluded else ""
 
 
 def _join_sizes(descriptions: Sequence[str]) -> str:

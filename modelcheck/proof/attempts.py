@@ -13,6 +13,7 @@ from oneleader.modelcheck.proof.encode.obligations import Uses
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.clause_source import LARGER_SIZE
 from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant, append_clauses
+from oneleader.modelcheck.proof.observer import Observer
 from oneleader.modelcheck.proof.open_obligations import select_lemmas
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import (
@@ -29,6 +30,7 @@ from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, Network, Protocol
 
+NOT_FINISHED = "not finished"
 OVERTIME_SHARE = 0.1
 TRIAL_SECONDS = 2.0
 """The time limit of each query in the first trial of an invariant that was inferred at small sizes. Most of these
@@ -54,6 +56,7 @@ class ProofOptions:
     """The value of `time.monotonic()` at which all searches end. `start_clock` sets it."""
     reuses_invariant: bool = False
     """Whether to try the previous invariant on a spec whose counters have become sets."""
+    observer: Observer = Observer()
 
     def start_clock(self) -> ProofOptions:
         """Return options whose searches end `search_seconds` from now, unless they already have an earlier end."""
@@ -122,7 +125,10 @@ class Attempts:
         def record(size: SizeProof) -> None:
             if size.size in solved:
                 solved[size.size] = size
-                self.unfinished = self._choose_better(self.unfinished, conclude(tuple(solved.values())))
+                so_far = conclude(tuple(solved.values()))
+                self.unfinished = self._choose_better(self.unfinished, so_far)
+                if self.unfinished is so_far:
+                    self.options.observer.on_proof(so_far)
 
         options = self.options if invariant.needs is None else _add_trial_size(self.options, extended, assumptions)
         sizes = discharge_sizes(extended, clauses, options, assumptions, run, invariant.needs, record)
@@ -131,7 +137,8 @@ class Attempts:
         if invariant.needs is None and (lemmas := select_lemmas(sizes)):
             run.report(f"adding {', '.join(lemmas)} to the invariant")
             clauses = (*clauses, *lemmas)
-            sizes = discharge_sizes(extended, clauses, self.options, assumptions, run)
+            solved = {size.size: size for size in list_unfinished_sizes(extended, self.options, assumptions)}
+            sizes = discharge_sizes(extended, clauses, self.options, assumptions, run, on_solved=record)
         proof = conclude(sizes)
         self.best = self._choose_better(self.best, proof)
         return proof
@@ -235,10 +242,9 @@ def discharge_sizes(
 
 
 def list_unfinished_sizes(protocol: Protocol, options: ProofOptions, assumptions: Assumptions) -> tuple[SizeProof, ...]:
-    """Return the result that each requested size has if the time runs out before it is solved."""
+    """Return the result that each requested size has until it is solved."""
     settings = {size: make_setting(protocol, size, assumptions) for size in options.sizes}
-    reason = "not finished: the search for an invariant ran out of time"
-    return tuple(SizeProof(size, describe_sizes(setting), (), reason) for size, setting in settings.items())
+    return tuple(SizeProof(size, describe_sizes(setting), (), NOT_FINISHED) for size, setting in settings.items())
 
 
 def list_open_goals(sizes: Sequence[SizeProof]) -> tuple[str, ...]:

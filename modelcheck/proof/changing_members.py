@@ -76,7 +76,9 @@ def try_theorem(attempts: Attempts, run: RunContext) -> Proof | Reason:
         return add_own_clauses(attempts, run)
     sizes = discharge_sizes(reduced, theorem.clauses, attempts.options, attempts.assumptions, run.quiet())
     proof = replace(make_proof(reduced, theorem.clauses, sizes, attempts.assumptions), original=original)
-    attempts.reduced = proof if proof.proved else None
+    if proof.proved:
+        attempts.reduced = proof
+        attempts.options.observer.on_proof(replace(make_proof(protocol, (), (), attempts.assumptions), reduced=proof))
     return Reason.INCONCLUSIVE
 
 

@@ -2,7 +2,7 @@
 
 The first size (any number of processes, if requested) is solved with all hypotheses, and the solver returns an unsat
 core. The other sizes use only the hypotheses of that core, which is faster and gives more readable queries. They fall
-back to all hypotheses if the core is insufficient.
+back to all hypotheses if the core is insufficient. If that first size takes long, it is postponed.
 
 If inference has supplied the hypotheses, the fixed sizes come first. Z3 refutes a false goal quickly at a fixed size,
 but runs until its time limit for any number of processes.
@@ -10,10 +10,13 @@ but runs until its time limit for any number of processes.
 
 from __future__ import annotations
 
+import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from dataclasses import replace
 
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.any_size_retry import find_refuted_goals, retry_any_size
 from oneleader.modelcheck.proof.encode.alternation import has_quorum_alternation, only_denies_quorums
 from oneleader.modelcheck.proof.encode.obligations import AT_GOAL_SUFFIX, AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX, Goal, Uses
@@ -27,12 +30,14 @@ from oneleader.modelcheck.proof.size_problem import (
 )
 from oneleader.modelcheck.proof.size_solver import FIRST_ATTEMPT_SECONDS, UsedHypotheses, prove_size
 from oneleader.modelcheck.proof.solver_queue import SolverQueue
-from oneleader.modelcheck.proof.solvers import open_z3_pool
+from oneleader.modelcheck.proof.solvers import Z3Pool, open_z3_pool
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.spec.protocol import Constant
 
 Needs = Mapping[tuple[str, str], tuple[str, ...]]
 """The clauses that are probably sufficient, by step name and goal. The step name is empty for a goal about states."""
+ANY_SIZE_HEAD_START_SECONDS = 15.0
+"""The CPU time for which the fixed sizes wait for the hypotheses that the proof for any number of processes uses."""
 
 
 def discharge(
@@ -74,29 +79,37 @@ def discharge(
     proofs: dict[int | None, SizeProof] = {}
     uses: defaultdict[str, dict[str, tuple[str, ...]]] = defaultdict(dict)
     uses.update({name: dict(goal_uses) for name, goal_uses in (known_uses or {}).items()})
+    hinted = {name: dict(goal_uses) for name, goal_uses in uses.items()}
+
+    def solve(pool: Z3Pool, size_problem: SizeProblem) -> None:
+        is_general = size_problem.size is None
+        refuted = find_refuted_goals(proofs) if is_general else set()
+        is_brief = is_general and covered[1:] and (needs is None or refuted)
+        queue = SolverQueue(pool, min(seconds, FIRST_ATTEMPT_SECONDS) if is_brief else seconds)
+        try:
+            guide = (hinted if is_general else uses) if needs is None else choose_hypotheses(size_problem, needs)
+            for name, goal_uses in size_problem.proved_earlier.items():
+                guide[name] = {**guide.get(name, {}), **goal_uses}
+            proof = proofs[size_problem.size] = prove_size(queue, size_problem, guide, refuted)
+        except UnprovableError as problem:  # Some formulas fail only when they are rendered.
+            refusals[size_problem.size] = describe_unsupported(problem, size_problem.setting.protocol)
+            return
+        for name, goal_uses in proof.uses.items():
+            uses[name] = {**goal_uses, **uses[name]}
+        on_solved(proof)
+        run.report(_describe_progress(size_problem, proof))
+
+    if needs is None and covered[1:] and covered[0].size is None:
+        with suppress(OutOfTimeError), open_z3_pool(_limit_cpu_time(run, ANY_SIZE_HEAD_START_SECONDS)) as pool:
+            solve(pool, covered[0])
     with open_z3_pool(run) as pool:
-        queue = SolverQueue(pool, seconds)
-        brief_queue = SolverQueue(pool, min(seconds, FIRST_ATTEMPT_SECONDS))
-        for size_problem in covered if needs is None else sorted(covered, key=lambda problem: problem.size is None):
-            refuted = find_refuted_goals(proofs) if size_problem.size is None else set()
-            is_brief = size_problem.size is None and covered[1:] and (needs is None or refuted)
-            try:
-                guide = uses if needs is None else choose_hypotheses(size_problem, needs)
-                for name, goal_uses in size_problem.proved_earlier.items():
-                    guide[name] = {**guide.get(name, {}), **goal_uses}
-                proof = proofs[size_problem.size] = prove_size(
-                    brief_queue if is_brief else queue, size_problem, guide, refuted
-                )
-            except UnprovableError as problem:  # Some formulas fail only when they are rendered.
-                refusals[size_problem.size] = describe_unsupported(problem, size_problem.setting.protocol)
-                continue
-            for name, goal_uses in proof.uses.items():
-                uses[name] = {**goal_uses, **uses[name]}
-            on_solved(proof)
-            run.report(_describe_progress(size_problem, proof))
+        for size_problem in sorted(covered, key=lambda problem: problem.size is None):
+            if size_problem.size not in proofs and not refusals[size_problem.size]:
+                solve(pool, size_problem)
         if covered[1:] and None in proofs and not proofs[None].proved and not find_refuted_goals(proofs):
             run.report(f"{proofs[None].description}: retrying the open obligations with other hypotheses")
-            proofs[None] = retry_any_size(queue, covered, proofs)
+            proofs[None] = retry_any_size(SolverQueue(pool, seconds), covered, proofs)
+            on_solved(proofs[None])
             run.report(_describe_progress(covered[0], proofs[None]))
     for size_problem in size_problems:
         if refusal := refusals[size_problem.size]:
@@ -105,6 +118,19 @@ def discharge(
             is_unsupported = not describe_disjoint_quorums(size_problem.setting)
             proofs[size_problem.size] = SizeProof(size_problem.size, description, (), refusal, {}, is_unsupported)
     return tuple(proofs[size] for size in settings)
+
+
+def _limit_cpu_time(run: RunContext, seconds: float) -> RunContext:
+    """Return a context that is out of time after some CPU time, so that a busy machine abandons no more work."""
+    limit = time.process_time() + seconds
+
+    def poll(may_block: bool) -> None:
+        if run.on_poll is not None:
+            run.on_poll(may_block)
+        if time.process_time() > limit:
+            raise OutOfTimeError
+
+    return replace(run, on_poll=poll)
 
 
 def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
+from itertools import chain, count
 
 from oneleader.modelcheck.proof.discharge import Needs
 from oneleader.modelcheck.proof.inference.clause_source import InvariantPart
@@ -10,7 +12,8 @@ from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDec
 from oneleader.modelcheck.proof.inference.search import Invariant
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import FaultKind, Protocol
+from oneleader.spec.protocol import IN_EVERY_STATE, FaultKind, Network, Protocol
+from oneleader.spec.show import show
 from oneleader.spec.source import Source, Span
 from oneleader.spec.typecheck import check
 
@@ -31,6 +34,28 @@ class ProposedInvariant:
     declarations: tuple[ClauseDeclaration, ...]
     clauses: tuple[str, ...]
     needs: Needs | None = None
+
+
+@immutable
+class FoundClauses:
+    """Clauses that are inductive on `network`, at least at a small size, but may not imply the properties."""
+
+    declarations: tuple[ClauseDeclaration, ...]
+    network: Network
+
+
+def merge_clauses(protocol: Protocol, clauses: Iterable[ClauseDeclaration]) -> tuple[ClauseDeclaration, ...]:
+    """Drop the clauses that repeat an earlier one or a property of the spec, and give the others distinct names."""
+    names = {claim.name for claim in protocol.properties}
+    stated = {(show(claim.expression), claim.without) for claim in protocol.properties if claim.kind in IN_EVERY_STATE}
+    merged = []
+    for clause in clauses:
+        if (statement := (show(clause.expression), clause.without)) not in stated:
+            choices = chain([clause.name], (f"{clause.name}_{number}" for number in count(2)))
+            merged.append(replace(clause, name=next(name for name in choices if name not in names)))
+            names.add(merged[-1].name)
+            stated.add(statement)
+    return tuple(merged)
 
 
 def phrase_invariant(protocol: Protocol, invariant: Invariant, without: frozenset[FaultKind]) -> ProposedInvariant:

@@ -51,6 +51,24 @@ def guess_inductive(setting: Setting, clauses: tuple[str, ...], seconds: float, 
     return {UNSAT: True, "sat": False}.get(combine_answers(answers))
 
 
+def guess_implied(setting: Setting, clauses: tuple[str, ...], seconds: float, run: RunContext) -> set[str]:
+    """Return the goals of a fixed size that follow from the clauses, as far as the solver shows that at once."""
+    if setting.carries_sets or describe_disjoint_quorums(setting):
+        return set()
+    cache: dict[object, str] = {}
+    try:
+        obligations = [item for item in build_size_obligations(setting, clauses) if _is_implication(item.name)]
+        with open_z3_pool(run) as pool:
+            queue = SolverQueue(pool, seconds)
+            futures = {
+                item.goals[0].name: queue.submit(render_obligation(setting, item, {}, cache), reuses_context=True)
+                for item in obligations
+            }
+            return {name for name, future in futures.items() if queue.wait(future)[0] == [(UNSAT, ())]}
+    except UnprovableError:
+        return set()
+
+
 def select_lemmas(sizes: tuple[SizeProof, ...]) -> tuple[str, ...]:
     """Return the properties that follow from the invariant, if it is inductive but does not imply all of them.
 

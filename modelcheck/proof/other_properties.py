@@ -8,7 +8,8 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
-from oneleader.modelcheck.proof.attempts import ProofOptions, count_proved_sizes
+from oneleader.modelcheck.proof.attempts import ProofOptions, count_proved_sizes, make_unattempted_proof
+from oneleader.modelcheck.proof.observer import Observer
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
@@ -21,27 +22,58 @@ MAX_SECONDS = 60.0
 """The time limit of the second proof, which only adds detail to a verdict that stays unknown."""
 PROVABLE_KINDS = (PropertyKind.SAFETY, PropertyKind.STEP, PropertyKind.INVARIANT)
 
+Prover = Callable[[Protocol, ProofOptions, RunContext], Proof]
 
-def prove_other_properties(
-    failed: Proof, options: ProofOptions, run: RunContext, prove: Callable[[Protocol, ProofOptions, RunContext], Proof]
-) -> Proof:
-    """Add to a proof that failed at every size a complete proof of the spec without its own open properties."""
+
+def prove_other_properties(failed: Proof, options: ProofOptions, run: RunContext, prove: Prover) -> Proof:
+    """Add to a proof that failed at every size a proof of the spec without its own open properties."""
     protocol = failed.original
     own = [claim for claim in protocol.properties if claim.kind in PROVABLE_KINDS]
     omitted = [claim for claim in own if claim.name in failed.unproved or claim.without]
     is_to_blame = any(claim.kind is not PropertyKind.INVARIANT and not claim.without for claim in omitted)
     has_others = protocol.leader is not None or len(omitted) < len(own)
-    if not (options.search and is_to_blame and has_others) or count_proved_sizes(failed) or failed.reduced:
+    if not (options.search and is_to_blame and has_others) or count_proved_sizes(failed):
         return failed
+    if failed.reduced is not None:
+        settled = {claim.name for claim in failed.reduced.original.properties}
+        if failed.reduced.uses_membership_theorem or all(claim.name in settled or claim in omitted for claim in own):
+            return failed
     deadline = min(time.monotonic() + MAX_SECONDS, options.search_deadline + options.overtime_seconds)
     names = [claim.name for claim in omitted]
+    run.report(f"proving the properties other than {', '.join(names)}")
+    return replace(
+        failed, reduced=prove_without(protocol, names, options, run.until(deadline), prove) or failed.reduced
+    )
+
+
+def prove_without(
+    protocol: Protocol, names: Collection[str], options: ProofOptions, run: RunContext, prove: Prover
+) -> Proof | None:
+    """Return a proof of the spec without some properties, for the sizes that are proved by the deadline of `run`."""
+    best: Proof | None = None
+
+    def record(proof: Proof) -> None:
+        nonlocal best
+        proof = _keep_proved_sizes(proof)
+        if len(proof.sizes) > (0 if best is None else len(best.sizes)):
+            best = proof
+            whole = replace(make_unattempted_proof(protocol, options), reduced=proof) if names else proof
+            options.observer.on_proof(whole)
+
     with suppress(SpecError, OutOfTimeError):
-        run.report(f"proving the properties other than {', '.join(names)}")
-        proof = prove(
-            _omit_properties(protocol, names), replace(options, search_deadline=deadline), run.until(deadline)
-        )
-        return replace(failed, reduced=proof) if proof.proved else failed
-    return failed
+        smaller = _omit_properties(protocol, names) if names else protocol
+        record(prove(smaller, replace(options, search_deadline=run.deadline, observer=Observer(record)), run))
+    return best
+
+
+def _keep_proved_sizes(proof: Proof) -> Proof:
+    """Keep the sizes that are proved in every part of a proof."""
+    proved = set.intersection(*({size.size for size in part.sizes if size.proved} for part in proof.parts))
+    first, *others = (
+        replace(part, sizes=tuple(size for size in part.sizes if size.size in proved), unproved=(), reduced=None)
+        for part in proof.parts
+    )
+    return replace(first, restricted=tuple(others))
 
 
 def _omit_properties(protocol: Protocol, names: Collection[str]) -> Protocol:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from itertools import chain
 from typing import Any
 
@@ -23,13 +24,18 @@ from oneleader.modelcheck.proof.attempts import (
     make_proof,
     make_setting,
 )
-from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, list_state_properties
+from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, Uses, list_state_properties
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.majorities import declare_majorities
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network
-from oneleader.modelcheck.proof.open_obligations import guess_inductive, list_open_obligations, only_implications_fail
+from oneleader.modelcheck.proof.open_obligations import (
+    guess_implied,
+    guess_inductive,
+    list_open_obligations,
+    only_implications_fail,
+)
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.size_problem import SizeProof, is_hopeless
@@ -41,7 +47,9 @@ from oneleader.modelcheck.proof.stored_invariants import (
     load_hints,
 )
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
-from oneleader.spec.protocol import IN_EVERY_STATE, PropertyKind, Protocol
+from oneleader.spec.own_quorum import QUORUM
+from oneleader.spec.protocol import IN_EVERY_STATE, Apply, PropertyKind, Protocol
+from oneleader.spec.traversal import walk_with_callees
 
 FALLBACK_SECONDS = 0.7
 """The minimum time for trying the spec's own clauses after the search has run out of time."""
@@ -76,38 +84,83 @@ def prove_from_stored(
         hints = load_hints(protocol) if clauses is previous else SolverHints()
         is_weakened = hints.is_for_any_network and holds_on_any_network(protocol, assumptions)
         network = WEAKEST_NETWORK if is_weakened else assumptions.network
-        attempts = Attempts(append_clauses(protocol, clauses), options, replace(assumptions, network=network))
+        restore = partial(replace, original=protocol, inferred=clauses)
+        observed = replace(options, observer=options.observer.convert(restore))
+        attempts = Attempts(append_clauses(protocol, clauses), observed, replace(assumptions, network=network))
         run.report(f"checking whether the invariant saved from {origin} is inductive")
         if (index == 0 and is_first_inductive) or _are_own_clauses_inductive(attempts, run):
             deadline = max(options.search_deadline, time.monotonic() + STORED_SECONDS)
             if hints.clauses and not hints.uses and None in options.sizes:
                 deadline = time.monotonic() + GENERALIZED_SECONDS
             try:
-                proof = prove_with_own_clauses(attempts, run.until(deadline), hints)
+                proof = restore(prove_with_own_clauses(attempts, run.until(deadline), hints))
             except OutOfTimeError:
                 run.check()
                 return None
-            proof = replace(proof, original=protocol, inferred=clauses)
             if is_best_possible(proof):
                 return proof
             on_partial(proof)
     return None
 
 
-def prove_with_own_clauses(attempts: Attempts, run: RunContext, hints: SolverHints = SolverHints()) -> Proof:
-    """Prove with the spec's own clauses as the invariant, adding the standard properties that they do not imply."""
-    protocol, assumptions = attempts.protocol, attempts.assumptions
+def prove_with_own_clauses(attempts: Attempts, run: RunContext, hints: SolverHints | None = None) -> Proof:
+    """Prove with the spec's own clauses as the invariant, adding the standard properties that they do not imply.
+
+    `hints` are given for a stored invariant.
+    """
     clauses = _list_own_clauses(attempts)
+    if hints is None:
+        implied = _find_implied_properties(attempts, run)
+    else:
+        implied = {name for name in clauses if IMPLIED_PREFIX + name in hints.uses}
+    hints = hints or SolverHints()
+    proof = _prove_from_clauses(attempts, tuple(name for name in clauses if name not in implied), hints, run)
+    if implied and not is_best_possible(proof) and not any(map(_is_refuted, proof.sizes)):
+        # The solver may need these properties as lemmas.
+        return max(proof, _prove_from_clauses(attempts, clauses, hints, run), key=count_proved_sizes)
+    return proof
+
+
+def _find_implied_properties(attempts: Attempts, run: RunContext) -> set[str]:
+    """Return the `safety` properties that follow from clauses about quorums, and so need not be part of the invariant.
+
+    For any number of processes, the solver often fails to show that a step preserves such a property, because it would
+    have to repeat the argument about quorums.
+    """
+    protocol = attempts.protocol
+    safety = frozenset(claim.name for claim in protocol.properties if claim.kind is PropertyKind.SAFETY)
+    invariants = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT)
+    called = (node.definition for node in walk_with_callees(protocol, invariants) if isinstance(node, Apply))
+    if None not in attempts.options.sizes or not safety or all(name.partition(":")[0] != QUORUM for name in called):
+        return set()
+    setting = make_setting(protocol, FIRST_SIZE, attempts.assumptions)
+    setting = replace(setting, goals=frozenset(filter(setting.is_goal, safety)))
+    others = tuple(name for name in _list_own_clauses(attempts) if not setting.is_goal(name))
+    return guess_implied(setting, others, min(attempts.options.seconds, 1.0), run)
+
+
+def _prove_from_clauses(attempts: Attempts, clauses: tuple[str, ...], hints: SolverHints, run: RunContext) -> Proof:
+    protocol, assumptions = attempts.protocol, attempts.assumptions
     if hints.clauses:
         stated = {claim.name for claim in list_state_properties(make_setting(protocol, None, assumptions))}
         clauses = tuple(dict.fromkeys((*(name for name in hints.clauses if name in stated), *clauses)))
-    sizes = discharge_sizes(protocol, clauses, attempts.options, assumptions, run, known_uses=hints.uses)
+
+    def solve(known_uses: Mapping[str, Uses] | None = None) -> tuple[SizeProof, ...]:
+        solved: dict[int | None, SizeProof] = {}
+
+        def record(size: SizeProof) -> None:
+            solved[size.size] = size
+            attempts.options.observer.on_proof(make_proof(protocol, clauses, tuple(solved.values()), assumptions))
+
+        return discharge_sizes(protocol, clauses, attempts.options, assumptions, run, None, record, known_uses)
+
+    sizes = solve(hints.uses)
     if only_implications_fail(sizes) and (obligations := list_open_obligations(sizes)):
         # These properties are not implied by the spec's clauses, but may be inductive together with them.
         properties = [name.removeprefix(IMPLIED_PREFIX) for name in obligations]
         run.report(f"adding {', '.join(properties)} to the invariant")
         clauses += tuple(properties)
-        sizes = discharge_sizes(protocol, clauses, attempts.options, assumptions, run)
+        sizes = solve()
     return make_proof(protocol, clauses, sizes, assumptions)
 
 

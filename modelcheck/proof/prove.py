@@ -29,12 +29,15 @@ from oneleader.modelcheck.proof.changing_members import add_own_clauses, changes
 from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
 from oneleader.modelcheck.proof.counters.obstacles import find_obstacle
 from oneleader.modelcheck.proof.counters.prove import prove_with_counters, shorten_search
+from oneleader.modelcheck.proof.diagnosis import Examination, try_clauses
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.findings import Announcement, Diagnosis, Finding, Findings
+from oneleader.modelcheck.proof.handover import Handover
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.lease_advice import describe_lease_templates
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.other_properties import prove_other_properties
-from oneleader.modelcheck.proof.recovery.extend import supports_recovery, try_recovery
+from oneleader.modelcheck.proof.recovery.extend import try_recovery
 from oneleader.modelcheck.proof.recovery.schedule import list_recovers
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import resolve_assumptions
@@ -51,6 +54,7 @@ from oneleader.modelcheck.proof.stored_invariants import (
 )
 from oneleader.modelcheck.proof.suggestions import suggest_clauses
 from oneleader.modelcheck.search.verdict import Verdict
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, PropertyKind, Protocol
 
 Conclusion = tuple[Proof, ProofFailure | None]
@@ -68,11 +72,12 @@ class ProofTask:
         original: The spec as the user wrote it.
         protocol: The spec with the user's additional clauses.
         use_stored: Whether to try stored invariants. One that is found is stored in any case.
-        on_safety: Receives the proof as soon as the safety properties are proved, before that of recovery starts.
+        announce: Receives each result as soon as it is proved.
+        show_interim: Called if the proof takes long, when `summarize` has something to show. If it is None, an
+            unfinished proof is not examined.
         verdicts: The verdicts of the spec's checks.
         liveness_failure: A violation of a liveness property, after which only safety is still proved.
         stored_proof: The proof from a stored invariant, while the spec's other checks still have to run.
-        partial_proofs: The proofs from stored invariants that leave a size open.
         stored: The attempt with the stored invariants, if the options allow one.
     """
 
@@ -80,12 +85,26 @@ class ProofTask:
     protocol: Protocol
     options: ProofOptions
     use_stored: bool
-    on_safety: Callable[[Proof], None] = lambda _: None
+    announce: Callable[[Announcement], None] = lambda _: None
+    show_interim: Callable[[], None] | None = None
     verdicts: list[Verdict] = field(default_factory=list)
     liveness_failure: ProofFailure | None = None
     stored_proof: Proof | None = None
-    partial_proofs: list[Proof] = field(default_factory=list)
     stored: StoredAttempt | None = None
+    handover: Handover | None = None
+    findings: Findings = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.findings = Findings(self.protocol, self.options, self.announce)
+        self.options = replace(self.options, observer=self.findings.observer)
+
+    def summarize(self) -> Conclusion:
+        """Return what is known so far. This may be called at any time."""
+        latest = self.findings.summarize()
+        failure = self.liveness_failure or latest.failure
+        if failure is not None and failure.is_real and not latest.proof.proved:
+            return make_unattempted_proof(self.protocol, self.options), failure
+        return latest.proof, failure
 
 
 # Proving or refuting a spec ------------------------------------------------------------------------------------------
@@ -99,10 +118,11 @@ def _run_first_check(task: ProofTask, run: RunContext) -> Conclusion | Reason:
 def _try_stored_invariants(task: ProofTask, run: RunContext) -> Conclusion | Reason:
     assert task.stored is not None
     with closing(task.stored):
-        proof, task.partial_proofs = task.stored.prove_safety(run)
+        proof, partial_proofs = task.stored.prove_safety(run)
+        for result in filter(None, (*partial_proofs, proof)):
+            task.findings.add(result)
         if proof is None:
             return Reason.INCONCLUSIVE
-        _announce_safety(task, proof)
         task.stored_proof = task.stored.prove_recovery(run) or proof
     # The answer must not depend on an earlier run, so its invariant replaces only the search.
     if proof.inferred == task.stored.previous or _needs_more_checks(task.stored_proof, task.verdicts):
@@ -155,10 +175,12 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
 
     require_solvers()
     proof = prove(protocol, replace(options, reuses_invariant=task.use_stored and may_reuse(run)), run, is_refuted)
-    if proof.was_out_of_time:
-        proof = replace(max([proof, *task.partial_proofs], key=count_proved_sizes), was_out_of_time=True)
+    has_unused_time = proof.was_out_of_time and time.monotonic() < options.search_deadline
+    if not violations:
+        task.findings.add(proof)
+        proof = task.findings.improve(proof)
     if proof.proved:
-        proof = _add_recovery(task, proof, run)
+        proof = try_recovery(proof, options, run)
         if may_reuse(run):
             # The clauses of the theorem are no invariant by themselves.
             save_invariant(protocol, "" if proof.uses_membership_theorem else format_clauses(proof.inferred))
@@ -167,13 +189,40 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
         return proof, None
     if violations:
         return proof, violations[0]
+    proof = replace(_add_found_clauses(task, proof, run), has_unused_time=has_unused_time)
+    if task.handover is not None:
+        task.handover.note_failure()
     failure = explain_failed_proof(proof, options, run)
+    if task.handover is not None:
+        task.handover.stop_examining()
+    task.findings.add(Diagnosis(proof, failure))
     if failure is not None and proof.counters is None:
         failure = replace(failure, suggestion=suggest_clauses(failure, options, run))
     if failure is None or not failure.is_real:
-        proof = prove_other_properties(proof, options, run, prove)
+        task.findings.add(Diagnosis(proof, failure))
+        proof = task.findings.improve(prove_other_properties(task.findings.improve(proof), options, run, prove))
     is_final = proof.was_out_of_time or (failure is not None and failure.is_real)
-    return proof if is_final else _add_recovery(task, proof, run), failure
+    return proof if is_final else try_recovery(proof, options, run), failure
+
+
+def _add_found_clauses(task: ProofTask, proof: Proof, run: RunContext) -> Proof:
+    """If the time ran out before any candidate invariant, show where the clauses that were found fall short."""
+    if not proof.was_out_of_time or proof.inferred or count_proved_sizes(proof) or task.protocol.timed:
+        return proof
+    options, found = task.options, task.findings.list_clauses()
+    if found.declarations and found.network == proof.network:
+        with suppress(OutOfTimeError, SpecError):
+            limited = run.until(options.search_deadline + options.overtime_seconds)
+            trial = task.findings.complete(try_clauses(task.protocol, found, options, limited, prove))
+            if trial.unproved and any(size.answers for size in trial.sizes):
+                return replace(trial, was_out_of_time=True, search_limits=proof.search_limits, reduced=proof.reduced)
+    return proof
+
+
+def _examine(task: ProofTask, emit: Callable[[Finding], None], run: RunContext) -> None:
+    if task.liveness_failure is None:
+        best, found = task.findings.summarize().proof, task.findings.list_clauses()
+        Examination(task.protocol, task.options, prove, emit).run(best, found, run, use_stored=task.use_stored)
 
 
 def _after_half_the_search_time(task: ProofTask) -> float:
@@ -227,6 +276,10 @@ def prove_or_refute(task: ProofTask, run: RunContext) -> Conclusion:
             task.stored = cleanup.enter_context(closing(StoredAttempt(task.protocol, task.options, previous)))
             if task.protocol.checks:
                 task.stored.start(run)
+        if task.show_interim is not None:
+            seconds = task.options.search_seconds
+            task.handover = Handover(task.findings, partial(_examine, task), task.show_interim, seconds, run)
+            run = cleanup.enter_context(closing(task.handover)).watch(run)
         conclusion = run_strategies(STRATEGIES, task, run)
     if isinstance(conclusion, Reason):  # The last strategy has a result unless the whole run is out of time.
         raise OutOfTimeError
@@ -245,16 +298,6 @@ def _refute(
         task.liveness_failure = violation
         return Reason.INCONCLUSIVE
     return make_unattempted_proof(task.protocol, options), violation
-
-
-def _add_recovery(task: ProofTask, proof: Proof, run: RunContext) -> Proof:
-    _announce_safety(task, proof)
-    return try_recovery(proof, task.options, run)
-
-
-def _announce_safety(task: ProofTask, proof: Proof) -> None:
-    if proof.proved and supports_recovery(proof, task.options):
-        task.on_safety(proof)
 
 
 def _needs_more_checks(proof: Proof, verdicts: Sequence[Verdict]) -> bool:
@@ -399,7 +442,13 @@ def _prove_as_written(
     parts = [_prove_group(Attempts(protocol, options, assumptions), run, is_refuted)]
     for group in list_restricted_groups(protocol, parts[0].assumptions):
         run.report(f"proving the properties that assume no {format_fault_kinds(group.without)}")
-        parts.append(_prove_group(Attempts(parts[-1].protocol, options, group, parts[0].clauses), run, is_refuted))
+        observer = options.observer.convert(lambda part: _join_parts(protocol, [*parts, part]))
+        attempts = Attempts(parts[-1].protocol, replace(options, observer=observer), group, parts[0].clauses)
+        parts.append(_prove_group(attempts, run, is_refuted))
+    return _join_parts(protocol, parts)
+
+
+def _join_parts(protocol: Protocol, parts: Sequence[Proof]) -> Proof:
     extended = parts[-1].protocol  # All parts share one spec text, which contains every invariant.
     restricted = tuple(replace(part, original=protocol, protocol=extended) for part in parts[1:])
     return replace(parts[0], protocol=extended, restricted=restricted)

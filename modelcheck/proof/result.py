@@ -63,6 +63,9 @@ class Proof:
     without: frozenset[FaultKind] = frozenset()
     restricted: tuple[Proof, ...] = ()
     was_out_of_time: bool = False
+    has_unused_time: bool = False
+    """Whether the search that was out of time had only a share of the time limit."""
+    was_interrupted: bool = False
     search_limits: tuple[str, ...] = ()
     """A description of each limit that kept a search from considering the whole spec."""
     is_searchable: bool = True
@@ -74,7 +77,10 @@ class Proof:
     counters: CounterProof | None = None
     """Set if `protocol` extends a rewritten form of the original. `network` is then only that of the obligations."""
     reduced: Proof | None = None
-    """If this proof has failed, a complete one for the spec without the properties that may be to blame."""
+    """If this proof has failed, one for the spec without the properties that may be to blame.
+
+    It lists only the sizes that it proves.
+    """
 
     @property
     def claimed_network(self) -> Network:
@@ -120,7 +126,7 @@ class Proof:
         proved = {
             name
             for part in (*self.parts, *filter(None, [self.reduced]))
-            if part.is_part_proved
+            if part.is_part_proved and len(part.sizes) >= len(self.sizes)
             for name in extract_claim_names(describe_proof_claims(part))
         }
         counts = Counter(recovery.goal for recovery in self.recovery)

@@ -29,7 +29,7 @@ from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_m
 from oneleader.modelcheck.proof.inference.search import SAMPLED_SIZES, Invariant, InvariantSearch, SourceFactory
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.inference.templates.template_clauses import TemplateClauses
-from oneleader.modelcheck.proof.inferred_clauses import append_clauses, phrase_invariant
+from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, append_clauses, phrase_invariant
 from oneleader.modelcheck.proof.majorities import declare_majorities
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network, with_weakest_network
 from oneleader.modelcheck.proof.result import Proof
@@ -111,6 +111,12 @@ class Search:
         if attempts.theorem is not None:
             settings = {size: _omit_unique_leader(item) for size, item in settings.items()}
         search = InvariantSearch(self.description, source, settings, find_singleton_kinds(protocol), search_run)
+
+        def read_clauses() -> FoundClauses:
+            phrased = phrase_invariant(protocol, search.list_inductive_parts(), without)
+            return FoundClauses((*known, *phrased.declarations), self.assumptions.network)
+
+        attempts.options.observer.on_search(read_clauses)
         invariant = search.find_invariant()
         if invariant is None and search.violated is not None:
             limit = "the search compares timers only on a network that may delay, duplicate and reorder messages"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
@@ -12,7 +12,8 @@ from oneleader.modelcheck.proof.attempts import (
     ProofOptions,
 )
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
-from oneleader.modelcheck.proof.parallel import can_run_ahead, run_ahead
+from oneleader.modelcheck.proof.observer import Observer
+from oneleader.modelcheck.proof.parallel import Mailbox, can_run_ahead, run_ahead
 from oneleader.modelcheck.proof.recovery.extend import try_recovery
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.solvers import require_solvers
@@ -38,12 +39,28 @@ class StoredAttempt:
     def start(self, run: RunContext) -> None:
         """Start both proofs on another core, if there is one and any invariant fits the spec."""
         if can_run_ahead(run) and (self.previous or any(list_stored_invariants(self._protocol))):
-            # The safety proof leaves a core to the check, which takes longer.
-            steps = (lambda ahead: self._prove_safety(replace(ahead, jobs=run.jobs - 1))), self._prove_recovery
-            self.prove_safety, self.prove_recovery = self._worker.enter_context(run_ahead(steps, run))
+            mailbox: Mailbox[Proof] = self._worker.enter_context(closing(Mailbox()))
+
+            def prove_ahead(ahead: RunContext) -> tuple[Proof | None, list[Proof]]:
+                self._options = replace(self._options, observer=Observer(mailbox.put))
+                return self._prove_safety(replace(ahead, jobs=run.jobs - 1))  # The check needs a core for longer.
+
+            wait, self.prove_recovery = self._worker.enter_context(run_ahead((prove_ahead, self._prove_recovery), run))
+            self.prove_safety = lambda waiting: wait(self._forward_results(mailbox, waiting))
 
     def close(self) -> None:
         self._worker.close()
+
+    def _forward_results(self, mailbox: Mailbox[Proof], run: RunContext) -> RunContext:
+        """Return a context in which to wait for the other process, and which passes its results to the observer."""
+
+        def poll(may_block: bool) -> None:
+            for proof in mailbox.take():
+                self._options.observer.on_proof(proof)
+            if run.on_poll is not None:
+                run.on_poll(may_block)
+
+        return replace(run, on_poll=poll)
 
     def _prove_safety(self, run: RunContext) -> tuple[Proof | None, list[Proof]]:
         require_solvers()

@@ -24,12 +24,14 @@ from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import counterexamples
 from oneleader.modelcheck.proof.as_text import describe_proof
+from oneleader.modelcheck.proof.attempts import count_proved_sizes
 from oneleader.modelcheck.proof.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, check_output_directory, save_certificate
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.encode.satisfiable import require_satisfiable_sizes
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses, format_clauses
+from oneleader.modelcheck.proof.findings import Announcement, Diagnosis
+from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
@@ -37,7 +39,7 @@ from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE, expand_size
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.proof.verdict_json import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED, proof_to_json
 from oneleader.modelcheck.semantics.timed import with_time
-from oneleader.modelcheck.source_check.background import check_source_beside
+from oneleader.modelcheck.source_check.background import check_source, check_source_beside
 from oneleader.spec.immutable import immutable
 from oneleader.spec.overrides import parse_faults, parse_network
 from oneleader.spec.protocol import Protocol
@@ -58,7 +60,16 @@ class FalseClauseError(InputError):
 class ProofResult(Result):
     """The result of `prove`. Its `answer` is `"proved"`, `"violated"` or `"unknown"`."""
 
-    def __init__(self, proof: Proof, wrong: ProofFailure | None, seconds: float, warnings: tuple[str, ...]) -> None:
+    def __init__(
+        self,
+        proof: Proof,
+        wrong: ProofFailure | None,
+        seconds: float,
+        warnings: tuple[str, ...],
+        found: FoundClauses | None = None,
+    ) -> None:
+        inferred = tuple(clause for part in proof.parts for clause in part.inferred)
+        self.found = found or FoundClauses(inferred, proof.network)
         self.proof = proof
         self.failure = wrong  # The name of the parameter is released.
         self.seconds = seconds
@@ -89,8 +100,13 @@ class ProofResult(Result):
 
     @property
     def invariant(self) -> str:
-        """The clauses that the search found, in the spec language. The text is empty if no search was needed."""
-        return format_clauses(tuple(clause for part in self.proof.parts for clause in part.inferred))
+        """The clauses that the search found, in the spec language. The text is empty if no search was needed.
+
+        If the answer is `"unknown"`, they are the ones found so far. Add your own, and pass the file as `clauses`.
+        """
+        is_rewritten = self.proof.counters is not None
+        inferred = tuple(clause for part in self.proof.parts for clause in part.inferred)
+        return format_clauses(inferred if is_rewritten else self.found.declarations)
 
     def write_certificate(
         self, directory: str | PathLike[str], *, keep_cnf: bool = False, progress: Progress = ignore
@@ -128,7 +144,11 @@ class ProofResult(Result):
     def summarize(self, *, verbose: bool = False) -> list[str]:
         """Return the lines of the report without the chart."""
         compared = [*check_proof_against_text(self.proof).describe(), ""] if verbose else []
-        return [*compared, *describe_proof(self.proof, self.failure, self.seconds, self.warnings, verbose=verbose)]
+        count = len(self.found.declarations)
+        lines = describe_proof(
+            self.proof, self.failure, self.seconds, self.warnings, verbose=verbose, found_count=count
+        )
+        return [*compared, *lines]
 
 
 @public
@@ -235,38 +255,105 @@ def plan_proof(
     return ProofPlan(protocol, extended, clauses, options, use_stored)
 
 
-def run_proof(plan: ProofPlan, run: RunContext, on_safety: Callable[[Proof], None] = ignore) -> ProofResult:
+@immutable
+class ProofListener:
+    """The receivers of results before the final one. Whatever they claim has passed the same checks as a verdict.
+
+    Attributes:
+        on_proved: Receives each result as soon as it is proved.
+        on_interim: Receives the state of a proof that takes long. If it is None, no time is spent on that.
+        on_interrupt: Receives the partial result after Ctrl-C, which then propagates.
+    """
+
+    on_proved: Callable[[Announcement], None] | None = None
+    on_interim: Callable[[ProofResult], None] | None = None
+    on_interrupt: Callable[[ProofResult], None] | None = None
+
+
+class _ProofSession:
+    """One call of the prover, whose intermediate results reach a listener only after the source checks."""
+
+    def __init__(self, plan: ProofPlan, listener: ProofListener) -> None:
+        self._plan = plan
+        self._listener = listener
+        self._began = time.monotonic()
+        self._wait_for_source_check: Callable[[], object] = lambda: None
+        self._checked: tuple[object, ...] = ()
+        show = None if listener.on_interim is None else self._show_interim
+        self.task = ProofTask(
+            plan.protocol, plan.extended, plan.options.start_clock(), plan.use_stored, self._announce, show
+        )
+
+    def prove(self, run: RunContext) -> tuple[Proof, ProofFailure | None]:
+        try:
+            with check_source_beside(self._plan.extended, run) as self._wait_for_source_check:
+                proof, failure = prove_or_refute(self.task, run)
+                self.task.findings.diagnosis = Diagnosis(proof, failure)
+                if failure is None or not failure.is_real:
+                    run.check()
+                    proof = replace(proof, guarantees=prove_node_guarantees(self._plan.protocol))
+        except KeyboardInterrupt:
+            if self._listener.on_interrupt is not None:
+                self._wait_for_source_check = lambda: check_source(self._plan.extended)  # Its process has been stopped.
+                self._listener.on_interrupt(self._summarize(is_interrupted=True))
+            raise
+        return proof, failure
+
+    def make_result(self, proof: Proof, failure: ProofFailure | None, warnings: tuple[str, ...] = ()) -> ProofResult:
+        found = None if proof.proved or not self._plan.options.search else self.task.findings.list_clauses(proof)
+        return ProofResult(self.restore_original(proof), failure, time.monotonic() - self._began, warnings, found)
+
+    def restore_original(self, proof: Proof) -> Proof:
+        """Return the proof as one of the spec without the user's clauses."""
+        protocol = self._plan.protocol
+        restricted = tuple(replace(part, original=protocol) for part in proof.restricted)
+        return replace(proof, original=protocol, restricted=restricted)
+
+    def _announce(self, announcement: Announcement) -> None:
+        if self._listener.on_proved is not None:
+            proof = self.restore_original(announcement.proof)
+            self._check(proof)
+            self._listener.on_proved(replace(announcement, proof=proof))
+
+    def _show_interim(self) -> None:
+        assert self._listener.on_interim is not None
+        self._listener.on_interim(self._summarize(is_interrupted=False))
+
+    def _summarize(self, *, is_interrupted: bool) -> ProofResult:
+        proof, failure = self.task.summarize()
+        result = self.make_result(replace(proof, was_interrupted=is_interrupted), failure)
+        if failure is not None or proof.reduced is not None or any(map(count_proved_sizes, proof.parts)):
+            self._check(result.proof)
+        return result
+
+    def _check(self, proof: Proof) -> None:
+        """Run the checks on which a verdict depends, unless they have just passed for the same forms of the spec."""
+        forms = proof.protocol, proof.counters, proof.reduced and (proof.reduced.protocol, proof.reduced.counters)
+        if forms != self._checked:
+            self._wait_for_source_check()
+            check_proof_against_text(proof)
+            self._checked = forms
+
+
+def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofListener()) -> ProofResult:
     """Prove or refute the planned spec, and then prove the guarantees of the runtime. Raises like `prove`."""
     protocol, extended, clauses = plan.protocol, plan.extended, plan.clauses
-    began = time.monotonic()
+    session = _ProofSession(plan, listener)
     try:
-        with check_source_beside(extended, run) as wait_for_source_check:
-
-            def announce_safety(proved: Proof) -> None:
-                wait_for_source_check()
-                check_proof_against_text(proved)
-                on_safety(proved)
-
-            task = ProofTask(protocol, extended, plan.options.start_clock(), plan.use_stored, announce_safety)
-            proof, failure = prove_or_refute(task, run)
-            if failure is None or not failure.is_real:
-                run.check()
-                proof = replace(proof, guarantees=prove_node_guarantees(protocol))
+        proof, failure = session.prove(run)
     except UnprovableError as problem:
         place = f":{problem.span.line}:{problem.span.column}" if problem.span.line else ""
         raise InputError(f"{protocol.source.name}{place}: proofs do not support {problem.reason}") from None
     except MissingSolverError as problem:
         raise MissingDependencyError(str(problem)) from None
-    proof = replace(
-        proof, original=protocol, restricted=tuple(replace(part, original=protocol) for part in proof.restricted)
-    )
-    check_proof_against_text(proof)
+    task = session.task
+    check_proof_against_text(session.restore_original(proof))
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
     warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved else ()
     if failure is None or not failure.is_real:
         warnings += counterexamples.warn_about_other_sizes(task.verdicts)
         warnings += () if proof.proved else counterexamples.warn_about_compiler()
-    result = ProofResult(proof, failure, time.monotonic() - began, warnings)
+    result = session.make_result(proof, failure, warnings)
     given = {claim.name for claim in extended.properties} - {claim.name for claim in protocol.properties}
     if result.counterexample and result.counterexample.violated_property in given:
         raise FalseClauseError(result.counterexample, str(clauses))

@@ -11,10 +11,17 @@ from typing import Any
 
 from click.exceptions import Exit
 
-from oneleader.api.proving import FalseClauseError, ProofResult, plan_proof, reject_foreign_directory, run_proof
-from oneleader.api.results import ignore
+from oneleader.api.proving import (
+    FalseClauseError,
+    ProofListener,
+    ProofResult,
+    plan_proof,
+    reject_foreign_directory,
+    run_proof,
+)
 from oneleader.cli.annotations import annotate_proof
 from oneleader.cli.batch import Emit, run_for_each_spec
+from oneleader.cli.clause_file import ClauseFile
 from oneleader.cli.console import (
     exit_on_error,
     fail,
@@ -23,16 +30,15 @@ from oneleader.cli.console import (
     print_verdict,
     read,
     show_trace,
-    write,
 )
 from oneleader.cli.distribution import count_cluster_cores
-from oneleader.cli.formats import CHART
+from oneleader.cli.formats import CHART, TRACES
 from oneleader.cli.options.proving import ProveOptions
 from oneleader.cli.resume import open_run, refuse_inside
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.as_text import describe_safety
-from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.verdict_json import VIOLATED
+from oneleader.modelcheck.proof.as_text import describe_announcement, describe_interim
+from oneleader.modelcheck.proof.findings import Announcement
+from oneleader.modelcheck.proof.verdict_json import UNKNOWN, VIOLATED
 
 
 def run(request: ProveOptions) -> None:
@@ -65,17 +71,16 @@ def _run(request: ProveOptions, emit: Emit) -> None:
                 search_seconds=request.search_seconds,
                 recovery_seconds=request.recovery_seconds,
             )
+            clause_file = ClauseFile(request, plan)
             try:
-                result = run_proof(
-                    plan, context, ignore if request.quiet or request.progress is False else _announce_safety
-                )
+                result = run_proof(plan, context, _make_listener(request, clause_file, emit))
             except FalseClauseError as error:
                 show_trace(error.counterexample.trace, CHART)
                 raise
         _print(result, request)
         emit(result)
         annotate_proof(protocol, result)
-        _write_outputs(result, request, context)
+        _write_outputs(result, request, clause_file, context)
         raise Exit(result.exit_status)
 
 
@@ -91,8 +96,33 @@ def _use_cluster(local: RunContext, address: str | None) -> Iterator[RunContext]
             fail(f"--on: the cluster has failed: {error}")
 
 
-def _announce_safety(proof: Proof) -> None:
-    print_note(f"{describe_safety(proof)}; now proving recovery")
+def _make_listener(request: ProveOptions, clause_file: ClauseFile, emit: Emit) -> ProofListener:
+    is_silent = request.quiet or request.progress is False
+
+    def announce(announcement: Announcement) -> None:
+        print_note(describe_announcement(announcement))
+
+    def show_interim(result: ProofResult) -> None:
+        if not is_silent and result.answer == UNKNOWN:
+            _print_interim(result)
+            clause_file.save_interim(result)
+
+    def keep_partial_result(result: ProofResult) -> None:
+        print_note("interrupted; this is the result so far")
+        _print(result, request)
+        emit(result)
+        if result.answer != VIOLATED:
+            clause_file.save(result)
+
+    # The verdict must not depend on --quiet, so an unfinished proof is examined in any case.
+    return ProofListener(None if is_silent else announce, show_interim, keep_partial_result)
+
+
+def _print_interim(result: ProofResult) -> None:
+    chart = "" if result.failure is None or result.failure.trace is None else TRACES[CHART](result.failure.trace)
+    lines = describe_interim(result.proof, result.failure, len(result.found.declarations))
+    heading = f"no verdict after {result.seconds:.0f} s; the prover continues, and Ctrl-C keeps what it has found"
+    print_note("\n".join((heading, "", *([chart] if chart else []), *lines)))
 
 
 def _print(result: ProofResult, request: ProveOptions) -> None:
@@ -119,20 +149,13 @@ def _validate_outputs(request: ProveOptions) -> None:
             reject_foreign_directory(request.out)
 
 
-def _write_outputs(result: ProofResult, request: ProveOptions, context: RunContext) -> None:
+def _write_outputs(result: ProofResult, request: ProveOptions, clause_file: ClauseFile, context: RunContext) -> None:
     """Write the invariant and the certificate, or say why there is none."""
     if result.answer == VIOLATED:
         if request.out is not None:
             print(f"  a property is violated, so no certificate was written to {request.out}", file=sys.stderr)
         return
-    if request.invariant is not None:
-        if result.proof.counters is not None:
-            reason = "the invariant does not fit the spec, because the proof replaces its vote counters"
-            print(f"  {reason}, so {request.invariant} was not written; use --out", file=sys.stderr)
-        elif result.invariant:
-            write(request.invariant, result.invariant)
-        else:
-            print(f"  no invariant was found, so {request.invariant} was not written", file=sys.stderr)
+    clause_file.save(result)
     if request.out is None:
         return
     if not result.proof.is_certifiable:

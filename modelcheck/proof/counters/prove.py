@@ -28,6 +28,7 @@ from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.inference.search import InvariantSearch
 from oneleader.modelcheck.proof.inferred_clauses import phrase_invariant
 from oneleader.modelcheck.proof.networks import with_reordering
+from oneleader.modelcheck.proof.observer import Observer
 from oneleader.modelcheck.proof.result import CounterProof, Proof
 from oneleader.modelcheck.proof.scope import find_singleton_kinds, resolve_assumptions
 from oneleader.spec.diagnostics import SpecError
@@ -72,21 +73,29 @@ def prove_with_counters(
         # A count of rejections seems to decide too if one handler counts both answers.
         decides = partial(decides_leadership, protocol)
         is_promising = any(map(decides, rewriting.sets)) or not any(map(decides, rewriting.ignored))
-        proof = prove(rewritten, options if is_promising else shorten_search(options), run)
-        proved = {size.size for part in proof.parts for size in part.sizes if size.proved}
-        if lemma is not None and not all(_covers(lemma, size) for size in proved):
+        transfer = partial(_transfer_proof, protocol, CounterProof(rewriting, network, lemma))
+        observed = replace(options, observer=options.observer.convert(transfer).without_clauses())
+        proof = transfer(prove(rewritten, observed if is_promising else shorten_search(observed), run))
+        if proof is None:
             continue
         if count_proved_sizes(proof) > (0 if best is None else count_proved_sizes(best)):
-            restricted = tuple(replace(part, original=protocol) for part in proof.restricted)
-            counters = CounterProof(rewriting, network, lemma)
-            proof = replace(_omit_line_numbers(proof), reduced=None)  # The lemma may not cover all of its sizes.
-            best = replace(proof, original=protocol, restricted=restricted, counters=counters)
+            best = proof
         # Ignoring a counter can remove an unsupported construct, but never makes the spec safer.
         if not any(size.is_unsupported for size in proof.sizes):
             break
         if best is not None and any(_may_overflow(protocol, counter) for counter in rewriting.sets):
             break
     return best
+
+
+def _transfer_proof(original: Protocol, counters: CounterProof, proof: Proof) -> Proof | None:
+    """Turn the proof of a rewritten spec into one of the original, or return None if the lemma misses a proved size."""
+    proved = {size.size for part in proof.parts for size in part.sizes if size.proved}
+    if counters.lemma is not None and not all(_covers(counters.lemma, size) for size in proved):
+        return None
+    restricted = tuple(replace(part, original=original) for part in proof.restricted)
+    proof = replace(_omit_line_numbers(proof), reduced=None)  # The lemma may not cover all of its sizes.
+    return replace(proof, original=original, restricted=restricted, counters=counters)
 
 
 def _may_overflow(protocol: Protocol, counter: VoteCounter) -> bool:
@@ -158,7 +167,8 @@ def _prove_lemma(original: Protocol, rewriting: Rewriting, options: ProofOptions
         proposed = phrase_invariant(protocol, invariant, frozenset())
         fixed = tuple(size for size in options.sizes if size is not None)
         for sizes in filter(None, ((None,), fixed)):
-            proof = Attempts(protocol, replace(options, sizes=sizes), assumptions).prove(proposed, assumptions, limited)
+            attempts = Attempts(protocol, replace(options, sizes=sizes, observer=Observer()), assumptions)
+            proof = attempts.prove(proposed, assumptions, limited)
             if count_proved_sizes(proof):
                 return proof
     run.check()

@@ -87,6 +87,8 @@ class BackwardSearch:
     states: int = 0
     numbered: int = 0
     """The number of clauses added as hypotheses so far."""
+    settled: list[InvariantPart] = field(default_factory=list)
+    """The parts that were inductive before the last world was added."""
 
     def make_checkpoint(self) -> Checkpoint:
         used = {aim: dict(places) for aim, places in self.used.items()}
@@ -112,12 +114,23 @@ class BackwardSearch:
                 seen.update(parts)
         return aims
 
+    def list_inductive_parts(self) -> list[InvariantPart]:
+        """Return the proved parts that depend on no unproved one. While a further world is open, add earlier ones."""
+        parts = {part: self.used.get(part, {}) for part in self.tried if part in self.proved}
+        while unfounded := [
+            part for part, used in parts.items() if any(item not in parts for group in used.values() for item in group)
+        ]:
+            parts = {part: used for part, used in parts.items() if part not in unfounded}
+        is_open = not self.proved.issuperset(self.list_needed_goals())
+        return list(dict.fromkeys((*parts, *(part for part in self.settled if is_open and part in self.tried))))
+
     def add(self, world: WorldQueries, exempt: frozenset[ProofGoal]) -> None:
         """Add a world in which every goal except the `exempt` ones must also be proved."""
         for part in self.tried:
             if isinstance(part, Lemma | str):
                 self.run.check()
                 world.broken(part)
+        self.settled = self.list_inductive_parts()
         self.worlds.append(world)
         self.exempt.append(exempt)
         self.proved.clear()

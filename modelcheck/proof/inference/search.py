@@ -138,6 +138,10 @@ class InvariantSearch:
         found = _build_invariant(backward)
         return replace(found, parts=tuple(dict.fromkeys((*found.parts, *unproved))))
 
+    def list_inductive_parts(self) -> Invariant:
+        """Return the clauses that are inductive by now. This may be called at any time, and does not search."""
+        return _eliminate_backers(Invariant(tuple(self._backward.list_inductive_parts()), {}))
+
     def _search(self, stages: Sequence[_Stage], *, drops_redundant: bool) -> Invariant | None:
         self._stages += [stage for stage in stages if stage.size in self._settings]
         entry = CacheEntry[Checkpoint](self._run.cache, (self._cache_key, "so far"), self._shared)

@@ -1,5 +1,7 @@
 """A property about the leader that a node remembers is derived from the uniqueness of leaders, not from quorums."""
 
+import pytest
+
 from oneleader import api
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 
@@ -39,9 +41,19 @@ safety followers_agree: forall a, b in node:
 """
 
 
-def test_property_about_remembered_leaders_needs_no_quorum_clause():
-    proof = prove(api.parse(REMEMBERED_LEADER), ProofOptions((None,), search_seconds=3600.0))
+@pytest.fixture(scope="module")
+def proof():
+    return prove(api.parse(REMEMBERED_LEADER), ProofOptions((None,), search_seconds=3600.0))
+
+
+def test_property_about_remembered_leaders_needs_no_quorum_clause(proof):
     assert proof.proved
     used = proof.sizes[0].uses["implied-followers_agree"]["followers_agree"]
     assert "leader_unique" in used
     assert not [name for name in used if "quorum" in name]
+
+
+def test_property_stays_implied_when_the_clauses_are_read_back(proof):
+    again = prove(proof.protocol, ProofOptions((3, None), search=False))
+    assert again.proved
+    assert "followers_agree" not in again.clauses
