@@ -28,6 +28,7 @@ from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.findings import Diagnosis, Finding
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, append_clauses, merge_clauses
+from oneleader.modelcheck.proof.networks import holds_on_any_network
 from oneleader.modelcheck.proof.observer import Observer
 from oneleader.modelcheck.proof.other_properties import PROVABLE_KINDS, Prover, prove_without
 from oneleader.modelcheck.proof.result import Proof
@@ -80,6 +81,9 @@ class Examination:
 
     def _examine_clauses(self, found: FoundClauses, run: RunContext) -> bool:
         """Show where the inductive clauses fall short, and return whether they prove the standard properties."""
+        requested = resolve_assumptions(self._protocol, self._options.network, self._options.faults)
+        if not holds_on_any_network(self._protocol, requested):  # The clauses may be from a spec with fewer properties.
+            found = replace(found, network=requested.network)
         found, dropped = find_inductive_subset(self._protocol, found, self._options, run)
         self._emit(found)
         self._explain(try_clauses(self._protocol, found, self._options, run, self._prove), run)
@@ -132,8 +136,8 @@ def find_inductive_subset(
     dropped: frozenset[str] = frozenset()
     while True:
         clauses = tuple(name for name in states if name not in dropped and name != MINORITY_CANNOT_ELECT)
-        remaining = {size: replace(setting, goals=names - dropped)}
-        (trial,) = discharge(remaining, clauses, min(options.seconds, TRIAL_SECONDS), run.quiet())
+        remaining = replace(setting, goals=names - dropped)
+        (trial,) = discharge({size: remaining}, clauses, min(options.seconds, TRIAL_SECONDS), run.quiet())
         if trial.refused:
             raise UnprovableError(trial.refused)
         if dropped.issuperset(failed := list_open_goals([trial])):

@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.attempts import (
     make_proof,
 )
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
-from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, merge_clauses
+from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, keep_well_typed, merge_clauses
 from oneleader.modelcheck.proof.observer import Observer
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import resolve_assumptions
@@ -96,11 +96,12 @@ class Findings:
                 self.proof, was_out_of_time=proof.was_out_of_time, search_limits=limits, is_searchable=is_searchable
             )
         reduced = max(proof.reduced, self.reduced, key=_measure_reduced)
-        # A verdict names one network, which the reduced proof must cover.
-        networks = self._unfinished.network, reduced and reduced.claimed_network
-        if proof.proved or reduced is None or not (proof.claimed_network in networks or reduced.network.is_growing_set):
+        if proof.proved or reduced is None:
             return proof
-        return replace(proof, reduced=reduced)
+        # A verdict names one network, which the reduced proof must cover.
+        network = reduced.claimed_network
+        is_covered = network.is_growing_set or proof.claimed_network in (self._unfinished.network, network)
+        return replace(proof, reduced=reduced if is_covered else None)
 
     def list_clauses(self, proof: Proof | None = None) -> FoundClauses:
         """Return the clauses that are known to be inductive, at least at a small size, with those of `proof` first.
@@ -116,7 +117,8 @@ class Findings:
             return FoundClauses(merge_clauses(self._protocol, clauses), network)
 
         networks = [own.network] if own.declarations else dict.fromkeys(item.network for item in sources)
-        return max(map(merge, networks), key=lambda found: len(found.declarations))
+        found = max(map(merge, networks), key=lambda item: len(item.declarations))
+        return replace(found, declarations=keep_well_typed(self._protocol, found.declarations))
 
     def complete(self, proof: Proof) -> Proof:
         """Make a proof list exactly the requested sizes and all groups, so that it claims no more than it covers."""

@@ -58,6 +58,16 @@ def merge_clauses(protocol: Protocol, clauses: Iterable[ClauseDeclaration]) -> t
     return tuple(merged)
 
 
+def keep_well_typed(protocol: Protocol, clauses: tuple[ClauseDeclaration, ...]) -> tuple[ClauseDeclaration, ...]:
+    """Drop the clauses that the language cannot express, such as some about the parts of a record."""
+    try:
+        append_clauses(protocol, clauses)
+    except SpecError:
+        halves = clauses[: len(clauses) // 2], clauses[len(clauses) // 2 :]
+        return tuple(clause for half in halves for clause in keep_well_typed(protocol, half)) if halves[0] else ()
+    return clauses
+
+
 def phrase_invariant(protocol: Protocol, invariant: Invariant, without: frozenset[FaultKind]) -> ProposedInvariant:
     """Name and print the result of a search."""
     declarations: dict[InvariantPart, ClauseDeclaration] = {}

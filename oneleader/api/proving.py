@@ -108,6 +108,11 @@ class ProofResult(Result):
         inferred = tuple(clause for part in self.proof.parts for clause in part.inferred)
         return format_clauses(inferred if is_rewritten else self.found.declarations)
 
+    @property
+    def found_count(self) -> int:
+        """The number of clauses from which the user can continue. Those about rewritten vote counters do not fit."""
+        return len(self.found.declarations) if self.proof.counters is None else 0
+
     def write_certificate(
         self, directory: str | PathLike[str], *, keep_cnf: bool = False, progress: Progress = ignore
     ) -> None:
@@ -144,9 +149,8 @@ class ProofResult(Result):
     def summarize(self, *, verbose: bool = False) -> list[str]:
         """Return the lines of the report without the chart."""
         compared = [*check_proof_against_text(self.proof).describe(), ""] if verbose else []
-        count = len(self.found.declarations)
         lines = describe_proof(
-            self.proof, self.failure, self.seconds, self.warnings, verbose=verbose, found_count=count
+            self.proof, self.failure, self.seconds, self.warnings, verbose=verbose, found_count=self.found_count
         )
         return [*compared, *lines]
 
@@ -300,7 +304,8 @@ class _ProofSession:
         return proof, failure
 
     def make_result(self, proof: Proof, failure: ProofFailure | None, warnings: tuple[str, ...] = ()) -> ProofResult:
-        found = None if proof.proved or not self._plan.options.search else self.task.findings.list_clauses(proof)
+        is_open = not proof.proved and (failure is None or not failure.is_real)
+        found = self.task.findings.list_clauses(proof) if is_open and self._plan.options.search else None
         return ProofResult(self.restore_original(proof), failure, time.monotonic() - self._began, warnings, found)
 
     def restore_original(self, proof: Proof) -> Proof:

@@ -54,7 +54,7 @@ class ClauseFile:
     def save_interim(self, result: ProofResult) -> None:
         """Save the clauses in the cache directory, if further clauses could complete the proof."""
         is_open = any(not (size.proved or size.is_unsupported) for part in result.proof.parts for size in part.sizes)
-        if is_open and result.found.declarations and result.proof.counters is None:
+        if is_open and result.found_count:
             self._save_in_cache(result)
 
     def _save_in_cache(self, result: ProofResult) -> None:
@@ -100,5 +100,5 @@ class ClauseFile:
         words += [] if request.sizes == ProveOptions.sizes else ["--sizes", request.sizes]
         words += [*self._list_network(result), *([] if request.faults is None else ["--faults", request.faults])]
         purpose = "to use them, run" if result.proof.proved else "to continue from them, add yours to the file and run"
-        saved = count(len(result.found.declarations), "clause")
+        saved = count(result.found_count, "clause")
         print(f"  saved {saved}; {purpose}: {shlex.join(words)}", file=sys.stderr)

@@ -120,7 +120,7 @@ def _make_listener(request: ProveOptions, clause_file: ClauseFile, emit: Emit) -
 
 def _print_interim(result: ProofResult) -> None:
     chart = "" if result.failure is None or result.failure.trace is None else TRACES[CHART](result.failure.trace)
-    lines = describe_interim(result.proof, result.failure, len(result.found.declarations))
+    lines = describe_interim(result.proof, result.failure, result.found_count)
     heading = f"no verdict after {result.seconds:.0f} s; the prover continues, and Ctrl-C keeps what it has found"
     print_note("\n".join((heading, "", *([chart] if chart else []), *lines)))
 

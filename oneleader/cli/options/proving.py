@@ -32,7 +32,8 @@ class ProveOptions:
     lost disk, if the spec qualifies.
 
     Exit status: 0 safety is proved, 1 a property of any kind is violated with one of the requested sizes, 2 bad
-    input, 3 unknown. Other claims that are neither proved nor violated do not affect it.
+    input, 3 unknown. Other claims that are neither proved nor violated do not affect it. Ctrl-C prints the result so
+    far, and saves the clauses that were found.
 
     Examples:
       oneleader prove raft --out certificate
@@ -88,7 +89,7 @@ class ProveOptions:
     ] = None
     invariant: Annotated[
         Path | None,
-        Option("Write the inferred invariant to this file, in the spec language.", metavar="FILE", shown="not written"),
+        Option("Write the clauses that were found to this file, for --clauses.", metavar="FILE", shown="not written"),
     ] = None
     keep_cnf: Annotated[bool, Option("Also store the proof's SAT formulas in the certificate, in DIMACS format.")] = (
         False

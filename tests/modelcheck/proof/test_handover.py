@@ -26,7 +26,8 @@ from oneleader.modelcheck.proof.attempts import ProofOptions
 from oneleader.modelcheck.proof.diagnosis import find_inductive_subset
 from oneleader.modelcheck.proof.findings import Findings
 from oneleader.modelcheck.proof.inference.backward_search import BackwardSearch
-from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, merge_clauses
+from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, keep_well_typed, merge_clauses
+from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.parallel import Mailbox
 from oneleader.modelcheck.proof.stored_invariants import _parse_clauses
 from tests.golden import assert_golden
@@ -266,6 +267,26 @@ def test_proof_of_one_size_or_group_does_not_pass_for_a_complete_one():
     findings.add(replace(proof, restricted=()))
     assert [[size.proved for size in part.sizes] for part in findings.proof.parts] == [[True, False], [False, False]]
     assert [(news.sizes, "kept" in news.names) for news in announced] == [((1,), False)]
+
+
+def test_property_about_messages_is_not_proved_from_clauses_for_a_worse_network():
+    """A message stays in flight forever only on the weakest network."""
+    protocol = api.parse(
+        "protocol once\nprocess node:\n    sent: bool = false\nmessage ping()\nnetwork: reordering\n"
+        "action go if not sent:\n    sent := true\n    send ping() to self\non ping() from peer: pass\n"
+        "safety kept: forall n in node: n.sent implies exists ping() from a to b: a == n\n"
+    )
+    options, announced = ProofOptions((1,)), []
+    assert driver.prove(protocol, replace(options, network=WEAKEST_NETWORK, search=False)).proved
+    findings = Findings(protocol, options, announced.append)
+    examination = diagnosis.Examination(protocol, options, driver.prove, findings.add)
+    examination.run(findings.proof, FoundClauses((), WEAKEST_NETWORK), DEFAULT_RUN, use_stored=False)
+    assert (announced, findings.diagnosis.proof.unproved) == ([], ("kept",))
+
+
+def test_clause_that_does_not_fit_the_spec_is_not_saved():
+    clauses = parse_clauses(api.parse(RELAY), BOUNDED + ORDERED).declarations
+    assert keep_well_typed(api.parse(STAGES), clauses) == clauses[1:]
 
 
 def test_merged_clauses_have_distinct_names_and_statements():
