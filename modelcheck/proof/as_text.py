@@ -112,7 +112,7 @@ def describe_announcement(announcement: Announcement) -> str:
 
 def describe_interim(proof: Proof, failure: ProofFailure | None, found_count: int) -> Iterator[str]:
     """Describe an unfinished proof: what is proved, what is open, and what the user can do about it."""
-    proved = {size.size: list_proved_names(proof, size.size) for size in proof.sizes}
+    proved = list_proved_names(proof)
 
     def list_properties(*, is_proved: bool) -> Iterator[str]:
         names_by_scope: dict[str, list[str]] = {}

@@ -156,8 +156,7 @@ class Findings:
 
     def _announce_news(self, proof: Proof) -> None:
         news: dict[frozenset[str], list[int | None]] = {}
-        for size in sorted(self._options.sizes, key=lambda size: size is not None):
-            names = list_proved_names(proof, size)
+        for size, names in sorted(list_proved_names(proof).items(), key=lambda entry: entry[0] is not None):
             if not names <= self._announced.get(size, frozenset()) | self._announced.get(None, frozenset()):
                 self._announced[size] = names
                 news.setdefault(names, []).append(size)
@@ -165,11 +164,13 @@ class Findings:
             self._announce(Announcement(proof, tuple(sizes), names))
 
 
-def list_proved_names(proof: Proof, size: int | None) -> frozenset[str]:
-    """Return the properties that are proved for a size, in any part of a proof or in its reduced proof."""
-    parts = (*proof.parts, *(() if proof.reduced is None else proof.reduced.parts))
-    proved = (part for part in parts if any(item.proved and item.size == size for item in part.sizes))
-    return frozenset(name for part in proved for name in extract_claim_names(describe_proof_claims(part)))
+def list_proved_names(proof: Proof) -> dict[int | None, frozenset[str]]:
+    """Return the properties that are proved for each size, in any part of a proof or in its reduced proof."""
+    proved: dict[int | None, frozenset[str]] = {size.size: frozenset() for size in proof.sizes}
+    for part in filter(count_proved_sizes, (*proof.parts, *(() if proof.reduced is None else proof.reduced.parts))):
+        names = extract_claim_names(describe_proof_claims(part))
+        proved |= {size.size: proved[size.size].union(names) for size in part.sizes if size.proved}
+    return proved
 
 
 def _count_results(proof: Proof) -> int:
