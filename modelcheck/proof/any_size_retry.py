@@ -6,10 +6,11 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
-from oneleader.modelcheck.proof.encode.obligations import EVERYWHERE_SUFFIX, Obligation, Uses
+from oneleader.modelcheck.proof.encode.alternation import has_quorum_alternation, only_denies_quorums
+from oneleader.modelcheck.proof.encode.obligations import AT_GOAL_SUFFIX, EVERYWHERE_SUFFIX, Obligation, Uses
 from oneleader.modelcheck.proof.size_problem import SizeProblem, SizeProof
 from oneleader.modelcheck.proof.size_solver import (
+    FIRST_ATTEMPT_SECONDS,
     GUIDED_SECONDS,
     QUICK_QUERY_SECONDS,
     is_proved_from,
@@ -76,6 +77,10 @@ def _retry_with_minimal_cores(
         for goal, core in known.get(item.name, {}).items():
             if (item.name, goal) not in open_goals or time.monotonic() > deadline:
                 continue
+            if focused := _try_instances_at_goal(queue, size, item, goal, core):
+                uses[item.name][goal] = focused
+                del open_goals[item.name, goal]
+                continue
             cores = _shrink_core(queue, fixed, fixed_obligations[item.name], goal, core)
             for tried in (cores[-1], tuple(dict.fromkeys((*cores[-1], *quorum_clauses))), *cores[-2::-1]):
                 given = tuple(name + EVERYWHERE_SUFFIX if name in quorum_clauses else name for name in tried)
@@ -85,6 +90,24 @@ def _retry_with_minimal_cores(
                     break
     seen = {item.file.text: item for item in proof.answers}
     return replace(proof, answers=solve_obligations(queue, size, uses, open_goals, seen), uses=uses)
+
+
+def _try_instances_at_goal(
+    queue: SolverQueue, size: SizeProblem, obligation: Obligation, goal: str, core: tuple[str, ...]
+) -> tuple[str, ...] | None:
+    """Return hypotheses that prove a goal with the clauses about quorums assumed only at its constants, if any do.
+
+    The solver must intersect the quorums of all instances, so fewer instances help more than fewer clauses.
+    """
+    formulas = {item.name: item.formula for item in obligation.hypotheses}
+    claiming = {
+        name for name, item in formulas.items() if has_quorum_alternation(item) and not only_denies_quorums(item)
+    }
+    for names in (core, tuple(formulas)) if claiming else ():
+        given = tuple(name + AT_GOAL_SUFFIX * (name in claiming) for name in names)
+        if is_proved_from(queue, size, obligation, goal, given, FIRST_ATTEMPT_SECONDS):
+            return given
+    return None
 
 
 def _shrink_core(

@@ -36,6 +36,8 @@ from oneleader.spec.protocol import Constant
 
 Needs = Mapping[tuple[str, str], tuple[str, ...]]
 """The clauses that are probably sufficient, by step name and goal. The step name is empty for a goal about states."""
+LEADER_UNIQUE = "leader_unique"
+"""The name of the inferred clause that restates `one_leader_per_token`."""
 ANY_SIZE_HEAD_START_SECONDS = 15.0
 """The CPU time for which the fixed sizes wait for the hypotheses that the proof for any number of processes uses."""
 
@@ -160,7 +162,7 @@ def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:
             suffixes = dict.fromkeys(full, EVERYWHERE_SUFFIX)
             # A lease is handed on between clauses, so their goals need other instances.
             if size.setting.any_number and not is_literal and not size.setting.protocol.timed:
-                is_about_leaders = obligation.unit is None and goal.name == ONE_LEADER_PER_TOKEN
+                is_about_leaders = goal.name == (ONE_LEADER_PER_TOKEN if obligation.unit is None else LEADER_UNIQUE)
                 suffixes |= dict.fromkeys(claiming if is_about_leaders else claiming & {goal.name}, AT_GOAL_SUFFIX)
             clause_names = (name + suffixes.get(name, "") for name in dict.fromkeys(named) if name in size.clauses)
             at_token = (name + AT_TOKEN_SUFFIX for name in dict.fromkeys(named) if is_literal and name in size.clauses)

@@ -54,6 +54,6 @@ def test_property_about_remembered_leaders_needs_no_quorum_clause(proof):
 
 
 def test_property_stays_implied_when_the_clauses_are_read_back(proof):
-    again = prove(proof.protocol, ProofOptions((3, None), search=False))
+    again = prove(proof.protocol, ProofOptions((4, None), search=False))
     assert again.proved
     assert "followers_agree" not in again.clauses
