@@ -311,7 +311,7 @@ def _decide(condition: ir.Expression | None, state: _AbstractState, query: _Quer
             return state.control & {True}, state.control & {False}
         case ir.Constant(value):
             return (state.control, none) if value else (none, state.control)
-        case ir.Apply(name, _, arguments):
+        case ir.Apply(name, None | ir.Self(), arguments):  # Another process has its own value of the control variable.
             for argument in arguments:
                 _read(argument, state, query)
             return _decide(query.protocol.definition(name).body, state, query)

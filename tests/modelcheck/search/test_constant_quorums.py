@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from oneleader.modelcheck.analysis.dead_variables import find_dead_variables
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.recovers import check_recovers
@@ -56,6 +57,23 @@ def test_unsatisfiable_assumption_is_an_error_at_its_line():
 def test_disjoint_quorums_depend_on_the_constants():
     found = [find_disjoint_quorums(model) is not None for model in list_models(MANY_CHIEFS)]
     assert found == [False, True, True]
+
+
+def test_constant_of_another_process_makes_no_variable_dead():
+    """A small node reads `is_armed` if its successor is big."""
+    text = """protocol p
+process node ordered:
+    given big: bool
+    is_armed: bool = false
+    has_fired: bool = false
+define is_big(): big
+define quorum(s: set of node): successor(self).is_big() and s == node
+action arm: is_armed := true
+action fire if quorum(node) and is_armed: has_fired := true
+safety small_never_fires: big or not has_fired
+check c: 2 nodes
+"""
+    assert find_dead_variables(list_models(text)[0]) == ()
 
 
 @needs_compiler
