@@ -14,6 +14,7 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD
 from oneleader.modelcheck.upgrades.timing import describe_timing
+from oneleader.spec.constants import describe_assumptions
 from oneleader.spec.identity import identity
 from oneleader.spec.upgrade import (
     SpecChange,
@@ -63,6 +64,7 @@ def _describe_rollout(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
     yield from (f"  {line}" for line in _describe_compatibility(upgrade.rolling.mixed.succession, old, new))
     model = upgrade.rolling.decisive.model
     yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
+    yield from _list_assumptions(upgrade)
     yield from describe_timing(upgrade.rolling.mixed.succession, old, new, checks_rollback=upgrade.back is not None)
     scenarios = [
         (f"rolling upgrade from {old} to {new}", upgrade.rolling),
@@ -97,8 +99,14 @@ def _describe_full_restart(upgrade: Upgrade, old: str, new: str) -> Iterator[str
     yield f"  {_describe_durable_state(succession)}"
     yield from (f"  {line}" for line in describe_constants(succession))
     yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
+    yield from _list_assumptions(upgrade)
     yield from describe_timing(upgrade.rolling.mixed.succession, old, new, checks_rollback=upgrade.back is not None)
     yield from (f"  {line}" for line in _describe_scenario("full-cluster restart", upgrade.rolling))
+
+
+def _list_assumptions(upgrade: Upgrade) -> Iterator[str]:
+    """Yield the `assume` declarations of both specs, because the answer covers only constants that satisfy all."""
+    yield from dict.fromkeys(f"  {line}" for spec in (upgrade.old, upgrade.new) for line in describe_assumptions(spec))
 
 
 def format_condition(needs: Sequence[Need]) -> str:
