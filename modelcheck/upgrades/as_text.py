@@ -13,6 +13,7 @@ from oneleader.modelcheck.search.verdict import Answer, collect_needs
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD
+from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
 from oneleader.modelcheck.upgrades.timing import describe_timing
 from oneleader.spec.constants import describe_assumptions
 from oneleader.spec.identity import identity
@@ -35,6 +36,8 @@ def report(upgrade: Upgrade, old: str, new: str) -> Iterator[str | Trace]:
         yield from _describe_full_restart(upgrade, old, new)
     else:
         yield from _describe_rollout(upgrade, old, new)
+    if upgrade.violated_scenario is None:
+        yield from (f"  warning: {text}" for text in warn_about_disjoint_quorums(upgrade.rolling.mixed))
     if upgrade.not_decided:
         yield f"  not checked during the upgrade: {_summarize_unchecked(upgrade)}"
 

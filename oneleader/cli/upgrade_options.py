@@ -22,6 +22,7 @@ from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.as_text import describe_constants, report
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, World
+from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
 from oneleader.modelcheck.upgrades.timing import describe_timing
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -75,10 +76,10 @@ def _require_safe_upgrade(
         print("oneleader: nothing was written: the upgrade check was interrupted", file=sys.stderr)
         raise Exit(EXIT_STATUS[result.answer])
     if result.rolling.answer is Answer.HOLDS and not result.is_restart_only:
-        _warn_of_needs(result.rolling)
+        _warn_of_limits(result.rolling)
         return VerifiedUpgrade((succession, True), result.answer is Answer.HOLDS)
     if stopped is not None and stopped.answer is Answer.HOLDS:
-        _warn_of_needs(stopped)
+        _warn_of_limits(stopped)
         return VerifiedUpgrade((succession, False), False)
     names = choose_display_names(str(request.upgrades), str(request.spec))
     with redirect_stdout(sys.stderr):
@@ -101,7 +102,8 @@ def _describe_failure(result: Upgrade, old: str, new: str) -> str:
     return f"{cluster} {outcome}"
 
 
-def _warn_of_needs(scenario: ScenarioResult) -> None:
+def _warn_of_limits(scenario: ScenarioResult) -> None:
+    print_warnings(warn_about_disjoint_quorums(scenario.mixed))
     if scenario.needs:
         condition = describe_needs(scenario.needs)
         print(f"oneleader: warning: in this upgrade, a leader can be elected {condition}", file=sys.stderr)

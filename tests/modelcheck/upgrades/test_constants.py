@@ -5,7 +5,8 @@ import pytest
 from oneleader.modelcheck.search.options import Choice, EngineKind, Options
 from oneleader.modelcheck.upgrades.as_text import report
 from oneleader.modelcheck.upgrades.check import check_upgrade
-from oneleader.modelcheck.upgrades.mixed_cluster import World
+from oneleader.modelcheck.upgrades.mixed_cluster import World, build_unchecked_cluster
+from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
 from tests.constants_support import parse
 
 SPEC = """protocol p
@@ -18,6 +19,10 @@ leader if leads with token 1
 check small: 1 node
 """
 MAJORITY = SPEC.format(rule="")
+WEIGHTED = SPEC.format(
+    rule="""define votes(s: set of node): size(s) + size({n in s if n.weight == 2})
+define quorum(s: set of node): 2 * votes(s) > votes(node)"""
+)
 
 
 def describe_upgrade(old, new, *, stop=False):
@@ -32,3 +37,19 @@ def test_answer_lists_the_assumptions_of_both_specs(stop):
     text = describe_upgrade(old, MAJORITY + "assume few: size(node) <= 3\n", stop=stop)
     assert "assume all_light:" in text
     assert "assume few:" in text
+
+
+@pytest.mark.parametrize("stop", [False, True])
+def test_answer_names_disjoint_quorums_of_a_larger_cluster(stop):
+    text = describe_upgrade(MAJORITY, WEIGHTED, stop=stop)
+    assert "5 nodes with weight 1, 1, 1, 2, 2, {node1, node2, node3}" in text
+    assert "{node4, node5}" in text
+
+
+@pytest.mark.parametrize(
+    "new",
+    [MAJORITY, WEIGHTED + "assume one_heavy: size({n in node if n.weight == 2}) == 1\n"],
+    ids=["same", "assumed"],
+)
+def test_intersecting_quorums_cause_no_warning(new):
+    assert not list(warn_about_disjoint_quorums(build_unchecked_cluster(parse(MAJORITY), parse(new))))

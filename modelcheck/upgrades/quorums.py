@@ -1,0 +1,66 @@
+"""Look for a cluster in which a quorum of the old spec and a quorum of the new one are disjoint.
+
+An upgrade is checked for a small cluster, but two definitions of `quorum` may first disagree in a larger one. For
+example, a majority meets every quorum of nodes with one or two votes each, unless there are five nodes or more.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import combinations
+
+from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.semantics.initial_states import enumerate_given_values, find_given_values, sample_given_values
+from oneleader.modelcheck.semantics.model import Model, Name
+from oneleader.modelcheck.semantics.properties import is_quorum, meets_definition, quorum_definitions
+from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.instance import Caps
+from oneleader.spec.own_quorum import QUORUM, find_local_quorum
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.types import kind_of
+
+SIZES = range(2, 8)
+MAX_ASSIGNMENTS = 40
+"""The number of assignments of the constants that are tried for each size, which keeps the search to seconds."""
+
+
+def warn_about_disjoint_quorums(cluster: MixedCluster) -> Iterator[str]:
+    """Yield a warning if a cluster is found in which the specs have disjoint quorums. Finding none proves nothing."""
+    old, new = cluster.succession.old, cluster.succession.new
+    if QUORUM not in cluster.renaming.called or find_local_quorum(old) or find_local_quorum(new):
+        return
+    old_quorum = cluster.protocol.definition(cluster.renaming.called[QUORUM])
+    kind = kind_of(old_quorum.parameters[0].type)
+    if kind not in dict(quorum_definitions(_make_model(new, kind, 1))):
+        return
+    for model in _iter_models(cluster.protocol, kind):
+        everyone = frozenset(range(model.size(kind)))
+        for some in (frozenset(group) for size in range(len(everyone) + 1) for group in combinations(everyone, size)):
+            if meets_definition(model, old_quorum, some) and is_quorum(model, kind, everyone - some):
+                first, second = (", ".join(str(Name(kind, n)) for n in sorted(s)) for s in (some, everyone - some))
+                yield (
+                    f"in a cluster of {describe_sizes(model)}, {{{first}}} is a quorum of the old spec and "
+                    f"{{{second}}} is one of the new spec, so fencing tokens may repeat or decrease; "
+                    "check the size of your cluster with --within"
+                )
+                return
+
+
+def _iter_models(protocol: Protocol, kind: str) -> Iterator[Model]:
+    for size in SIZES:
+        model = _make_model(protocol, kind, size)
+        places = ((owner.name, variable.name) for owner in protocol.kinds for variable in owner.variables)
+        try:
+            assignments = enumerate_given_values(protocol, model.sizes, Caps(dict.fromkeys(places, size), {}, 0))
+        except SpecError:  # There are too many assignments, or none.
+            exists = find_given_values(protocol, model.sizes) is not None
+            assignments = list(sample_given_values(protocol, model.sizes, MAX_ASSIGNMENTS)) if exists else []
+        yield from (replace(model, given=given) for given in assignments[:: 1 + len(assignments) // MAX_ASSIGNMENTS])
+
+
+def _make_model(protocol: Protocol, kind: str, size: int) -> Model:
+    """Return a model with `size` processes of the type `kind`, and one of each other type."""
+    sizes = tuple(size if other.name == kind else 1 for other in protocol.kinds)
+    return Model(protocol, sizes, Caps({}, {}, 0), protocol.network, (), 1)
