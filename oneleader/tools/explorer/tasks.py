@@ -201,7 +201,8 @@ def _search_for_goal(model: Model, options: Options, notify: ProgressCallback) -
                     else "such a state exists, but there is not enough memory to reconstruct the run",
                 )
             if outcome.status is Status.EXHAUSTED or (not stop and outcome.status is Status.VIOLATION):
-                return None, "there is no such state within these bounds"
+                constants = f" for {describe_sizes(model)}; other constants were not tried" if model.given else ""
+                return None, f"there is no such state within these bounds{constants}"
             if outcome.status is not Status.VIOLATION:
                 break
     return None, f"not found in the first {seen:,} states; the search did not finish"

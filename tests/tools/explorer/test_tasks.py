@@ -117,3 +117,9 @@ def test_failing_step_does_not_reach_goal() -> None:
     )
     there = run_task(Task(kind="find", settings=own, goal="exists a in node: a.n == 1"), lambda _: None)
     assert isinstance(there, SearchResult) and there.headline == "found: the shortest run has 1 step"
+
+
+def test_unreachable_goal_names_the_constants_that_were_tried() -> None:
+    own = Settings(name="p", text="protocol p\nprocess node:\n    given big: bool\ncheck c: 1 node\n")
+    found = run_task(Task(kind="find", settings=own, goal="exists a in node: a.big"), lambda _: None)
+    assert isinstance(found, SearchResult) and found.run is None and "big false" in found.headline
