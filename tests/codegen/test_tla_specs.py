@@ -64,6 +64,7 @@ def test_tlc_confirms_builtin_specs(path: Path) -> None:
     ],
     ids=["with faults", "add and remove"],
 )
+@pytest.mark.timeout(3600)  # Without a record, TLC needs several CPU minutes for 200,000 states.
 def test_production_members_holds_across_membership_changes(row: str, network: str, changes: set[str]) -> None:
     """The spec's quick check has millions of states, and two nodes that are both founders can never change members."""
     protocol, _ = check(Source(PRODUCTION_MEMBERS.name, PRODUCTION_MEMBERS.read_text("utf-8") + MEMBERSHIP_CHANGES))
