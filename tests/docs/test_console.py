@@ -23,7 +23,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.cli.status_line import LOGGED_STATUS
-from tests.docs.markdown import PAGES, Block, blocks, replaced
+from tests.docs.markdown import PAGES, Block, blocks, patched, replaced
 from tests.paths import ROOT
 
 HAS_SOLVER = importlib.util.find_spec("z3") is not None
@@ -149,14 +149,6 @@ def fits(output: str, shown: str) -> bool:
     parts = normal(shown).split(f"{ELISION}\n")
     pattern = r"(?:.*\n)*?".join(re.escape(part) for part in parts)
     return re.fullmatch(pattern, normal(output)) is not None
-
-
-def patched(text: str, block: Block) -> str:
-    """The text after a change: where the lines with a blank or a `-` stand, those with a blank or a `+` stand then."""
-    old = "".join(f"{line[1:]}\n" for line in block.text.splitlines() if not line.startswith("+"))
-    new = "".join(f"{line[1:]}\n" for line in block.text.splitlines() if not line.startswith("-"))
-    assert text.count(old) == 1, f"{block.name}: this change fits {text.count(old)} places of the file"
-    return text.replace(old, new)
 
 
 def test_output_matcher_ignores_ellipsis_and_measurements() -> None:

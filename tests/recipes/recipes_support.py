@@ -1,0 +1,33 @@
+"""Read the recipes from the guide, and apply them to `production`."""
+
+import functools
+import tomllib
+
+from oneleader import api
+from tests.docs.markdown import blocks, patched
+from tests.paths import ROOT
+
+BLOCKS = [block for block in blocks(ROOT / "docs/how-to/change-the-default-election.md") if block.option("recipe")]
+RECIPES = [block.option("recipe") for block in BLOCKS if block.language == "diff"]
+CONFLICTS = [{"weights", "zones"}, {"zones", "up_to_date"}, {"rejections", "up_to_date"}]
+"""The recipes that change the same line or message, and have to be merged by hand."""
+
+
+def edit_production(*recipes):
+    """Return the text of `production` with the changes of some recipes."""
+    return functools.reduce(patched, _select("diff", recipes), api.load("production").source.text)
+
+
+def read_settings(*recipes):
+    """Return what some recipes add to the configuration of a cluster of three."""
+    settings = {"actions": [], "given": {}}
+    for block in _select("toml", recipes):
+        added = tomllib.loads(block.text)
+        settings["actions"] += added.pop("actions", [])
+        settings["given"] |= added.pop("given", {})
+        assert not added
+    return settings
+
+
+def _select(language, recipes):
+    return [block for block in BLOCKS if block.language == language and block.option("recipe") in recipes]
