@@ -9,6 +9,7 @@ from typing import Any
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
 from oneleader.modelcheck.upgrades.shapes import collect_enum_values, collect_spellings, find_local_parts, find_shapes
 from oneleader.spec import syntax, unparse
+from oneleader.spec.constants import find_constant_quorum
 from oneleader.spec.flatten import APPEND, FIRST, LAST
 from oneleader.spec.format import format_declaration
 from oneleader.spec.immutable import immutable
@@ -83,6 +84,10 @@ def rename_apart(old: Protocol, new: Protocol, taken: frozenset[str], prefix: st
         if not clashes:
             break
         apart = _extend_renaming(apart, clashes, prefix)
+    if QUORUM in apart.called and find_constant_quorum(old) is not None:
+        # Only the definition that is called `quorum` may read the constants of other processes.
+        problem = f"a switch from a `quorum` that reads constants, as in {old.source.name}, to another one"
+        raise IncompatibleSpecsError((f"{problem} cannot be checked; if that is the rollback, pass --no-back",))
     new_shapes = find_shapes(after, new)
     # A local cannot have the name of a variable, and a variable or a value would hide a part of a local.
     hiding = apart.shapes.globals | new_shapes.globals | taken

@@ -39,9 +39,15 @@ from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.as_json import upgrade_to_json
 from oneleader.modelcheck.upgrades.as_text import report
 from oneleader.modelcheck.upgrades.check import check_upgrade
-from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, World, build_mixed_cluster
+from oneleader.modelcheck.upgrades.mixed_cluster import (
+    MixedCluster,
+    World,
+    build_mixed_cluster,
+    build_unchecked_cluster,
+)
 from oneleader.modelcheck.upgrades.proof import ProofAttempt, prove_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
+from oneleader.spec.constants import find_constant_quorum
 from oneleader.spec.overrides import parse_faults, parse_network
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import IncompatibleSpecsError, SpecChange, compare_for_upgrade, parse_initializers
@@ -72,6 +78,9 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
     options = choose_search_options(world, context, request.resume, request.seconds or 0.0)
     context = options.run
     change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=not request.stop))
+    if request.back and not request.stop and find_constant_quorum(new) is not None:
+        # The rollback would otherwise be refused only after the first search.
+        exit_if_incompatible(lambda: build_unchecked_cluster(new, old, world.begun))
     if obstacle := _find_obstacle(change):
         print_warnings([f"no package can be generated for this upgrade: {obstacle}"])
     with exit_on_error():

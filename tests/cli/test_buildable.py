@@ -6,8 +6,9 @@ import pytest
 
 from oneleader import api
 from oneleader.api.buildable import require_buildable
-from oneleader.cli import generate, unattended
+from oneleader.cli import generate, unattended, upgrade
 from oneleader.spec.renewal import find_other_timers
+from tests.recipes import recipes_support
 from tests.support.commands import run_cli
 
 HEARTBEAT = "    timer heartbeat: 60 ms\n"
@@ -101,3 +102,11 @@ def test_upgrade_says_that_generate_would_refuse(tmp_path):
     done = run_cli("generate", paths[1], "--upgrades", paths[0], "--out", str(tmp_path / "elector"))
     assert done.returncode == 2
     assert obstacle and obstacle in done.stderr
+
+
+def test_unsupported_rollback_is_refused_before_any_search(tmp_path, monkeypatch):
+    monkeypatch.delattr(upgrade, "check_upgrade")
+    (tmp_path / "weights.elect").write_text(recipes_support.edit_production("weights"))
+    done = run_cli("upgrade", "production", tmp_path / "weights.elect")
+    assert done.returncode == 2
+    assert "--no-back" in done.stderr
