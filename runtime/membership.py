@@ -163,6 +163,12 @@ class MembershipManager:
         numbers: frozenset[int] = getattr(self._replica.state, self._replica.process.founders or "")
         return tuple(Name(self._settings.me.kind, number) for number in sorted(numbers))
 
+    def count_nodes(self) -> int:
+        """Return how many nodes are or have been part of the cluster, as far as this node knows."""
+        kind = self._settings.me.kind
+        names = (*self._known, *self.members())
+        return len({*self._settings.founders, *self._everyone[kind], *(name.number for name in names)})
+
     async def add(
         self,
         name: str,
@@ -220,6 +226,13 @@ class MembershipManager:
         elif member not in self._settings.addresses:
             raise MembershipChangeError(f"the address of {member} is unknown: pass it as HOST:PORT")
         notify(_describe_plan(f"adding {member}", {*self.members(), member}))
+        confirmation = self._replica.process.confirmation
+        if (
+            confirmation is not None
+            and not confirmation.unmet
+            and (unmet := confirmation.find_unmet(self.count_nodes()))
+        ):
+            notify(f"one leader at a time is not guaranteed: counting former members, it is not proved that {unmet}")
         await self._request_change(member, stays=True, told=notify)
 
     async def remove(self, name: str, notify: Callable[[str], None] = lambda _: None) -> None:

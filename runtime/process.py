@@ -68,6 +68,20 @@ class Confirmation:
     """Like `is_quorum`, for quorums that depend on the state of the process that asks."""
     unmet: str = ""
     """The lease layer's obligation that was not proved for the spec, if there is one."""
+    term: str | None = None
+    """The variable that holds the term, if `message` can also refuse a leader with a lower token."""
+    largest_size: int | None = None
+    """The most nodes for which the lease layer's obligations were proved, or None for any number."""
+
+    def find_unmet(self, size: int) -> str:
+        """Return what is not proved for a cluster of `size` nodes, or an empty string."""
+        if self.unmet or self.largest_size is None or size <= self.largest_size:
+            return self.unmet
+        return f"the spec is safe for {size} nodes (the proof covers up to {self.largest_size})"
+
+    def read_lowest_token(self, state: object) -> int:
+        """Return the lowest token that a process in `state` acknowledges, rather than refuses, with `message`."""
+        return 0 if self.term is None else getattr(state, self.term)
 
     def holds(self, everyone: Everyone, some: frozenset[int], state: object) -> bool:
         """Return whether the processes in `some` are a quorum for a process in `state`."""
@@ -80,11 +94,18 @@ class Confirmation:
 class Rejoining:
     """The durable variables of a spec whose nodes can rejoin after a lost disk.
 
-    A node rejoins with the highest term that its peers report, and with a vote for itself, so that it abstains.
+    A node rejoins with the highest term that its peers report, and with a vote for itself, so that it abstains. Any
+    other durable variable keeps the value from its backup, or else the initial one.
     """
 
     term: str
     vote: str
+    largest_size: int | None = None
+    """The most nodes for which rejoining was proved, or None for any number."""
+
+    def covers(self, size: int) -> bool:
+        """Return whether the nodes of a cluster of this size may rejoin."""
+        return self.largest_size is None or size <= self.largest_size
 
 
 Accepted = tuple[type[bool] | range | frozenset[str] | str | None, ...]

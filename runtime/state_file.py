@@ -36,7 +36,8 @@ APPLICATION_ID_BYTES = slice(68, 72)
 def can_rejoin(settings: Settings, process: Process[Any, Any]) -> bool:
     """Return whether the node can rejoin its cluster after it has lost its state."""
     peer_kinds = {peer.kind for peer in settings.peers}
-    return process.rejoining is not None and not process.loses_disks and peer_kinds == {process.kind}
+    is_proved = process.rejoining is not None and process.rejoining.covers(settings.sizes[process.kind])
+    return is_proved and not process.loses_disks and peer_kinds == {process.kind}
 
 
 def open_state(settings: Settings, process: Process[Any, Any], path: Path, *, log_takeover: bool = True) -> Storage:

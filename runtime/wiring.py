@@ -84,8 +84,8 @@ class Wiring:
         self.mode: ExclusiveMode | None = None
         lease = None
         if settings.lease_terms is not None and process.confirmation is not None:
-            terms, setting, unmet = settings.lease_terms, settings.config.exclusive, process.confirmation.unmet
-            self.mode = ExclusiveMode(me, terms, setting, unmet, store, self._send_note)
+            terms, setting = settings.lease_terms, settings.config.exclusive
+            self.mode = ExclusiveMode(me, terms, setting, self._find_unmet, store, self._send_note)
             lease = LeaseWorld(
                 terms if self.mode.enabled else None,
                 self.ages,
@@ -109,7 +109,8 @@ class Wiring:
         )
         self.replica = Replica(tuned, me.number, everyone, world)
         self.rejoiner: Rejoiner | None = None
-        if process.rejoining is not None and isinstance(self.transport, TcpTransport):
+        is_covered = process.rejoining is not None and process.rejoining.covers(settings.sizes[me.kind])
+        if process.rejoining is not None and is_covered and isinstance(self.transport, TcpTransport):
             self.rejoiner = Rejoiner(
                 settings, process.rejoining, self.replica, self.transport, self.registry, self.ages, random
             )
@@ -195,6 +196,13 @@ class Wiring:
         self.node.announcer.leaders.handle_note(sender, text)
         if self.node.electorate is not None:
             self.node.electorate.handle_note(text)
+
+    def _find_unmet(self) -> str:
+        """Return what the proof of one leader at a time lacks for this cluster, counting its former members."""
+        assert self._process.confirmation is not None
+        electorate = self.node.electorate
+        size = self._settings.sizes[self._process.kind] if electorate is None else electorate.count_nodes()
+        return self._process.confirmation.find_unmet(size)
 
     def _is_trusted(self, peer: Name) -> bool:
         """Return whether `peer` may take part in the lease layer, which it may not if it has forgotten promises."""

@@ -260,13 +260,14 @@ class LeaseLayer:
 
     # The grantor
 
-    def send_with_grant(self, to: int, letter: int, payload: bytes) -> bool:
+    def send_with_grant(self, to: int, letter: int, payload: bytes, lowest_token: int = 0) -> bool:
         """Send the acknowledgement of a leader's message together with a grant.
 
-        Return False, and send nothing, if the message came without an ask or the grant has to wait.
+        Return False, and send nothing, if the message came without an ask or the grant has to wait. The reply to a
+        token below `lowest_token` is a refusal, and gets no grant either.
         """
         ask = self._asks.get(to)
-        if ask is None or ask.letter != letter:
+        if ask is None or ask.letter != letter or ask.token < lowest_token:
             return False
         self._grantor = machine.acknowledge(self._grantor, ask)
         if self._grantor.waiting is not ask or (answer := self._take_grant()) is None:

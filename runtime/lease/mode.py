@@ -58,8 +58,8 @@ def create_initial_fields() -> dict[str, bytes]:
 class ExclusiveMode:
     """One node's mode, and those of its peers.
 
-    `setting` is the value of `exclusive`, and `unmet` the obligation that the spec does not meet, if any. `tell` sends
-    a note to all peers. Methods that learn something may raise `StorageError`.
+    `setting` is the value of `exclusive`, and `find_unmet` returns what is not proved for the cluster at present, if
+    anything. `tell` sends a note to all peers. Methods that learn something may raise `StorageError`.
     """
 
     def __init__(
@@ -67,11 +67,11 @@ class ExclusiveMode:
         me: Name,
         terms: LeaseTerms,
         setting: bool | None,
-        unmet: str,
+        find_unmet: Callable[[], str],
         store: DurableStore,
         tell: Callable[[bytes], None],
     ) -> None:
-        self._me, self._terms, self._setting, self._unmet = me, terms, setting, unmet
+        self._me, self._terms, self._setting, self._find_unmet = me, terms, setting, find_unmet
         self._store, self._tell = store, tell
         fields = store.load()
         self._default: bool | None = STORED.decode(fields[ROW]) if ROW in fields else False
@@ -90,7 +90,7 @@ class ExclusiveMode:
 
     def log_startup(self) -> None:
         """Log the mode in which the node starts."""
-        if self.enabled and not self._unmet:
+        if self.enabled and not self._find_unmet():
             promise = self._terms.format_arithmetic()
             log.info("%s acts as the leader only with promises from a quorum, of %s", self._me, promise)
         else:
@@ -142,8 +142,8 @@ class ExclusiveMode:
         """Return why one leader at a time is not guaranteed, or None if it is."""
         if self._setting is False:
             return f"{self._me} has `exclusive = false`"
-        if self._unmet:
-            return f"it is not proved that {self._unmet}"
+        if unmet := self._find_unmet():
+            return f"it is not proved that {unmet}"
         if not self.enabled:
             return f"the cluster was started by a release without the lease layer; {HOW_TO_ENABLE}"
         for peer in peers:

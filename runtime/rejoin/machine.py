@@ -3,7 +3,7 @@
 A node that has lost its state takes a new *incarnation*, which is identified by its birth, and handles no election
 message. In round 1, it asks every other member for its term. A member that answers ignores the node's earlier
 incarnations from then on. That covers the old votes that are in flight, or that a candidate has counted. In round 2, it
-asks again, and waits for half of the cluster, among the members that are not rejoining themselves. That covers the
+asks again, and waits for a node of every quorum, among the members that are not rejoining themselves. That covers the
 terms that were won, even if the winner has lost its state too. The node then abstains in the highest term that it has
 heard of.
 
@@ -13,10 +13,13 @@ incarnation only if that has echoed a nonce which is newer than the last accepta
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 import msgspec
 from msgspec.structs import replace
+
+CompletesQuorum = Callable[[frozenset[int]], bool]
+"""Tests whether some peers and the rejoining node together are a quorum."""
 
 
 class Question(msgspec.Struct, frozen=True, array_like=True, tag="rejoin question"):
@@ -114,18 +117,18 @@ def receive(state: State, peer: int, reply: Answer, fresh_nonce: int) -> State:
     return replace(state, progress=progress)
 
 
-def finish(state: State) -> tuple[State, Progress | None]:
-    """End rejoining if round 2 is complete, and return its result. The node must abstain in the resulting term."""
+def finish(state: State, completes_quorum: CompletesQuorum | None = None) -> tuple[State, Progress | None]:
+    """End rejoining if round 2 is complete, and return its result. The node must abstain in the resulting term.
+
+    The answers include a node of every quorum exactly if the other nodes are not a quorum, because a superset of a
+    quorum is one too. By default, quorums are majorities.
+    """
     progress = state.progress
-    if progress is None or progress.round != 2 or len(progress.answered) < count_needed_answers(state):
+    if progress is None or progress.round != 2:
         return state, None
-    return replace(state, progress=None), progress
-
-
-def count_needed_answers(state: State) -> int:
-    """Return the number of answers that round 2 needs, which is the fewest that include a node of every majority."""
-    cluster_size = len(state.peers) + 1
-    return (cluster_size + 1) // 2
+    silent = frozenset(state.peers) - progress.answered
+    is_missing = 2 * (len(silent) + 1) > len(state.peers) + 1 if completes_quorum is None else completes_quorum(silent)
+    return (state, None) if is_missing else (replace(state, progress=None), progress)
 
 
 def _has_heard_everyone(state: State, progress: Progress) -> bool:

@@ -127,7 +127,8 @@ class Rejoiner:
     def _receive(self, sender: Name, reply: Answer) -> None:
         before = self._state
         self._adopt(machine.receive(before, sender.number, reply, self._draw_nonce()), sender)
-        self._state, result = machine.finish(self._state)
+        completes_quorum = None if self._replica.process.confirmation is None else self._completes_quorum
+        self._state, result = machine.finish(self._state, completes_quorum)
         if result is not None:
             self._finish(result)
         elif before.progress is not None and self._state.progress is not None:
@@ -135,6 +136,9 @@ class Rejoiner:
                 self.ask_peers()
             elif self._state.peers != before.peers:
                 self._ask(sender)
+
+    def _completes_quorum(self, peers: frozenset[int]) -> bool:
+        return self._replica.is_quorum(peers | {self._settings.me.number})
 
     def _adopt(self, state: machine.State, peer: Name) -> None:
         """Make `state` current, once the incarnation of `peer` that it accepts is on disk."""
@@ -192,10 +196,10 @@ class Rejoiner:
         if progress.round == 1:
             reason = f"{self._settings.me} is rejoining, and needs an answer from every member. {details}"
         else:
-            count = machine.count_needed_answers(self._state) - len(progress.answered)
             reason = (
-                f"{self._settings.me} is rejoining, and needs an answer from {count} more of the members that have "
-                f"kept their state. {details}. If too few have kept it, start over with the setting `tokens-above`"
+                f"{self._settings.me} is rejoining, and needs more answers from members that have kept their state, so "
+                f"that every quorum includes one. {details}. If too few have kept it, start over with the setting "
+                "`tokens-above`"
             )
         return RejoinStatus(progress.round, tuple(map(str, missing)), reason)
 

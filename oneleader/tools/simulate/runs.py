@@ -201,7 +201,10 @@ def _build_cluster(
 ) -> Cluster:
     sizes = {kind.name: size for kind, size in zip(protocol.kinds, world.sizes, strict=True)}
     deployed = (*processes.values(), *(() if changing is None else changing.old.values()))
-    is_guaranteed = not any(process.confirmation is not None and process.confirmation.unmet for process in deployed)
+    is_guaranteed = not any(
+        process.confirmation is not None and process.confirmation.find_unmet(sizes[process.kind])
+        for process in deployed
+    )
     return cluster_of(
         processes if changing is None else changing.old,
         sizes,
