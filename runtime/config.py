@@ -26,6 +26,7 @@ from oneleader.runtime.durations import (
     resolve_timers,
 )
 from oneleader.runtime.given import GivenValue, GivenValues, bind_given, check_assumptions, parse_given
+from oneleader.runtime.lease.size_limit import check_proved_size
 from oneleader.runtime.lease.terms import LeaseTerms, parse_lease_terms
 from oneleader.runtime.member_names import HostName, find_own_name, name_addresses, number_members, parse_name
 from oneleader.runtime.old_constants import split_old_constants
@@ -394,6 +395,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     check_assumptions(kinds[me.kind], settings.everyone)
     warnings += warn_about_sole_member(bind_given(kinds[me.kind], given, me), settings.everyone)
     lease_terms = _parse_lease_terms(config, kinds[me.kind], own_timers, kinds)
+    check_proved_size(kinds[me.kind], sizes[me.kind], exclusive=config.exclusive, tokens_above=config.tokens_above)
     return msgspec.structs.replace(
         settings, warnings=tuple(warnings), lease_terms=lease_terms, actions=actions, old_given=old_given
     )

@@ -592,7 +592,9 @@ class Replica:
         lease, confirmation = self.lease, self.process.confirmation
         if lease is not None and confirmation is not None and to.kind == self.process.kind and to.number != self.me:
             if name == confirmation.message and is_reply:
-                if lease.send_with_grant(to.number, letter.answers, payload):
+                if lease.send_with_grant(
+                    to.number, letter.answers, payload, confirmation.read_lowest_token(self.state)
+                ):
                     return
             elif is_leader and lease.send_with_ask(to.number, letter.number, payload):
                 return
