@@ -13,6 +13,7 @@ from oneleader.modelcheck.proof.certificate import legacy_v2
 from oneleader.modelcheck.proof.certificate.write import FORMAT, MANIFEST, VERSION, group_directory
 from oneleader.modelcheck.proof.encode.obligations import Uses
 from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.layers.basis import PLAIN, Basis
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.scope import (
@@ -30,6 +31,7 @@ from oneleader.spec.text_file import TextDecodeError, read_text
 
 FIELDS_ADDED = {"recovery": 3, "guarantees": 4, "counters": 4, "source_check": 5, "assume": 5}
 """The first version of the format that allows each field."""
+BASIS_ADDED = 5
 
 
 class InvalidCertificateError(Exception):
@@ -108,6 +110,7 @@ class _ClaimGroup(_Part, frozen=True):
 class ClaimedGuarantee(_Part, frozen=True):
     name: Guarantee
     largest_size: Natural | None
+    basis: Basis = PLAIN
 
 
 class _Counters(_Part, frozen=True):
@@ -225,6 +228,8 @@ def read_manifest(folder: Path) -> CertificateContents:
             raise InvalidCertificateError(
                 f"{path} has the field `{field}`, which version {manifest.version} does not allow"
             )
+    if manifest.version < BASIS_ADDED and any(claimed.basis != PLAIN for claimed in manifest.guarantees):
+        raise InvalidCertificateError(f"{path} has the field `basis`, which version {manifest.version} does not allow")
     if len({claimed.name for claimed in manifest.guarantees}) < len(manifest.guarantees):
         raise InvalidCertificateError(f"{path} lists a guarantee twice")
     parts: tuple[Manifest | _ClaimGroup, ...] = (manifest, *manifest.stated_without)

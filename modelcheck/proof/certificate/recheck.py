@@ -41,6 +41,7 @@ from oneleader.modelcheck.proof.certificate.write import (
 )
 from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
+from oneleader.modelcheck.proof.layers.spec_queries import changes_members
 from oneleader.modelcheck.proof.networks import covers_unlisted_partitions
 from oneleader.modelcheck.proof.rewrite_checks import check_rewrites
 from oneleader.modelcheck.proof.scope import format_size
@@ -215,7 +216,7 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     return CertificateVerdict(
         recovery=recovery,
         guarantees=tuple(GuaranteeResult(entry.name, "", entry.largest_size) for entry in claimed.manifest.guarantees),
-        trusted=(TRUSTS_MEMBERSHIP,) if _uses_membership_model(claimed) else (),
+        trusted=(TRUSTS_MEMBERSHIP,) if _uses_membership_model(claimed, specs.original) else (),
         is_for_other_spec=len(wrong) == 1 and specs.original is not None and not is_about(specs.original, spec),
         covers_partitions=specs.original is not None and _covers_partitions(claimed, specs.original),
         spec=specs.original,
@@ -248,10 +249,10 @@ def _verify_source_check(claimed: CertificateContents, original: Protocol, whole
         yield "the manifest's account of the source check is incorrect"
 
 
-def _uses_membership_model(claimed: CertificateContents) -> bool:
-    """Return whether a claim follows from that model. Only a guarantee for changing members has a largest size."""
+def _uses_membership_model(claimed: CertificateContents, original: Protocol | None) -> bool:
+    """Return whether a claim follows from that model."""
     has_theorem = any(MEMBERSHIP_THEOREM in group.told.invariant for group in claimed.groups)
-    return has_theorem or any(entry.largest_size is not None for entry in claimed.manifest.guarantees)
+    return has_theorem or (bool(claimed.manifest.guarantees) and original is not None and changes_members(original))
 
 
 def _check_counting_lemma(

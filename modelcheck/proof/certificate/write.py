@@ -35,6 +35,7 @@ from oneleader.modelcheck.proof.certificate.drup import write_dimacs, write_drup
 from oneleader.modelcheck.proof.certificate.refutations import refute
 from oneleader.modelcheck.proof.encode.obligations import Obligation, Uses
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.layers.basis import PLAIN
 from oneleader.modelcheck.proof.layers.claims import describe_claim, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, build_guarantee_obligations
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM, THEOREM_TEXT, build_theorem_files
@@ -241,8 +242,10 @@ def _build_files(proof: Proof, version: str, run: RunContext, contents: Certific
         **({"recovery": [asdict(recovery_proof) for recovery_proof in proof.recovery]} if proof.recovery else {}),
     }
     for result in (result for result in proof.guarantees if not result.unmet):
-        manifest.setdefault("guarantees", []).append({"name": result.guarantee.value, "largest_size": result.largest})
-        for script in build_guarantee_obligations(proof.original, result.guarantee):
+        basis = {} if result.basis == PLAIN else {"basis": asdict(result.basis)}
+        claimed = {"name": result.guarantee.value, "largest_size": result.largest, **basis}
+        manifest.setdefault("guarantees", []).append(claimed)
+        for script in build_guarantee_obligations(proof.original, result.guarantee, result.largest, result.basis):
             files[f"{GUARANTEES}{result.guarantee.value}/{script.name}.smt2"] = script.text.encode()
     for recovery_proof in proof.recovery:
         for name, text in write_queries(*instantiate(proof, recovery_proof.size), recovery_proof):
@@ -401,7 +404,7 @@ def render_report(manifest: dict[str, Any]) -> str:
     if recovery := manifest.get("recovery"):
         claims = describe_recovery([(recovery_proof["goal"], recovery_proof["size"]) for recovery_proof in recovery])
         lines += ["## Recovery", "", *(f"- {claim}" for claim in claims), "", f"In each case, {DISCLAIMER}.", ""]
-    guarantees = [Guarantee(claimed["name"]) for claimed in manifest.get("guarantees", ())]
+    guarantees = {Guarantee(claimed["name"]): claimed["largest_size"] for claimed in manifest.get("guarantees", ())}
     for claimed in manifest.get("guarantees", ()):
         guarantee = Guarantee(claimed["name"])
         claim = f"In a generated node, {describe_claim(guarantee, claimed['largest_size'])}. This assumes that:"

@@ -5,9 +5,10 @@ A certificate's `report.md` quotes the claims and the assumptions, so rewording 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
+from oneleader.modelcheck.proof.layers.spec_queries import changes_members
 from oneleader.spec.protocol import Protocol
 
 CLAIMS = {
@@ -37,11 +38,21 @@ def describe_claim(guarantee: Guarantee, largest: int | None) -> str:
     return f"{CLAIMS[guarantee]} ({'any number of' if largest is None else f'up to {largest}'} nodes)"
 
 
-def list_assumptions(guarantee: Guarantee, proved: Collection[Guarantee]) -> tuple[str, ...]:
-    """Return what one of the `proved` guarantees assumes. Only rejoining covers a lost disk."""
-    if guarantee is Guarantee.REJOIN or Guarantee.REJOIN in proved:
+def list_assumptions(guarantee: Guarantee, proved: Mapping[Guarantee, int | None]) -> tuple[str, ...]:
+    """Return what a guarantee assumes, given the largest size of each proved one. Only rejoining covers a lost disk."""
+    if guarantee is Guarantee.REJOIN:
         return ASSUMPTIONS[guarantee]
-    return *ASSUMPTIONS[guarantee], "no node runs again under its name after it loses its disk"
+    intact = "no node runs again under its name after it loses its disk"
+    if Guarantee.REJOIN not in proved:
+        return *ASSUMPTIONS[guarantee], intact
+    if proved[Guarantee.REJOIN] in (None, proved.get(guarantee)):
+        return ASSUMPTIONS[guarantee]
+    return *ASSUMPTIONS[guarantee], f"with more than {proved[Guarantee.REJOIN]} nodes, {intact}"
+
+
+def map_proved_sizes(results: Iterable[GuaranteeResult]) -> dict[Guarantee, int | None]:
+    """Return the largest size of each guarantee that is proved."""
+    return {result.guarantee: result.largest for result in results if not result.unmet}
 
 
 def describe_missing_node(guarantee: Guarantee, obstacle: str) -> str:
@@ -54,9 +65,11 @@ def describe_unmet(protocol: Protocol, results: Iterable[GuaranteeResult]) -> It
     if protocol.leader is None or protocol.leader.confirmed_by is None:
         return
     for result in results:
-        if result.guarantee is Guarantee.REJOIN and result.largest is not None:
+        if result.guarantee is Guarantee.REJOIN and changes_members(protocol):
             continue  # Changing members replace a node instead of letting it rejoin.
         if result.obstacle:
             yield describe_missing_node(result.guarantee, result.obstacle)
         elif result.unmet:
-            yield f"{CONSEQUENCES[result.guarantee]}, because it is not proved that {result.unmet}"
+            place = f"line {result.line}: " if result.line else ""
+            remedy = f". To restore the guarantee, {result.remedy}" if result.remedy else ""
+            yield f"{place}{CONSEQUENCES[result.guarantee]}, because it is not proved that {result.unmet}{remedy}"

@@ -2,48 +2,48 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from enum import Enum
-from functools import lru_cache
+from functools import lru_cache, partial
 
-from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.counted_quorums import build_intersection_obligation, build_majority_obligation
 from oneleader.modelcheck.proof.encode.member_majorities import NEAR_LEMMA
-from oneleader.modelcheck.proof.encode.obligations import Goal, Obligation, ObligationFile, render_obligation
-from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view, process_sort
-from oneleader.modelcheck.proof.encode.steps import encode_steps
-from oneleader.modelcheck.proof.encode.units import Unit, actor_term
-from oneleader.modelcheck.proof.encode.values import Members, at_most_one
+from oneleader.modelcheck.proof.encode.obligations import ObligationFile
+from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.layers.basis import (
+    PLAIN,
+    Basis,
+    find_roles,
+    list_lease_guesses,
+    list_rejoin_guesses,
+    list_terms,
+)
+from oneleader.modelcheck.proof.layers.gaps import Gap, Query, UnmetError
 from oneleader.modelcheck.proof.layers.lease import Lease, LeaseTiming
-from oneleader.modelcheck.proof.layers.membership_obligations import MembershipStep, is_stamped_consistently
-from oneleader.modelcheck.proof.layers.membership_roles import MembershipRoles, find_membership_roles
+from oneleader.modelcheck.proof.layers.lost_variables import build_loss_queries, list_lemmas, list_lost_variables
 from oneleader.modelcheck.proof.layers.model import Model, build_model_obligations, make_lemma
 from oneleader.modelcheck.proof.layers.reconfiguration import Reconfiguration
 from oneleader.modelcheck.proof.layers.rejoin import Rejoin
-from oneleader.modelcheck.proof.layers.roles import UnmetError, find_election_roles
-from oneleader.modelcheck.proof.layers.spec_obligations import (
-    Obligations,
-    require_election,
-    require_token_order,
+from oneleader.modelcheck.proof.layers.roles import list_stored
+from oneleader.modelcheck.proof.layers.search import (
+    MAX_FIXED_SIZE,
+    SECONDS,
+    Attempt,
+    Search,
+    describe_unsupported,
+    iter_gaps,
+    list_fixed_sizes,
 )
-from oneleader.modelcheck.proof.layers.spec_step import NodeState, SpecStep
-from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
-from oneleader.modelcheck.proof.solvers import UNSAT, SolverResponse, open_z3_pool, z3_answers
-from oneleader.modelcheck.semantics.model import StepKind
+from oneleader.modelcheck.proof.layers.spec_queries import (
+    build_lease_queries,
+    build_rejoin_queries,
+    changes_members,
+)
+from oneleader.modelcheck.proof.solvers import Z3Pool, open_z3_pool
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
-from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.protocol import Expression, Fault, FaultKind, Protocol, Read
-
-MAX_CHANGING_SIZE = 5
-"""The most nodes, members or not, for which the steps of a spec with changing members are checked."""
-SAMPLE_SIZE = 3
-"""The size at which to look for a counterexample. For any number of nodes, a false obligation only times out."""
-QUICK_SECONDS, SECONDS = 0.5, 60.0
-"""The time limits of a first attempt and of the final one. A query that holds takes milliseconds."""
+from oneleader.spec.protocol import FaultKind, Protocol
 
 DRIFT_LEMMA = """; clocks whose rates are within 1 +- drift differ by at most the ratio of the lease model
 (set-logic ALL)
@@ -55,6 +55,8 @@ DRIFT_LEMMA = """; clocks whose rates are within 1 +- drift differ by at most th
 (check-sat)
 """
 
+Builder = Callable[[Protocol, Basis, int | None], Iterable[Query]]
+
 
 class Guarantee(Enum):
     """A guarantee of the runtime. The values appear in certificates and in JSON."""
@@ -63,18 +65,32 @@ class Guarantee(Enum):
     REJOIN = "rejoin"
 
 
+BUILDERS: dict[Guarantee, tuple[Builder, ...]] = {
+    Guarantee.EXCLUSIVE: (build_lease_queries,),
+    Guarantee.REJOIN: (build_rejoin_queries, build_loss_queries),
+}
+
+
 @immutable
 class GuaranteeResult:
     """Whether a guarantee is proved for a spec.
 
-    `unmet` is the first obligation that was not proved, or empty. `largest` is the largest number of nodes that the
-    proof covers, or None for any number. `obstacle` says why no node can be generated, if that is what is unmet.
+    Attributes:
+        unmet: The first obligation that was not proved, or an empty string.
+        largest: The largest number of nodes that the proof covers, or None for any number.
+        obstacle: Why no node can be generated, if that is what is unmet.
+        line: The line of the spec that causes the obligation to be unmet, or 0.
+        remedy: The smallest change to the spec that meets the obligation.
+        basis: What the proof relies on.
     """
 
     guarantee: Guarantee
     unmet: str
     largest: int | None
     obstacle: str = ""
+    line: int = 0
+    remedy: str = ""
+    basis: Basis = PLAIN
 
 
 def list_guarantees(protocol: Protocol) -> tuple[Guarantee, ...]:
@@ -84,72 +100,159 @@ def list_guarantees(protocol: Protocol) -> tuple[Guarantee, ...]:
     return (Guarantee.REJOIN,) if protocol.leader.confirmed_by is None else tuple(Guarantee)
 
 
-def find_largest_size(protocol: Protocol) -> int | None:
-    """Return the largest number of nodes that the guarantees cover for a spec, or None for any number."""
-    return MAX_CHANGING_SIZE if _changes_members(protocol) else None
-
-
 def prove_guarantees(protocol: Protocol, *, with_models: bool = True) -> tuple[GuaranteeResult, ...]:
     """Check a spec's obligations for each guarantee. Unless `with_models` is false, also prove the models.
 
     Raises:
         MissingSolverError: Z3 is not installed.
     """
-    results = []
-    for guarantee in list_guarantees(protocol):
-        unmet = _check_spec(protocol, guarantee)
-        if with_models and not unmet:
-            unmet = _find_unproved(list(_build_general_obligations(protocol, guarantee)), lambda: ())
-        results.append(GuaranteeResult(guarantee, unmet, find_largest_size(protocol)))
-    return tuple(results)
+    results = _check_spec(protocol, protocol.source)
+    return tuple(_prove_models(protocol, result) if with_models and not result.unmet else result for result in results)
 
 
-def build_guarantee_obligations(protocol: Protocol, guarantee: Guarantee) -> tuple[ObligationFile, ...]:
-    """Return every obligation of a guarantee. Raises UnmetError if the spec does not even have the required form."""
+def build_guarantee_obligations(
+    protocol: Protocol, guarantee: Guarantee, largest: int | None = None, basis: Basis = PLAIN
+) -> tuple[ObligationFile, ...]:
+    """Return every obligation of a guarantee for up to `largest` nodes, or for any number.
+
+    Raises:
+        UnmetError: The spec does not even have the required form, or no proof has this size and basis.
+    """
     if guarantee not in list_guarantees(protocol):
         raise UnmetError("the `leader` declaration has `confirmed by`")
-    return (*_build_general_obligations(protocol, guarantee), *_build_spec_obligations(protocol, guarantee))
+    _require_form(protocol, guarantee)
+    if largest != MAX_FIXED_SIZE and (largest is not None or changes_members(protocol)):
+        raise UnmetError("the proof covers the claimed number of nodes")
+    if changes_members(protocol) and basis != PLAIN:
+        raise UnmetError("the proof for changing members relies on nothing else")
+    sizes = (None,) if largest is None else list_fixed_sizes(protocol)
+    try:
+        queries = list(_build(protocol, BUILDERS[guarantee], basis, sizes))
+    except UnprovableError as problem:
+        raise UnmetError(describe_unsupported(problem).text) from None
+    return (*_build_general_obligations(protocol, guarantee), *(query.file for query in queries))
 
 
-def _changes_members(protocol: Protocol) -> bool:
-    return find_local_quorum(protocol) is not None or any(True for _ in find_founder_variables(protocol))
+def is_compatible(lease: Basis, rejoin: Basis) -> bool:
+    """Return whether the proof of one leader at a time still holds if nodes rejoin.
+
+    The lease model assumes that a node keeps its `rank` when it loses its disk. Rejoining must therefore restore the
+    very term that orders the node's grants, and the invariant must hold afterwards.
+    """
+    return lease.term == rejoin.term and not lease.needs_disk
 
 
 # Solving -------------------------------------------------------------------------------------------------------------
 
 
-@lru_cache(maxsize=8)  # `report` both generates and proves.
-def _check_spec(protocol: Protocol, guarantee: Guarantee) -> str:
-    try:
-        files = _build_spec_obligations(protocol, guarantee)
-        return _find_unproved(files, lambda: _build_spec_obligations(protocol, guarantee, (SAMPLE_SIZE,)))
-    except UnmetError as problem:
-        return str(problem)
-
-
-def _find_unproved(files: Sequence[ObligationFile], build_samples: Callable[[], Sequence[ObligationFile]]) -> str:
-    """Return the first goal that is not proved, or an empty string. The speed of the machine does not affect it."""
+@lru_cache(maxsize=8)  # `report` both generates and proves. Equal specs may differ in their lines.
+def _check_spec(protocol: Protocol, _source: object) -> tuple[GuaranteeResult, ...]:
+    guarantees = list_guarantees(protocol)
+    if not guarantees:
+        return ()
     with open_z3_pool() as pool:
+        attempts = {Guarantee.REJOIN: _try(protocol, Guarantee.REJOIN, partial(_prove_rejoin, pool, protocol))}
+        if Guarantee.EXCLUSIVE in guarantees:
+            attempts[Guarantee.EXCLUSIVE], attempts[Guarantee.REJOIN] = _prove_lease_beside(
+                pool, protocol, attempts[Guarantee.REJOIN]
+            )
+    return tuple(_summarize(protocol, guarantee, attempts[guarantee]) for guarantee in guarantees)
 
-        def submit(file: ObligationFile, seconds: float) -> Future[list[SolverResponse]]:
-            return pool.executor.submit(z3_answers, file.text, seconds, True)
 
-        def list_failures(file: ObligationFile, future: Future[list[SolverResponse]]) -> list[str]:
-            answers = [answer for answer, _ in pool.run.wait(future)]
-            answers += ["no answer"] * (len(file.goals) - len(answers))
-            return [goal for goal, answer in zip(file.goals, answers, strict=True) if answer != UNSAT]
+def _try(protocol: Protocol, guarantee: Guarantee, prove: Callable[[], Attempt]) -> Attempt:
+    try:
+        _require_form(protocol, guarantee)
+        return prove()
+    except UnmetError as problem:
+        return Attempt(PLAIN, (problem.gap,))
 
-        futures = [submit(file, QUICK_SECONDS) for file in files]
-        first = next((index for index, file in enumerate(files) if list_failures(file, futures[index])), None)
-        for future in futures:
-            future.cancel()
-        for file in () if first is None else (*build_samples(), *files[first:]):
-            for goal in list_failures(file, submit(file, SECONDS)):
-                return goal
-    return ""
+
+def _summarize(protocol: Protocol, guarantee: Guarantee, attempt: Attempt) -> GuaranteeResult:
+    assert protocol.leader is not None
+    largest = MAX_FIXED_SIZE if changes_members(protocol) else attempt.largest
+    if not attempt.gaps:
+        return GuaranteeResult(guarantee, "", largest, basis=attempt.basis)
+    gap = attempt.gaps[0]
+    remedy = gap.remedy or f"follow the spec `{'production_members' if changes_members(protocol) else 'production'}`"
+    return GuaranteeResult(guarantee, gap.text, largest, line=gap.line or protocol.leader.span.line, remedy=remedy)
+
+
+def _prove_rejoin(pool: Z3Pool, protocol: Protocol) -> Attempt:
+    def search(*builders: Builder) -> Search:
+        return Search(pool, partial(_build, protocol, builders), list_fixed_sizes(protocol))
+
+    whole = search(*BUILDERS[Guarantee.REJOIN])
+    guesses = list(list_rejoin_guesses(protocol))
+    if not list_lost_variables(protocol, find_roles(protocol, guesses[0])):
+        return whole.prove(guesses)
+    attempt = search(build_rejoin_queries).choose(guesses)
+    if not attempt.gaps:
+        lemmas = tuple(list_lemmas(protocol, attempt.basis))
+        attempt = search(build_loss_queries).choose([replace(attempt.basis, lemmas=lemmas)])
+    return attempt if attempt.gaps else whole.generalize(attempt.basis)
+
+
+def _prove_lease_beside(pool: Z3Pool, protocol: Protocol, rejoin: Attempt) -> tuple[Attempt, Attempt]:
+    """Return the attempts for both guarantees. If only one of them can hold, it is one leader at a time."""
+    search = Search(pool, partial(_build, protocol, BUILDERS[Guarantee.EXCLUSIVE]), list_fixed_sizes(protocol))
+
+    def prove(terms: Sequence[str], *, needs_disk: bool = False) -> Attempt:
+        if changes_members(protocol):
+            return search.prune(PLAIN, search.sizes)
+        return search.prove(list(list_lease_guesses(protocol, terms, needs_disk=needs_disk)))
+
+    def try_with(terms: Sequence[str], *, needs_disk: bool = False) -> Attempt:
+        return _try(protocol, Guarantee.EXCLUSIVE, partial(prove, terms, needs_disk=needs_disk))
+
+    terms = list_terms(protocol) if rejoin.gaps else [rejoin.basis.term]
+    first = try_with(terms)
+    if not first.gaps or changes_members(protocol):
+        return first, rejoin
+    others = [term for term in list_terms(protocol) if term not in terms]
+    types = [variable.type for variable in list_stored(protocol)]
+    has_stored_copy = len(set(types)) < len(types)
+    for terms, needs_disk in ((others, False), (list_terms(protocol) if has_stored_copy else [], True)):
+        if terms and not (lease := try_with(terms, needs_disk=needs_disk)).gaps:
+            return lease, rejoin if rejoin.gaps else first
+    return first, rejoin
+
+
+def _prove_models(protocol: Protocol, result: GuaranteeResult) -> GuaranteeResult:
+    files = _build_general_obligations(protocol, result.guarantee)
+    with open_z3_pool() as pool:
+        gap = next(iter_gaps(pool, [Query(file, tuple(map(Gap, file.goals))) for file in files], SECONDS), None)
+    return result if gap is None else replace(result, unmet=gap.text)
 
 
 # Obligations ---------------------------------------------------------------------------------------------------------
+
+
+def _require_form(protocol: Protocol, guarantee: Guarantee) -> None:
+    """Raise UnmetError if the runtime does not run a guarantee's protocol for a spec like this one."""
+    assert protocol.leader is not None
+    if StateLoss.DISK in find_state_losses(protocol.faults, protocol.leader.kind):
+        # The runtime leaves that fault to the spec: the node neither rejoins nor waits out the promises that it forgot.
+        line = next(fault.span.line for fault in protocol.faults if fault.kind is FaultKind.DISK_LOSS)
+        raise UnmetError(
+            "nodes notice a lost disk, which they do not if `disk loss` is a fault of the spec",
+            "remove `disk loss` from `faults` to let the runtime handle it",
+            line,
+        )
+    if guarantee is Guarantee.REJOIN and changes_members(protocol):
+        line = next((variable.span.line for variable in find_founder_variables(protocol)), 0)
+        raise UnmetError(
+            "the members are fixed",
+            "use fixed members",
+            line,
+        )
+
+
+def _build(
+    protocol: Protocol, builders: Sequence[Builder], basis: Basis, sizes: Sequence[int | None]
+) -> Iterator[Query]:
+    for size in sizes:
+        for builder in builders:
+            yield from builder(protocol, basis, size)
 
 
 def _build_general_obligations(protocol: Protocol, guarantee: Guarantee) -> Iterator[ObligationFile]:
@@ -158,126 +261,8 @@ def _build_general_obligations(protocol: Protocol, guarantee: Guarantee) -> Iter
     if guarantee is Guarantee.EXCLUSIVE:
         yield make_lemma("drift", DRIFT_LEMMA)
         models = (Lease(),)
-        if _changes_members(protocol):
+        if changes_members(protocol):
             yield make_lemma("near-majorities", NEAR_LEMMA)
             models = LeaseTiming(), Reconfiguration()
     for model in models:
         yield from build_model_obligations(model)
-
-
-def _build_spec_obligations(
-    protocol: Protocol, guarantee: Guarantee, sizes: Sequence[int | None] = ()
-) -> list[ObligationFile]:
-    """Return the obligations on a spec, by default for all the sizes that a guarantee covers. Raises UnmetError."""
-    assert protocol.leader is not None
-    if StateLoss.DISK in find_state_losses(protocol.faults, protocol.leader.kind):
-        # The runtime leaves that fault to the spec: the node neither rejoins nor waits out the promises that it forgot.
-        raise UnmetError("nodes notice a lost disk; remove `disk loss` from `faults` to let the runtime handle it")
-    largest = find_largest_size(protocol)
-    files: list[ObligationFile] = []
-    try:
-        for size in sizes or ((None,) if largest is None else range(1, largest + 1)):
-            # The runtime restarts nodes and loses messages, whatever the spec assumes.
-            setting = Setting(protocol, (size,) * len(protocol.kinds), WEAKEST_NETWORK, (Fault(FaultKind.RESTART),))
-            files += _build_size_obligations(setting, guarantee, f"spec-{size or 'any'}")
-    except UnprovableError as problem:
-        raise UnmetError(f"the spec avoids {problem.reason}, which this proof does not support") from None
-    return files
-
-
-def _build_size_obligations(setting: Setting, guarantee: Guarantee, prefix: str) -> Iterator[ObligationFile]:
-    protocol = setting.protocol
-    assert protocol.leader is not None
-    kind = protocol.leader.kind
-    election = membership = None
-    if guarantee is Guarantee.REJOIN:
-        election = find_election_roles(protocol)
-        durable = {item.name for item in protocol.kind(kind).variables if item.durable and not item.given}
-        if _changes_members(protocol) or durable != {election.term, election.vote}:
-            raise UnmetError("the members are fixed, and only the term and the vote are durable")
-    elif _changes_members(protocol):
-        membership = _find_leased_membership(protocol)
-        election = membership.election
-
-    def require(step: SpecStep) -> Obligations:
-        if guarantee is Guarantee.EXCLUSIVE:
-            yield from require_token_order(step)
-        if membership is not None:
-            yield from MembershipStep(step, membership).require_lease()
-            yield from MembershipStep(step, membership).require_change()
-        elif election is not None and election.vote is not None:
-            yield from require_election(
-                step, election, (step.before.nodes(election.vote), step.after.nodes(election.vote))
-            )
-
-    cache: dict[object, str] = {}
-
-    def render(obligation: Obligation) -> ObligationFile:
-        text = render_obligation(setting, obligation, {}, cache)
-        return ObligationFile(obligation.name, obligation.title, text, tuple(goal.text for goal in obligation.goals))
-
-    if membership is not None:
-        yield render(_require_own_majority(setting, membership.members, prefix))
-    elif setting.any_number:
-        yield from _build_quorum_obligations(setting, guarantee, prefix)
-    for index, unit in enumerate(encode_steps(setting, base_view(setting)), 1):
-        if unit.actor != kind:
-            continue
-        step = SpecStep(setting, unit, None if membership is None else membership.members)
-        required = (Goal("requirement", f"{text} ({_locate(unit)})", formula) for text, formula in require(step))
-        hypotheses = []
-        if election is not None and election.vote is not None:
-            vote = Members(kind, step.before.nodes(election.vote))
-            hypotheses.append(Goal("type", "the vote is one node or none", at_most_one(setting, vote)))
-        if membership is not None:
-            hypotheses.append(
-                Goal("stamp", "the stamp fits the term", is_stamped_consistently(step.before, membership))
-            )
-        if goals := tuple(goal for goal in required if goal.formula is not logic.TRUE):
-            title = f"the spec meets the requirements in: {unit.name}"
-            yield render(Obligation(f"{prefix}-step-{index:02}", title, tuple(hypotheses), unit, goals))
-
-
-def _locate(unit: Unit) -> str:
-    if unit.handler is None or unit.step is StepKind.RESTART:
-        return f"when {unit.name}"
-    return f"in the handler on line {unit.handler.span.line}"
-
-
-def _build_quorum_obligations(setting: Setting, guarantee: Guarantee, prefix: str) -> Iterator[ObligationFile]:
-    """Yield what the encoding assumes about quorums, and what the guarantee needs of the leader's."""
-    assert setting.protocol.leader is not None
-    kind = setting.protocol.leader.kind
-    systems = [system for system in setting.quorum_systems.values() if system.is_built_in and system.kind == kind]
-    if not systems:
-        raise UnmetError(f"the spec uses a `quorum` of {kind}s")
-    obligations = [build_intersection_obligation(setting, systems[0], systems[0]), *build_quorum_obligations(setting)]
-    if guarantee is Guarantee.REJOIN:
-        obligations.append(build_majority_obligation(setting, systems[0]))
-    for name, title, script in dict.fromkeys(obligations):
-        yield ObligationFile(f"{prefix}-{name}", title, script, (title,))
-
-
-def _find_leased_membership(protocol: Protocol) -> MembershipRoles:
-    """Return the roles of a spec whose members the runtime can read. Raises UnmetError."""
-    roles = find_membership_roles(protocol)
-    founders = [variable.name for variable in find_founder_variables(protocol)]
-    durable = [variable for variable in protocol.kinds[0].variables if variable.durable and variable.given is None]
-    zeros = {variable.name for variable in durable if variable.initial == 0}
-    has_members = isinstance(roles.members, Read) and [roles.members.variable] == founders
-    if not has_members or not zeros >= {roles.election.term, roles.config_term, roles.version}:
-        raise UnmetError("the members start as `founders`, and their term and version as 0")
-    return roles
-
-
-def _require_own_majority(setting: Setting, members: Expression, prefix: str) -> Obligation:
-    kind, view = setting.protocol.kinds[0].name, base_view(setting)
-
-    def is_chosen(node: logic.Term) -> logic.Term:
-        return logic.apply("chosen", logic.BOOL, node)
-
-    is_quorum, is_majority = (NodeState(setting, view, kind, members=of).is_quorum(is_chosen) for of in (None, members))
-    title = "every quorum is a majority of the node's members"
-    goal = Goal("requirement", title, logic.implication(is_quorum, is_majority))
-    functions = (("chosen", (process_sort(kind),), logic.BOOL), (actor_term(kind).name, (), process_sort(kind)))
-    return Obligation(f"{prefix}-majority", title, (), None, (goal,), functions)

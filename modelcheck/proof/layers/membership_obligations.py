@@ -1,6 +1,6 @@
 """State what the models of membership change assume about each step of a spec.
 
-Each obligation is keyed by the clause that users see if it fails.
+Each obligation has the clause that users see if it fails.
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.values import as_members, as_term
 from oneleader.modelcheck.proof.layers.membership_roles import MembershipRoles, StampedMessage
-from oneleader.modelcheck.proof.layers.spec_obligations import Obligations, has_flags, require_election
+from oneleader.modelcheck.proof.layers.spec_obligations import Obligations, Requirement, has_flags, require_election
 from oneleader.modelcheck.proof.layers.spec_step import (
     Arguments,
     Contains,
@@ -41,12 +41,14 @@ class MembershipStep:
         step, roles = self._step, self._roles
         votes = self._list_votes()
         yield from require_election(step, roles.election, votes)
-        yield "no configuration has a later term than its node", logic.at_most(self._new[0], step.after.token)
-        yield (
+        yield Requirement(
+            "no configuration has a later term than its node", logic.at_most(self._new[0], step.after.token)
+        )
+        yield Requirement(
             "members come from a heartbeat, or from a leader that changes one node after a quorum replied",
             disjoin(self._is_unchanged, conjoin(logic.negation(self._is_candidate), self._has_cause())),
         )
-        yield (
+        yield Requirement(
             f"`{roles.heartbeat.name}` carries its sender's configuration",
             step.sends_only(roles.heartbeat.name, lambda _, arguments: self._carries_configuration(arguments)),
         )
@@ -67,18 +69,20 @@ class MembershipStep:
 
             return step.sends_only(message.name, carries)
 
-        yield "a leader's configuration has its term", is_stamped_consistently(step.after, roles)
-        yield (
+        yield Requirement("a leader's configuration has its term", is_stamped_consistently(step.after, roles))
+        yield Requirement(
             "a configuration comes from the current term's leader, or from an input that changes the members",
             disjoin(self._is_unchanged, wins, changes, conjoin(self._adopts(), logic.equal(new[0], step.after.token))),
         )
-        yield (
+        yield Requirement(
             f"only a leader sends `{roles.heartbeat.name}`",
             conjoin(
                 step.sends_only(roles.heartbeat.name, lambda *_: step.after.is_leader), is_own_stamp(roles.heartbeat)
             ),
         )
-        yield f"`{roles.acknowledgement.name}` names its sender's latest version", is_own_stamp(roles.acknowledgement)
+        yield Requirement(
+            f"`{roles.acknowledgement.name}` names its sender's latest version", is_own_stamp(roles.acknowledgement)
+        )
 
     def _has_cause(self) -> logic.Term:
         """Return whether the node adopts a configuration, or restamps or changes its own as a leader."""
@@ -137,14 +141,14 @@ class MembershipStep:
 
         continues = conjoin(self._stays_leader, self._is_unchanged)
         holders = unite(step.is_me, has_acknowledged)
-        yield f"`{message.name}` names its sender's configuration", step.sends_only(message.name, is_true)
-        yield (
+        yield Requirement(f"`{message.name}` names its sender's configuration", step.sends_only(message.name, is_true))
+        yield Requirement(
             "a leader counts only the acknowledgements of its current configuration",
             logic.implication(after.is_leader, step.is_subset(after.nodes(roles.holders), holders)),
         )
         if roles.is_committed is not None:
             is_justified = disjoin(conjoin(continues, before.has_role(roles.is_committed)), after.is_quorum(holders))
-            yield (
+            yield Requirement(
                 "a leader allows the next change only after a quorum has acknowledged its configuration",
                 logic.implication(conjoin(after.is_leader, after.has_role(roles.is_committed)), is_justified),
             )
@@ -187,8 +191,12 @@ class MembershipStep:
         def may_vote_for(node: logic.Term) -> logic.Term:
             return disjoin(step.is_me(node), conjoin(self._keeps_term, old_vote(node)), self._grants_request(node))
 
-        yield f"`{request.name}` names a candidate's configuration", step.sends_only(request.name, is_own_request)
-        yield "no node votes for an older configuration than its own", step.is_subset(new_vote, may_vote_for)
+        yield Requirement(
+            f"`{request.name}` names a candidate's configuration", step.sends_only(request.name, is_own_request)
+        )
+        yield Requirement(
+            "no node votes for an older configuration than its own", step.is_subset(new_vote, may_vote_for)
+        )
 
 
 def require_founding(first: NodeState, second: NodeState, roles: MembershipRoles) -> Obligations:
@@ -196,7 +204,7 @@ def require_founding(first: NodeState, second: NodeState, roles: MembershipRoles
     setting, election = first.setting, roles.election
     members, others = first.evaluate(roles.members), second.evaluate(roles.members)
     stamp = read_stamp(first, roles)
-    yield (
+    yield Requirement(
         "all nodes start with the same configuration",
         conjoin(
             _is_same(stamp, read_stamp(second, roles)),
@@ -207,7 +215,9 @@ def require_founding(first: NodeState, second: NodeState, roles: MembershipRoles
     has_vote = logic.FALSE if election.vote is None else first.nodes(election.vote)(second.me)
     names = election.ballot, roles.request.name, roles.heartbeat.name, roles.acknowledgement.name
     is_active = disjoin(first.is_leader, first.has_role(election.is_candidate), has_vote, *map(first.has_sent, names))
-    yield "every node starts as a follower that has neither voted nor sent a message", logic.negation(is_active)
+    yield Requirement(
+        "every node starts as a follower that has neither voted nor sent a message", logic.negation(is_active)
+    )
 
 
 def read_stamp(state: NodeState, roles: MembershipRoles) -> Stamp:

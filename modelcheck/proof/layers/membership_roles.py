@@ -10,10 +10,10 @@ from dataclasses import replace
 from typing import TypeVar
 
 from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects
+from oneleader.modelcheck.proof.layers.gaps import UnmetError
 from oneleader.modelcheck.proof.layers.roles import (
     ElectionRoles,
     Flags,
-    UnmetError,
     expand_call,
     find_token_variable,
     list_positions_sent,

@@ -17,11 +17,11 @@ from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, Goal, 
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view, process_sort
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import Unit, actor_term
+from oneleader.modelcheck.proof.layers.gaps import UnmetError
 from oneleader.modelcheck.proof.layers.membership import MembershipChange
 from oneleader.modelcheck.proof.layers.membership_obligations import MembershipStep, require_founding
 from oneleader.modelcheck.proof.layers.membership_roles import MembershipRoles, find_membership_roles
 from oneleader.modelcheck.proof.layers.model import build_model_obligations, make_lemma
-from oneleader.modelcheck.proof.layers.roles import UnmetError
 from oneleader.modelcheck.proof.layers.spec_obligations import Obligations
 from oneleader.modelcheck.proof.layers.spec_step import NodeState, SpecStep
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
@@ -84,6 +84,6 @@ def _make_goals(requirements: Obligations) -> tuple[Goal, ...]:
     """Name each goal after its text, because a proof that fails at only some sizes reports the names of its goals."""
     return tuple(
         Goal("_".join(re.findall(r"\w+", text.replace("'", ""))), text, formula)
-        for text, formula in requirements
+        for text, formula, *_ in requirements
         if formula is not logic.TRUE
     )

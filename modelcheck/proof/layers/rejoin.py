@@ -23,7 +23,10 @@ CAUGHT_UP, ELECTOR_SPENT = "a rejoined node has reached every term that was won 
 
 
 class Rejoin(Model):
-    """Rejoining under an abstract election. A `Half` is a set of at least half of the nodes."""
+    """Rejoining under an abstract election.
+
+    A `Half` is any set of nodes that meets every quorum. If quorums are majorities, half of the nodes do.
+    """
 
     NAME = "rejoin"
     FIXED: ClassVar[Signature] = {

@@ -7,19 +7,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from oneleader.modelcheck.proof.layers.gaps import UnmetError
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import walk_nodes
-from oneleader.spec.types import NatType, OptionType, ProcessType, SetType
+from oneleader.spec.types import BoolType, EnumType, NatType, OptionType, ProcessType, SetType, Type
 
-Flags = tuple[tuple[int, bool], ...]
-"""The positions and values of some Boolean arguments of a message."""
-
-
-class UnmetError(Exception):
-    """A spec does not meet an obligation. The message states the obligation as a short clause."""
+Flags = tuple[tuple[int, bool | str], ...]
+"""The positions and values of some Boolean or enumerated arguments of a message."""
 
 
 @immutable
@@ -37,19 +34,27 @@ class ElectionRoles:
     flags: Flags = ()
 
 
-def find_election_roles(protocol: Protocol) -> ElectionRoles:
-    """Return the roles of an election in the style of Raft. Raises UnmetError."""
+def find_election_roles(protocol: Protocol, term: str = "", vote: str = "") -> ElectionRoles:
+    """Return the roles of an election in the style of Raft. Raises UnmetError.
+
+    By default, the term is the token, and the vote is the first durable variable that can hold one.
+    """
     leader = protocol.leader
     if leader is None or len(protocol.kinds) > 1:
-        raise UnmetError("the spec has one process type, which elects a leader")
-    durable = [variable for variable in protocol.kinds[0].variables if variable.durable and variable.given is None]
-    terms = [variable.name for variable in durable if isinstance(variable.type, NatType) and variable.initial == 0]
-    votes = [variable.name for variable in durable if variable.type == OptionType(ProcessType(leader.kind))]
-    term = find_token_variable(protocol)
-    if term not in terms:
-        raise UnmetError("the token is a durable term that starts at 0")
-    if len(votes) != 1:
-        raise UnmetError("exactly one durable variable holds the vote")
+        line = protocol.kinds[-1].span.line
+        raise UnmetError("the spec has one process type, which elects a leader", "use a single process type", line)
+    variables, optional = protocol.kinds[0].variables, OptionType(ProcessType(leader.kind))
+    stored = {variable.name: variable for variable in list_stored(protocol)}
+    term = term or find_token_variable(protocol)
+    if term not in stored or not isinstance(stored[term].type, NatType) or stored[term].initial != 0:
+        line = next((variable.span.line for variable in variables if variable.name == term), leader.span.line)
+        remedy = f"declare `durable {term or 'term'}: nat = 0`, and use it as the token"
+        raise UnmetError("the token is a durable term that starts at 0", remedy, line)
+    votes = [name for name, variable in stored.items() if variable.type == optional and vote in ("", name)]
+    if not votes:
+        line = next((variable.span.line for variable in variables if variable.type == optional), leader.span.line)
+        raise UnmetError("a durable variable holds the vote", f"keep the vote in a `durable` `{optional}`", line)
+    vote = votes[0]
     if (leading := match_role_test(expand_call(protocol, leader.condition))) is not None:
         for handler in protocol.handlers:
             nodes = list(_walk_handler(protocol, handler))
@@ -71,10 +76,12 @@ def find_election_roles(protocol: Protocol) -> ElectionRoles:
                 if isinstance(part, ir.Read) and isinstance(part.type, SetType)
             ]
             if tests and counted:
-                return ElectionRoles(term, votes[0], counted[0], handler.event.message, tests[0])
+                return ElectionRoles(term, vote, counted[0], handler.event.message, tests[0])
     raise UnmetError(
         "a candidate wins as in the spec `raft`, where the leader's condition is `role == leader` and the handler of a "
-        "vote tests `role == candidate` and `quorum(votes)`"
+        "vote tests `role == candidate` and `quorum(votes)`",
+        "write the leader's condition and the handler of a vote in that form",
+        leader.span.line,
     )
 
 
@@ -103,19 +110,38 @@ def find_heartbeat_timer(protocol: Protocol) -> ir.Timer | None:
     return min(timers, key=lambda timer: timer.high, default=None)
 
 
-def find_token_parameter(protocol: Protocol, message: str) -> int:
+def find_token_parameter(protocol: Protocol, message: str, term: str = "") -> int:
     """Return the position of the token in a message. Raises UnmetError.
 
-    It is the parameter that is named after the token's variable, or the argument for which the spec sends that
-    variable, or else the first natural number.
+    It is the parameter that is named after the token's variable or after `term`, or the argument for which the spec
+    sends such a variable, or else the first natural number.
     """
-    variable, parameters = find_token_variable(protocol), protocol.message(message).parameters
-    named = (index for index, (name, _) in enumerate(parameters) if name == variable)
-    guesses: list[int] = [*named, *list_positions_sent(protocol, message, variable), *range(len(parameters))]
+    variables, parameters = (term, find_token_variable(protocol)), protocol.message(message).parameters
+    named = (index for variable in variables for index, (name, _) in enumerate(parameters) if name == variable)
+    sent = (index for variable in variables for index in list_positions_sent(protocol, message, variable))
+    guesses: list[int] = [*named, *sent, *range(len(parameters))]
     for index in guesses:
         if isinstance(parameters[index][1], NatType):
             return index
-    raise UnmetError(f"`{message}` carries the token")
+    raise UnmetError(
+        f"`{message}` carries the token", "add a field of type `nat` for it", protocol.message(message).span.line
+    )
+
+
+def list_flags(protocol: Protocol, message: str) -> list[Flags]:
+    """Return each value of a single argument that could distinguish an acceptance from a refusal."""
+    flags: list[Flags] = []
+    for position, (_, type_) in enumerate(protocol.message(message).parameters):
+        values = type_.values if isinstance(type_, EnumType) else (True, False) * isinstance(type_, BoolType)
+        flags += (((position, value),) for value in values)
+    return flags
+
+
+def list_stored(protocol: Protocol, of: Type | None = None) -> list[ir.Variable]:
+    """Return the durable variables of the process type that leads, or only the plain ones of the type `of`."""
+    assert protocol.leader is not None
+    stored = (item for item in protocol.kind(protocol.leader.kind).variables if item.durable and item.given is None)
+    return [variable for variable in stored if of is None or (variable.type == of and variable.whole is None)]
 
 
 def list_positions_sent(protocol: Protocol, message: str, variable: str) -> Iterator[int]:

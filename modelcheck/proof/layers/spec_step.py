@@ -1,4 +1,4 @@
-"""Describe one step of a spec from the view of the node that takes it, starting in an arbitrary state."""
+"""Describe one step of a spec from the view of the node that takes it."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from oneleader.modelcheck.proof.encode.member_majorities import encode_majority
 from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view, fresh_variable
 from oneleader.modelcheck.proof.encode.units import Unit, actor_term
 from oneleader.modelcheck.proof.encode.values import Members, Symbolic, as_members, as_term, from_columns, read_variable
+from oneleader.modelcheck.proof.layers.roles import find_token_variable
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Expression, OnMessage
@@ -38,6 +39,7 @@ class NodeState:
         kind: The process type.
         me: The node. By default, it is the one that takes the step.
         members: If given, a quorum is a majority of this set, whatever the spec calls a quorum.
+        term: The variable that holds the term. By default, the token is the term.
         has_role: False if the variables are about to be lost in a restart.
     """
 
@@ -49,6 +51,7 @@ class NodeState:
         *,
         me: Term | None = None,
         members: Expression | None = None,
+        term: str = "",
         has_role: bool = True,
     ) -> None:
         self.setting = setting
@@ -57,6 +60,7 @@ class NodeState:
         self._view, self._members, self._has_role = view, members, has_role
         assert setting.protocol.leader is not None
         _, self.token = encode_leadership(setting, view, self.me)
+        self.term = self.number(term) if term else self.token
         self.is_leader = self.has_role(setting.protocol.leader.condition)
         """Whether the leader's condition holds, even if the node is down."""
 
@@ -78,7 +82,10 @@ class NodeState:
         return quantify_with_expansion(self.setting, others, self._view(symbol.name, (self.me, *others)), False)
 
     def has_role(self, test: Expression) -> Term:
-        return encode_condition(test, Scope(self.setting, self._view, self.me, {})) if self._has_role else FALSE
+        return self.satisfies(test) if self._has_role else FALSE
+
+    def satisfies(self, condition: Expression) -> Term:
+        return encode_condition(condition, Scope(self.setting, self._view, self.me, {}))
 
     def is_quorum(self, nodes: Contains) -> Term:
         if self._members is not None:
@@ -99,13 +106,16 @@ class NodeState:
 
 
 class SpecStep:
-    """One kind of step of a node, with its states `before` and `after`. `members` is passed on to both."""
+    """One kind of step of a node, with its states `before` and `after`. Both get `members` and `term`."""
 
-    def __init__(self, setting: Setting, unit: Unit, members: Expression | None = None) -> None:
+    def __init__(self, setting: Setting, unit: Unit, members: Expression | None = None, term: str = "") -> None:
         self.setting, self.protocol, self.unit = setting, setting.protocol, unit
+        self.term = term or find_token_variable(self.protocol)
+        """The name of the variable that holds the term, or an empty string if there is none."""
         view = base_view(setting)
-        self.before = NodeState(setting, view, unit.actor, members=members, has_role=unit.step is not StepKind.RESTART)
-        self.after = NodeState(setting, unit.after(view), unit.actor, members=members)
+        has_role = unit.step is not StepKind.RESTART
+        self.before = NodeState(setting, view, unit.actor, members=members, term=term, has_role=has_role)
+        self.after = NodeState(setting, unit.after(view), unit.actor, members=members, term=term)
         event = None if unit.handler is None else unit.handler.event
         self.received = event.message if isinstance(event, OnMessage) else None
 

@@ -89,6 +89,7 @@ def collect_inputs(
         groups = (group for group in certified.claimed.groups if group.told.proved)
         needed = {group.under: justify_clauses(group, certified.whole, run) for group in groups}
     sections = extras()
+    guarantees = () if certified is None else certified.claimed.manifest.guarantees
     evidence = Evidence(
         protocol=protocol,
         verdicts=tuple(verdicts),
@@ -97,7 +98,8 @@ def collect_inputs(
         further=tuple(iter_violations(sections)),
         failed=list_simulation_failures(sections),
         recovery=() if certified is None else certified.claimed.manifest.recovery,
-        guarantees=() if certified is None else tuple(entry.name for entry in certified.claimed.manifest.guarantees),
+        guarantees=tuple(entry.name for entry in guarantees),
+        largest_sizes=tuple((entry.name, entry.largest_size) for entry in guarantees),
         has_rewritten_counters=certified is not None and certified.claimed.manifest.counters is not None,
         uses_membership_theorem=certified is not None and MEMBERSHIP_THEOREM in certified.claimed.manifest.invariant,
     )

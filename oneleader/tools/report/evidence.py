@@ -91,6 +91,7 @@ class Evidence:
         guarantees: The guarantees of the runtime that the certificate proves.
         has_rewritten_counters: Whether the certificate's invariant is about a form of the spec without vote counters.
         uses_membership_theorem: Whether the certificate relies on the model of membership change.
+        largest_sizes: The most nodes that the proof of each guarantee covers, or None for any number.
     """
 
     protocol: Protocol
@@ -103,6 +104,7 @@ class Evidence:
     guarantees: tuple[Guarantee, ...] = ()
     has_rewritten_counters: bool = False
     uses_membership_theorem: bool = False
+    largest_sizes: tuple[tuple[Guarantee, int | None], ...] = ()
 
     def has_guarantee(self, guarantee: Guarantee) -> bool:
         return guarantee in self.guarantees and not self.contradicted and not self.failed

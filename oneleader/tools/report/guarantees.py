@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee, find_largest_size
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.layers.roles import find_heartbeat_timer
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.runtime.lease.terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
-from oneleader.spec.protocol import Fault, FaultKind, Protocol
+from oneleader.spec.protocol import Fault, FaultKind
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.model import Fact, Statement, state
 from oneleader.tools.report.phrases import describe_count, describe_environment, name_leadership
@@ -21,7 +21,7 @@ def claim_exclusivity(evidence: Evidence) -> Iterator[Statement]:
     if evidence.has_guarantee(Guarantee.EXCLUSIVE):
         yield state(
             "claim.exclusive",
-            sizes=_describe_sizes(evidence.protocol),
+            sizes=_describe_sizes(evidence, Guarantee.EXCLUSIVE),
             environment=describe_environment(
                 WEAKEST_NETWORK, [Fault(FaultKind.RESTART)], timed=False, with_partitions=True
             ),
@@ -32,8 +32,13 @@ def claim_exclusivity(evidence: Evidence) -> Iterator[Statement]:
 
 def claim_rejoining(evidence: Evidence) -> Iterator[Statement]:
     if evidence.has_guarantee(Guarantee.REJOIN):
-        kind = "claim.rejoin_exclusive" if evidence.has_guarantee(Guarantee.EXCLUSIVE) else "claim.rejoin"
-        yield state(kind, sizes=_describe_sizes(evidence.protocol), **name_leadership(evidence.protocol))
+        sizes = dict(evidence.largest_sizes)
+        has_lease = evidence.has_guarantee(Guarantee.EXCLUSIVE) and sizes.get(Guarantee.EXCLUSIVE) in (
+            None,
+            sizes.get(Guarantee.REJOIN),
+        )
+        kind = "claim.rejoin_exclusive" if has_lease else "claim.rejoin"
+        yield state(kind, sizes=_describe_sizes(evidence, Guarantee.REJOIN), **name_leadership(evidence.protocol))
 
 
 def list_lease_terms(evidence: Evidence) -> Iterator[Fact]:
@@ -66,8 +71,7 @@ def list_runtime_assumptions(evidence: Evidence) -> Iterator[Fact]:
             yield Fact(about=state("topic.rejoin"), text=state(f"assumption.{kind}"))
 
 
-def _describe_sizes(protocol: Protocol) -> Statement:
-    assert protocol.leader is not None
-    largest = find_largest_size(protocol)
-    kind = protocol.leader.kind
+def _describe_sizes(evidence: Evidence, guarantee: Guarantee) -> Statement:
+    assert evidence.protocol.leader is not None
+    largest, kind = dict(evidence.largest_sizes).get(guarantee), evidence.protocol.leader.kind
     return describe_count(None, kind) if largest is None else state("count.up_to", count=largest, kind=kind)

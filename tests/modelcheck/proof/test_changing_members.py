@@ -16,9 +16,9 @@ from oneleader.modelcheck.proof.attempts import Attempts, ProofOptions, make_pro
 from oneleader.modelcheck.proof.certificate.recheck import TRUSTS_MEMBERSHIP
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.changing_members import changes_members, try_theorem
+from oneleader.modelcheck.proof.layers.gaps import UnmetError
 from oneleader.modelcheck.proof.layers.membership_roles import StampedMessage, find_membership_roles
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM, THEOREM_TEXT
-from oneleader.modelcheck.proof.layers.roles import UnmetError
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.prove import prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions

@@ -65,10 +65,16 @@ def test_spec_that_breaks_the_lease_is_not_exclusive(fault):
     assert obligation in list_unmet("production", old, new)[EXCLUSIVE]
 
 
+COUNTS_RESTARTS = "input count():\n    restarts := restarts + 1\nstep restarts_are_kept: next(restarts) >= restarts\n"
+
+
 @pytest.mark.parametrize(
     ("old", "new"),
     [
-        ("    durable term:", "    durable restarts: nat = 0\n    durable term:"),
+        (
+            "    timer heartbeat: 60 ms\n",
+            "    timer heartbeat: 60 ms\n    durable restarts: nat = 0\n" + COUNTS_RESTARTS,
+        ),
         (QUORUM, f"{QUORUM}define quorum(s: set of node): size(s) >= 1 and 2 * size(s) >= size(node)\n"),
     ],
     ids=["third durable variable", "half is a quorum"],
@@ -136,5 +142,5 @@ def test_unsafe_membership_change_is_not_exclusive(fault):
 
 def test_cvc5_proves_exclusivity_for_changing_members():
     protocol, _ = load(list_builtin_specs()["production_members"])
-    for file in build_guarantee_obligations(protocol, EXCLUSIVE):
+    for file in build_guarantee_obligations(protocol, EXCLUSIVE, 5):
         assert cvc5_answers(file.text, 30) == [UNSAT] * len(file.goals), file.name

@@ -1,0 +1,119 @@
+"""Ordinary edits of `production` keep their guarantees, and an edit that loses one is told where and how."""
+
+from functools import cache
+
+import pytest
+
+from oneleader.modelcheck.proof.layers.claims import describe_unmet, list_assumptions
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee, is_compatible, prove_guarantees
+from tests.modelcheck.proof.layers.edits_support import (
+    EDITS,
+    NEAR_MISSES,
+    OPERATOR_FLAG,
+    PROPERTIES,
+    START,
+    VOTED_FOR,
+    edit,
+)
+
+EXCLUSIVE, REJOIN = Guarantee.EXCLUSIVE, Guarantee.REJOIN
+
+
+@cache
+def prove(replacements):
+    protocol = edit(replacements)
+    return protocol, {result.guarantee: result for result in prove_guarantees(protocol, with_models=False)}
+
+
+@pytest.mark.parametrize("name", EDITS)
+def test_edit_keeps_both_guarantees(name):
+    _, results = prove(EDITS[name])
+    largest = 5 if name in ("tie breaker", "three are enough") else None
+    assert [(result.unmet, result.largest) for result in results.values()] == [("", largest)] * 2
+    assert is_compatible(results[EXCLUSIVE].basis, results[REJOIN].basis)
+
+
+CULPRITS = {
+    "refusal is counted": {REJOIN: "on vote(t, granted) from voter if role == candidate"},
+    "refusal hides a higher token": {EXCLUSIVE: "on heartbeat(t) from sender"},
+    "old heartbeat is followed": {EXCLUSIVE: "on heartbeat(t) from sender"},
+    "cache is not written back": {EXCLUSIVE: "term := t", REJOIN: "term := t"},
+    "cache is not loaded": {EXCLUSIVE: "on start:", REJOIN: "on start:"},
+    "leader counts its terms": {EXCLUSIVE: "on vote(t)", REJOIN: "on vote(t)"},
+    "stored copy": {REJOIN: "on start:"},
+    "one term each": {REJOIN: "durable has_led"},
+    "up to date": {REJOIN: "durable last_index"},
+    "either end breaks a tie": {EXCLUSIVE: "define quorum", REJOIN: "define quorum"},
+}
+
+
+@pytest.mark.parametrize("name", NEAR_MISSES)
+def test_near_miss_is_refused_at_the_line_that_causes_it(name):
+    protocol, results = prove(NEAR_MISSES[name])
+    lost = [result for result in results.values() if result.unmet]
+    assert {result.guarantee for result in lost} == set(CULPRITS[name])
+    for result, warning in zip(lost, describe_unmet(protocol, results.values()), strict=True):
+        assert protocol.source.line(result.line).strip().startswith(CULPRITS[name][result.guarantee])
+        assert warning.startswith(f"line {result.line}: ")
+        assert result.remedy
+        assert warning.endswith(result.remedy)
+
+
+def test_invariant_of_two_durable_variables_needs_the_disk():
+    _, results = prove(NEAR_MISSES["stored copy"])
+    assert results[EXCLUSIVE].basis.needs_disk
+
+
+def test_invariant_that_needs_the_disk_must_hold_for_a_new_node():
+    _, results = prove((*NEAR_MISSES["stored copy"], ("durable seen: nat = 0", "durable seen: nat = 1")))
+    assert results[EXCLUSIVE].unmet
+
+
+COUNTER = ((VOTED_FOR, f"{VOTED_FOR}    durable starts: nat = 0\n"), (START, f"{START}    starts := starts + 1\n"))
+OLD_TERM = (
+    (VOTED_FOR, f"{VOTED_FOR}    durable old: nat = 0\n"),
+    (START, f"{START}    assert old <= term\n    old := term\n"),
+    (PROPERTIES, f"safety old_is_old: old <= term\n\n{PROPERTIES}"),
+)
+LOSSES = {
+    "counter": (COUNTER, True),
+    "counter that never falls": ((*COUNTER, (PROPERTIES, f"step rises: next(starts) >= starts\n{PROPERTIES}")), False),
+    "backup satisfies the invariant": (OLD_TERM, True),
+    "assertion": (
+        (
+            (VOTED_FOR, f"{VOTED_FOR}    durable has_run: bool = false\n"),
+            (START, f"{START}    assert has_run or term == 0\n    has_run := true\n"),
+        ),
+        False,
+    ),
+    "flag that stays set": (
+        (
+            *OPERATOR_FLAG,
+            (PROPERTIES, f"step kept: drained and next(content) and not content implies next(drained)\n{PROPERTIES}"),
+        ),
+        False,
+    ),
+}
+
+
+@pytest.mark.parametrize("name", LOSSES)
+def test_durable_variable_prevents_rejoining_if_its_loss_breaks_a_property(name):
+    replacements, is_harmless = LOSSES[name]
+    _, results = prove(replacements)
+    assert (not results[REJOIN].unmet) is is_harmless
+
+
+def test_quorum_that_is_no_majority_needs_confirmation_to_rejoin():
+    _, results = prove((*EDITS["tie breaker"], (",\n    confirmed by heartbeat_ack from a quorum within election", "")))
+    assert results[REJOIN].unmet
+
+
+def test_equal_spec_with_other_lines_gets_its_own_line():
+    _, first = prove(NEAR_MISSES["up to date"])
+    _, second = prove((*NEAR_MISSES["up to date"], ("protocol production", "\nprotocol production")))
+    assert second[REJOIN].line == first[REJOIN].line + 1
+
+
+@pytest.mark.parametrize(("lease", "rejoin", "count"), [(None, None, 2), (5, None, 2), (5, 5, 2), (None, 5, 3)])
+def test_lease_assumes_intact_disks_above_the_size_of_rejoining(lease, rejoin, count):
+    assert len(list_assumptions(EXCLUSIVE, {EXCLUSIVE: lease, REJOIN: rejoin})) == count
