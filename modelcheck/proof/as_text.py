@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.counters.analysis import VoteCounter
 from oneleader.modelcheck.proof.counters.obstacles import find_obstacle
 from oneleader.modelcheck.proof.findings import Announcement, list_proved_names
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
-from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_unmet, list_assumptions
+from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_unmet, list_assumptions, map_proved_sizes
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.layers.membership_theorem import THEOREM_TEXT
 from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, iter_clock_advice, lacks_invariant
@@ -196,7 +196,7 @@ def _list_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[[st
 
 
 def _list_guarantees(results: Sequence[GuaranteeResult]) -> Iterator[str]:
-    proved = [result.guarantee for result in results if not result.unmet]
+    proved = map_proved_sizes(results)
     for result in results:
         if not result.unmet:
             yield f"among generated nodes, {describe_claim(result.guarantee, result.largest)}, if:"

@@ -21,9 +21,9 @@ from oneleader.modelcheck.proof.inference.relational.fact import Form, list_fact
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.modelcheck.proof.inference.search import Invariant
 from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant, append_clauses, phrase_invariant
+from oneleader.modelcheck.proof.layers.gaps import UnmetError
 from oneleader.modelcheck.proof.layers.membership_roles import MembershipRoles, find_membership_roles, list_majorities
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM, REFINEMENT_PREFIX
-from oneleader.modelcheck.proof.layers.roles import UnmetError
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.size_problem import SizeProof, build_size_obligations
 from oneleader.modelcheck.proof.statements import describe_claims_under

@@ -11,6 +11,7 @@ from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
+from oneleader.modelcheck.proof.layers.spec_queries import changes_members
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.scope import Assumptions, expand_size, make_proof_setting
 from oneleader.modelcheck.proof.size_problem import SizeProof
@@ -104,7 +105,8 @@ class Proof:
         Any other spec gets no certificate without a size, so that a script cannot take it for proved.
         """
         is_any_size_proved = any(size.proved for part in self.parts for size in part.sizes)
-        return is_any_size_proved or any(not result.unmet and result.largest for result in self.guarantees)
+        has_guarantee = any(not result.unmet for result in self.guarantees)
+        return is_any_size_proved or (has_guarantee and changes_members(self.original))
 
     @property
     def parts(self) -> tuple[Proof, ...]:

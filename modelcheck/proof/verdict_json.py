@@ -12,7 +12,7 @@ import msgspec
 
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict
 from oneleader.modelcheck.proof.certificate.write import without_to_json
-from oneleader.modelcheck.proof.layers.claims import list_assumptions
+from oneleader.modelcheck.proof.layers.claims import list_assumptions, map_proved_sizes
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import format_size
@@ -111,10 +111,12 @@ class GuaranteePart(Part):
     ]
     unmet: Annotated[str | None, with_description("The first obligation that was not proved; null if there is none.")]
     assumptions: list[str]
+    line: Annotated[Count | None, with_description("The line of the spec that causes `unmet`, if there is one.")]
+    remedy: Annotated[str | None, with_description("The change to the spec that would meet the obligation.")]
 
 
 def _build_guarantee_parts(results: Sequence[GuaranteeResult]) -> list[GuaranteePart]:
-    proved = [result.guarantee for result in results if not result.unmet]
+    proved = map_proved_sizes(results)
     return [
         GuaranteePart(
             result.guarantee.value,
@@ -122,6 +124,8 @@ def _build_guarantee_parts(results: Sequence[GuaranteeResult]) -> list[Guarantee
             result.largest,
             result.unmet or None,
             list(list_assumptions(result.guarantee, proved)),
+            result.line or None,
+            result.remedy or None,
         )
         for result in results
     ]
