@@ -65,10 +65,16 @@ class RuntimeSupport:
     Attributes:
         unmet: The lease layer's obligation that was not proved, or an empty string.
         rejoining: The variables for the term and the vote, if a node may rejoin after it has lost its disk.
+        term: The variable that holds the term, if a node may answer an old heartbeat with the acknowledgement.
+        largest_leased: The most nodes for which one leader at a time is proved, or None for any number.
+        largest_rejoining: The same for rejoining.
     """
 
     unmet: str = "the spec meets the lease layer's obligations"
     rejoining: tuple[str, str] | None = None
+    term: str = ""
+    largest_leased: int | None = None
+    largest_rejoining: int | None = None
 
 
 UNCHECKED = RuntimeSupport()
@@ -152,3 +158,6 @@ class KindModule:
     unmet: str
     """The literal for `RuntimeSupport.unmet`, or an empty string if all obligations are met."""
     rejoining: tuple[str, ...]
+    term: str
+    """The attribute for `RuntimeSupport.term`, or an empty string."""
+    support: RuntimeSupport

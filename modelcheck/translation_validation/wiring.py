@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator, Mapping
-from typing import assert_never
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, assert_never
 
 from oneleader.modelcheck.translation_validation.source import Source, fields_of
 from oneleader.spec import types
 from oneleader.spec.identity import spec_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Read, Reset, Variable
+from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Reset, Variable
 from oneleader.spec.renewal import find_other_timers
 from oneleader.spec.show import show
 from oneleader.spec.traversal import find_nodes, list_bodies
@@ -110,7 +110,7 @@ def check_process_module(
         return
     actual = {keyword.arg or "**": ast.unparse(keyword.value) for keyword in described.keywords}
     expected = _build_description(protocol, kind, names)
-    expected |= _describe_runtime_support(protocol, kind, names, described, expected.get("confirmation"))
+    expected |= _describe_runtime_support(kind, names, described, expected.get("confirmation"))
     if PREDECESSORS in source.imported:
         expected["predecessor"] = f"{PREDECESSORS}[{kind.name!r}]"
     for name in sorted({*actual, *expected}):
@@ -119,22 +119,32 @@ def check_process_module(
 
 
 def _describe_runtime_support(
-    protocol: Protocol, kind: ProcessKind, names: Names, described: ast.Call, confirmation: str | None
+    kind: ProcessKind, names: Names, described: ast.Call, confirmation: str | None
 ) -> Iterator[tuple[str, str]]:
     """Yield the only acceptable form of each optional entry. `proof.layers` decides whether the spec may have them."""
-    python = {spec_name: name for name, spec_name in names.variables.items()}
-    durable = [variable.name for variable in kind.variables if variable.durable and variable.given is None]
-    token = protocol.leader and protocol.leader.token
+    stored = {
+        name: kind.variable(spec_name).type
+        for name, spec_name in names.variables.items()
+        if kind.variable(spec_name).durable and kind.variable(spec_name).given is None
+    }
+    is_valid: Mapping[str, Callable[[Any], bool]] = {
+        "unmet": lambda value: isinstance(value, str),
+        "term": lambda value: isinstance(stored.get(value), types.NatType),
+        "vote": lambda value: stored.get(value) == types.OptionType(types.ProcessType(kind.name)),
+        "largest_size": lambda value: isinstance(value, int),
+    }
+
+    def list_arguments(call: ast.Call, *allowed: str) -> list[str]:
+        values = {item.arg: item.value.value for item in call.keywords if isinstance(item.value, ast.Constant)}
+        return [f"{name}={values[name]!r}" for name in allowed if name in values and is_valid[name](values[name])]
+
     for keyword in described.keywords:
         match keyword:
-            case ast.keyword("confirmation", ast.Call(keywords=[*_, ast.keyword("unmet", ast.Constant(str(unmet)))])):
-                if confirmation is not None:
-                    yield "confirmation", f"{confirmation.removesuffix(')')}, unmet={unmet!r})"
-            case ast.keyword("rejoining") if (
-                isinstance(token, Read) and token.variable in durable and len(durable) == 2
-            ):
-                (vote,) = set(durable) - {token.variable}
-                yield "rejoining", f"Rejoining(term={python[token.variable]!r}, vote={python[vote]!r})"
+            case ast.keyword("confirmation", ast.Call() as call) if confirmation is not None:
+                optional = list_arguments(call, "unmet", "term", "largest_size")
+                yield "confirmation", f"{', '.join((confirmation.removesuffix(')'), *optional))})"
+            case ast.keyword("rejoining", ast.Call() as call) if len(list_arguments(call, "term", "vote")) == 2:
+                yield "rejoining", f"Rejoining({', '.join(list_arguments(call, 'term', 'vote', 'largest_size'))})"
             case _:
                 pass
 

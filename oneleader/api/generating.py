@@ -15,17 +15,15 @@ from typing import Any
 from oneleader import runtime
 from oneleader.api.buildable import require_buildable
 from oneleader.api.errors import CodeValidationError, InputError, MissingDependencyError, public
+from oneleader.api.guarantees import check_runtime_support
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.module import map_python_names
 from oneleader.codegen.python.names import is_reserved
 from oneleader.codegen.python.package import Follows, generate_package
-from oneleader.codegen.python.template_values import RuntimeSupport
 from oneleader.codegen.python.vendored import vendor_runtime
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee, prove_guarantees
-from oneleader.modelcheck.proof.layers.roles import find_election_roles
 from oneleader.modelcheck.proof.scope import describe_sizes, make_untimed_setting
 from oneleader.modelcheck.proof.solvers import MissingSolverError, z3_version
 from oneleader.modelcheck.source_check.background import check_source_beside
@@ -154,7 +152,9 @@ def _generate_from_typed_form(
     imported = runtime_from or ".runtime"
     files = {
         module.name: module.text
-        for module in generate_package(protocol, imported, follows, check_runtime_support(protocol))
+        for module in generate_package(
+            protocol, imported, follows, check_runtime_support(protocol, is_upgrade=follows is not None)
+        )
     }
     began = time.monotonic()
     names = {kind: Names(**given) for kind, given in map_python_names(protocol).items()}
@@ -164,15 +164,6 @@ def _generate_from_typed_form(
         raise CodeValidationError(tuple(map(_describe_difference, mismatches)))
     sizes = "; ".join(dict.fromkeys(describe_sizes(setting) for setting in settings.values()))
     return GeneratedPackage(files, sizes, solver, time.monotonic() - began)
-
-
-def check_runtime_support(protocol: Protocol) -> RuntimeSupport:
-    """Check which of the runtime's guarantees hold for a spec. Raises MissingSolverError."""
-    unmet = {result.guarantee: result.unmet for result in prove_guarantees(protocol, with_models=False)}
-    roles = find_election_roles(protocol) if unmet.get(Guarantee.REJOIN) == "" else None
-    return RuntimeSupport(
-        unmet.get(Guarantee.EXCLUSIVE, ""), None if roles is None or roles.vote is None else (roles.term, roles.vote)
-    )
 
 
 def _describe_difference(difference: Difference) -> str:

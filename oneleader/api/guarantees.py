@@ -8,12 +8,17 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from oneleader.modelcheck.proof.layers.basis import find_roles
 from oneleader.modelcheck.proof.layers.claims import describe_missing_node
-from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult, prove_guarantees
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult, prove_guarantees
+from oneleader.modelcheck.proof.layers.roles import find_token_variable
 from oneleader.spec.protocol import Protocol
 
 if TYPE_CHECKING:
+    from oneleader.codegen.python.template_values import RuntimeSupport
     from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict
+
+UPGRADE_UNMET = "the invariant of the durable variables holds for those that an upgrade takes over"
 
 
 def find_generation_obstacle(protocol: Protocol) -> str | None:
@@ -35,7 +40,27 @@ def prove_node_guarantees(protocol: Protocol) -> tuple[GuaranteeResult, ...]:
     if all(result.unmet for result in results) or (obstacle := find_generation_obstacle(protocol)) is None:
         return results
     unmet = f"a node can be generated from the spec ({obstacle})"
-    return tuple(replace(result, unmet=unmet, obstacle=obstacle) for result in results)
+    return tuple(replace(result, unmet=unmet, obstacle=obstacle, line=0, remedy="") for result in results)
+
+
+def check_runtime_support(protocol: Protocol, *, is_upgrade: bool = False) -> RuntimeSupport:
+    """Return what a generated node must know about the proofs of its guarantees. Raises MissingSolverError.
+
+    In an upgrade, a node starts from the durable variables of another spec, which need not satisfy an invariant.
+    """
+    from oneleader.codegen.python.template_values import RuntimeSupport
+
+    results = {result.guarantee: result for result in prove_guarantees(protocol, with_models=False)}
+    support = RuntimeSupport("")
+    if (lease := results.get(Guarantee.EXCLUSIVE)) is not None:
+        term = (lease.basis.term or find_token_variable(protocol)) if lease.basis.has_refusals else ""
+        unmet = UPGRADE_UNMET if is_upgrade and lease.basis.needs_disk else lease.unmet
+        support = RuntimeSupport(unmet, term=term, largest_leased=None if unmet else lease.largest)
+    if (rejoin := results.get(Guarantee.REJOIN)) is not None and not rejoin.unmet:
+        roles = find_roles(protocol, rejoin.basis)
+        assert roles.vote is not None
+        support = replace(support, rejoining=(roles.term, roles.vote), largest_rejoining=rejoin.largest)
+    return support
 
 
 def withdraw_vacuous_guarantees(verdict: CertificateVerdict) -> CertificateVerdict:

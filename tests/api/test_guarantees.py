@@ -6,10 +6,16 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
-from oneleader.api.guarantees import find_generation_obstacle, prove_node_guarantees, withdraw_vacuous_guarantees
+from oneleader.api.guarantees import (
+    check_runtime_support,
+    find_generation_obstacle,
+    prove_node_guarantees,
+    withdraw_vacuous_guarantees,
+)
 from oneleader.tools.report.archive import unpack
 from oneleader.tools.report.verify import parse_report
 from tests.golden import assert_golden
+from tests.modelcheck.proof.layers.edits_support import EDITS, NEAR_MISSES, edit
 from tests.paths import ROOT
 from tests.released.places import V0_3_0
 from tests.released.proofs_support import check_report, read_report
@@ -76,3 +82,21 @@ def test_released_certificate_holds_without_its_guarantee(tmp_path):
 
     guarantees = prove_node_guarantees(api.parse(WITHOUT_CHOICE))[:1]
     assert not withdraw_vacuous_guarantees(replace(result.rechecked, guarantees=guarantees, claims=())).holds
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("tie breaker", ["is_quorum, largest_size=5)", 'vote="voted_for", largest_size=5)']),
+        ("cached term", ['is_quorum, term="stored_term")', 'Rejoining(term="stored_term", vote="voted_for")']),
+    ],
+)
+def test_generated_node_knows_what_its_guarantees_rely_on(name, expected, tmp_path):
+    api.generate(edit(EDITS[name]), tmp_path / "elector", runtime_from="oneleader.runtime")
+    text = (tmp_path / "elector" / "node.py").read_text(encoding="utf-8")
+    assert [part for part in expected if part not in text] == []
+
+
+def test_upgrade_does_not_rely_on_an_invariant_of_the_disk():
+    protocol = edit(NEAR_MISSES["stored copy"])
+    assert [bool(check_runtime_support(protocol, is_upgrade=flag).unmet) for flag in (False, True)] == [False, True]

@@ -16,7 +16,7 @@ from collections.abc import AsyncGenerator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from oneleader.api.generating import check_runtime_support
+from oneleader.api.guarantees import check_runtime_support
 from oneleader.codegen.python.package import generate_package
 from oneleader.spec.typecheck import load
 from oneleader.spec.upgrade import compare_for_upgrade

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.api.generating import check_runtime_support
+from oneleader.api.guarantees import check_runtime_support
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.names import attribute_name, class_name, module_name
