@@ -19,6 +19,7 @@ from itertools import combinations
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.claims import (
     encode_unchanged,
+    list_assumption_claims,
     list_constant_claims,
     list_well_formedness_claims,
 )
@@ -167,17 +168,21 @@ def _build_step_queries(
 
 
 def assume_constants(setting: Setting) -> tuple[Goal, ...]:
-    """Return what is known about the `given` constants, which a node checks before it starts."""
+    """Return what is known about the `given` constants, which a node checks before it starts.
+
+    This includes assumptions that no values satisfy at a fixed size, because no cluster of that size can run.
+    """
     view = base_view(setting)
-    return tuple(Goal(claim.name, claim.text, claim.holds(view)) for claim in list_constant_claims(setting))
+    claims = (*list_constant_claims(setting), *(() if setting.any_number else list_assumption_claims(setting)))
+    return tuple({claim.name: Goal(claim.name, claim.text, claim.holds(view)) for claim in claims}.values())
 
 
 def assume_types(setting: Setting, view: View) -> tuple[Goal, ...]:
     """Return that every variable has its type, which no step can change, and what is known about the constants."""
     names = {f"type_of_{kind.name}_{variable.name}" for kind in setting.protocol.kinds for variable in kind.variables}
-    names |= {claim.name for claim in list_constant_claims(setting)}
     claims = (claim for claim in list_well_formedness_claims(setting) if claim.name in names)
-    return tuple(Goal(claim.name, claim.text, claim.holds(view)) for claim in claims)
+    types = {claim.name: Goal(claim.name, claim.text, claim.holds(view)) for claim in claims}
+    return tuple((types | {goal.name: goal for goal in assume_constants(setting)}).values())
 
 
 def _assume_one_vote(step: SpecStep, roles: ElectionRoles) -> Iterator[Goal]:
@@ -268,6 +273,8 @@ def _build_quorum_queries(setting: Setting, *, needs_majority: bool) -> Iterator
     if setting.any_number:
         obligations.insert(0, build_intersection_obligation(setting, systems[0], systems[0]))
         obligations += [build_majority_obligation(setting, systems[0])] if needs_majority else []
+    else:  # The last query states this under all assumptions.
+        obligations = [item for item in obligations if item.name != f"quorums-of-{kind}-intersect"]
     for name, title, script in dict.fromkeys(obligations):
         gap = Gap(title, USE_MAJORITIES, line)
         yield Query(ObligationFile(name_query(setting, name), title, script, (title,)), (gap,))

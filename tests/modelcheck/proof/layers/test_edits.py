@@ -6,8 +6,10 @@ import pytest
 
 from oneleader.modelcheck.proof.layers.claims import describe_unmet, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, is_compatible, prove_guarantees
+from oneleader.modelcheck.proof.layers.search import Search
 from tests.modelcheck.proof.layers.edits_support import (
     EDITS,
+    FAULTS,
     NEAR_MISSES,
     OPERATOR_FLAG,
     PROPERTIES,
@@ -106,6 +108,16 @@ def test_durable_variable_prevents_rejoining_if_its_loss_breaks_a_property(name)
 def test_quorum_that_is_no_majority_needs_confirmation_to_rejoin():
     _, results = prove((*EDITS["tie breaker"], (",\n    confirmed by heartbeat_ack from a quorum within election", "")))
     assert results[REJOIN].unmet
+
+
+@pytest.mark.parametrize(("chiefs", "is_proved"), [("== 1", True), (">= 1", False)])
+def test_fixed_sizes_rely_on_the_assumptions_about_constants(chiefs, is_proved, monkeypatch):
+    monkeypatch.setattr(Search, "holds_for_any_size", lambda *_: False)
+    quorum = "2 * size(s) > size(node) or 2 * size(s) == size(node) and exists n in s: n.chief"
+    assumption = f"size(node) >= 3 and size({{n in node if n.chief}}) {chiefs}"
+    declarations = f"{FAULTS}define quorum(s: set of node): {quorum}\nassume chiefs: {assumption}\n"
+    _, results = prove(((VOTED_FOR, f"{VOTED_FOR}    given chief: bool\n"), (FAULTS, declarations)))
+    assert [not result.unmet and result.largest == 5 for result in results.values()] == [is_proved] * 2
 
 
 def test_equal_spec_with_other_lines_gets_its_own_line():
