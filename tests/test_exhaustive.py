@@ -41,6 +41,8 @@ DEFAULTS = {
     "modelcheck.analysis.dead_messages._stays": "all others are worked out by `abstract`, which is complete",
     "modelcheck.analysis.dead_variables._decide": "of other conditions it says that they may be true and false",
     "modelcheck.analysis.possible_effects.evaluate_if_known": "hands all others on to `abstract`, which is complete",
+    "modelcheck.analysis.number_bounds._is_increment": "other assignments are taken to lower the variable",
+    "modelcheck.source_check.text.process_types": "walks a tree, and looks for the nodes that bind or use a name",
     "modelcheck.diff.product._prefix_names.other": "walks a tree, and renames a few kinds of nodes",
     "modelcheck.mutations.operators._EditFinder.mutate_expression": "other expressions are not mutated",
     "modelcheck.liveness.unreachable_goals._truth": "of other conditions it says that they are not known",
