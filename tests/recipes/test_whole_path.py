@@ -12,6 +12,8 @@ from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.timeout(1800)
 
+WARNINGS = {"action": "actions = ", "up_to_date": "cannot rejoin"}
+
 
 def run_step(directory, *arguments):
     done = run_cli(*arguments, cwd=directory)
@@ -19,11 +21,12 @@ def run_step(directory, *arguments):
     return done
 
 
-def build(directory, spec, *options):
-    """Bundle a spec, and return the command of its nodes. The only warning may be about the actions."""
+def build(directory, recipe, spec, *options):
+    """Bundle a spec, and return the command of its nodes. Only the warnings that the guide mentions may appear."""
     out = directory / f"{spec}-dist"
     done = run_step(directory, "bundle", f"{spec}.elect", "--name", "elector", "--out", out, *options)
-    assert [line for line in done.stderr.splitlines() if "warning" in line and "actions = " not in line] == []
+    warnings = [line for line in done.stderr.splitlines() if "warning" in line]
+    assert [WARNINGS.get(recipe, "") in line for line in warnings] == [True] * (recipe in WARNINGS), warnings
     (wheel,) = out.iterdir()
     return ["env", f"PYTHONPATH={wheel}", sys.executable, "-m", "elector"], done.stdout
 
@@ -51,8 +54,8 @@ def test_recipe_is_verified_deployed_and_upgraded(tmp_path, recipe):
     run_step(tmp_path, "prove", "my.elect", "--sizes", "3,4,5")
     run_step(tmp_path, "compare", "my.elect", "--nodes", "3", "--trials", "20", "--samples", "100")
     run_step(tmp_path, "report", "my.elect", "--out", "report.html")
-    first, _ = build(tmp_path, "my")
-    second, advice = build(tmp_path, "next", "--upgrades", "my.elect")
+    first, _ = build(tmp_path, recipe, "my")
+    second, advice = build(tmp_path, recipe, "next", "--upgrades", "my.elect")
     assert "rolling upgrade" in advice
 
     cluster = Nodes(first, tmp_path)
@@ -77,10 +80,11 @@ def test_recipe_is_verified_deployed_and_upgraded(tmp_path, recipe):
             _, token = await_guaranteed_leader(cluster, above=token - 1)
         assert identity not in {cluster.status(number)["spec_identity"] for number in templates}
 
-        cluster.kill(2)
-        (tmp_path / "node2.state").unlink()
-        cluster.start(2)
-        eventually(lambda: has_rejoined(cluster.status(2), token), "the rejoining of node2")
+        if recipe != "up_to_date":
+            cluster.kill(2)
+            (tmp_path / "node2.state").unlink()
+            cluster.start(2)
+            eventually(lambda: has_rejoined(cluster.status(2), token), "the rejoining of node2")
     finally:
         for number in tuple(cluster.running):
             cluster.kill(number)
