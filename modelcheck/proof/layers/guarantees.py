@@ -125,6 +125,8 @@ def build_guarantee_obligations(
         raise UnmetError("the proof covers the claimed number of nodes")
     if changes_members(protocol) and basis != PLAIN:
         raise UnmetError("the proof for changing members relies on nothing else")
+    if largest is not None and not changes_members(protocol):
+        _require_meaningful_limit(protocol)
     sizes = (None,) if largest is None else list_fixed_sizes(protocol)
     try:
         queries = list(_build(protocol, BUILDERS[guarantee], basis, sizes))
@@ -162,9 +164,12 @@ def _check_spec(protocol: Protocol, _source: object) -> tuple[GuaranteeResult, .
 def _try(protocol: Protocol, guarantee: Guarantee, prove: Callable[[], Attempt]) -> Attempt:
     try:
         _require_form(protocol, guarantee)
-        return prove()
+        attempt = prove()
+        if attempt.largest is not None and not attempt.gaps:
+            _require_meaningful_limit(protocol)
     except UnmetError as problem:
         return Attempt(PLAIN, (problem.gap,))
+    return attempt
 
 
 def _summarize(protocol: Protocol, guarantee: Guarantee, attempt: Attempt) -> GuaranteeResult:
@@ -244,6 +249,17 @@ def _require_form(protocol: Protocol, guarantee: Guarantee) -> None:
             "the members are fixed",
             "use fixed members",
             line,
+        )
+
+
+def _require_meaningful_limit(protocol: Protocol) -> None:
+    """Raise UnmetError unless the proofs for the fixed sizes amount to a guarantee for up to that many nodes."""
+    if len(protocol.kinds) > 1:
+        # Each fixed size has equally many processes of every type, while a cluster may have any number of the others.
+        raise UnmetError(
+            "the guarantee holds for any number of processes of each type",
+            "use a single process type, or a `quorum` and arithmetic that the proof for any number of nodes supports",
+            protocol.kinds[-1].span.line,
         )
 
 

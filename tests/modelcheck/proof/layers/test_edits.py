@@ -5,7 +5,13 @@ from functools import cache
 import pytest
 
 from oneleader.modelcheck.proof.layers.claims import describe_unmet, list_assumptions
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee, is_compatible, prove_guarantees
+from oneleader.modelcheck.proof.layers.gaps import UnmetError
+from oneleader.modelcheck.proof.layers.guarantees import (
+    Guarantee,
+    build_guarantee_obligations,
+    is_compatible,
+    prove_guarantees,
+)
 from oneleader.modelcheck.proof.layers.search import Search
 from tests.modelcheck.proof.layers.edits_support import (
     EDITS,
@@ -118,6 +124,21 @@ def test_fixed_sizes_rely_on_the_assumptions_about_constants(chiefs, is_proved, 
     declarations = f"{FAULTS}define quorum(s: set of node): {quorum}\nassume chiefs: {assumption}\n"
     _, results = prove(((VOTED_FOR, f"{VOTED_FOR}    given chief: bool\n"), (FAULTS, declarations)))
     assert [not result.unmet and result.largest == 5 for result in results.values()] == [is_proved] * 2
+
+
+def test_fixed_sizes_do_not_cover_a_second_process_type():
+    """With three nodes and one observer, every node is a quorum by itself."""
+    protocol, results = prove(
+        (
+            ("message ask(", "process observer:\n    seen: bool = false\n\nmessage ask("),
+            (START, "on start at node:\n"),
+            (FAULTS, f"{FAULTS}define quorum(s: set of node): 2 * size(s) > size(observer)\n"),
+            (" nodes, term <= 2", " nodes, 1 observer, term <= 2"),
+        )
+    )
+    assert results[EXCLUSIVE].unmet
+    with pytest.raises(UnmetError):
+        build_guarantee_obligations(protocol, EXCLUSIVE, 5)
 
 
 def test_equal_spec_with_other_lines_gets_its_own_line():
