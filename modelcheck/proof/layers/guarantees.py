@@ -40,6 +40,7 @@ from oneleader.modelcheck.proof.layers.spec_queries import (
     changes_members,
 )
 from oneleader.modelcheck.proof.solvers import Z3Pool, open_z3_pool
+from oneleader.modelcheck.semantics.initial_states import find_given_values
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
@@ -260,6 +261,12 @@ def _require_meaningful_limit(protocol: Protocol) -> None:
             "the guarantee holds for any number of processes of each type",
             "use a single process type, or a `quorum` and arithmetic that the proof for any number of nodes supports",
             protocol.kinds[-1].span.line,
+        )
+    if protocol.assumptions and all(find_given_values(protocol, (n,)) is None for n in list_fixed_sizes(protocol)):
+        raise UnmetError(
+            f"the guarantee holds for more than {MAX_FIXED_SIZE} nodes, or that fewer can satisfy the assumptions",
+            f"allow a cluster of at most {MAX_FIXED_SIZE} nodes",
+            protocol.assumptions[0].span.line,
         )
 
 

@@ -141,6 +141,15 @@ def test_fixed_sizes_do_not_cover_a_second_process_type():
         build_guarantee_obligations(protocol, EXCLUSIVE, 5)
 
 
+def test_fixed_sizes_that_the_assumptions_exclude_prove_nothing():
+    declarations = f"{FAULTS}assume large: size(node) >= 7\ndefine quorum(s: set of node): size(s) >= 1\n"
+    protocol, results = prove(((FAULTS, declarations),))
+    for guarantee in Guarantee:
+        assert results[guarantee].unmet
+        with pytest.raises(UnmetError):
+            build_guarantee_obligations(protocol, guarantee, 5)
+
+
 def test_equal_spec_with_other_lines_gets_its_own_line():
     _, first = prove(NEAR_MISSES["up to date"])
     _, second = prove((*NEAR_MISSES["up to date"], ("protocol production", "\nprotocol production")))
