@@ -8,6 +8,7 @@ of runtime errors, by induction over the spec's steps and one more: a restart in
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
@@ -41,7 +42,7 @@ from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Fault, FaultKind, Protocol
 from oneleader.spec.show import show
-from oneleader.spec.traversal import contains_node, find_reads, walk_nodes, walk_with_callees
+from oneleader.spec.traversal import contains_node, find_reads, list_operands, walk_nodes, walk_with_callees
 from oneleader.spec.types import NAT, NatType, OptionType, ProcessType, SetType
 
 BACKUP = "backup/"
@@ -111,22 +112,47 @@ def _reject_election_data(protocol: Protocol, roles: ElectionRoles, lost: Sequen
     spec may not model.
     """
     assert protocol.leader is not None
-    kind = protocol.leader.kind
-    relied_on = find_reads(protocol, protocol.leader.elected_by or ())
+    relied_on = _trace_sources(protocol, roles, protocol.leader.elected_by or ())
     for request in list_answered(protocol, roles.ballot):
         nodes = walk_nodes(protocol.routines)
         sends = (node for node in nodes if isinstance(node, ir.Send | ir.Broadcast) and node.message == request)
         handlers = (
             item for item in protocol.handlers if isinstance(item.event, ir.OnMessage) and item.event.message == request
         )
-        relied_on |= find_reads(protocol, tuple(sends)) & find_reads(protocol, tuple(handlers))
+        relied_on |= _trace_sources(protocol, roles, tuple(sends)) & _trace_sources(protocol, roles, tuple(handlers))
     for variable in lost:
-        if (kind, variable.name) in relied_on:
+        if variable.name in relied_on:
             raise UnmetError(
                 f"a node can lose `{variable.whole or variable.name}`, on which its votes depend",
                 "let votes depend only on the term, because rejoining cannot rebuild the variable",
                 variable.span.line,
             )
+
+
+def _trace_sources(protocol: Protocol, roles: ElectionRoles, root: object) -> set[str | int]:
+    """Return the names of the variables and the identities of the locals whose values can reach `root`.
+
+    The trace ends at the term and the vote, because rejoining rebuilds them.
+    """
+    values = defaultdict[str | int, list[ir.Expression]](list)
+    for node in walk_nodes(protocol.routines):
+        if isinstance(node, ir.Assign) and node.variable not in (roles.term, roles.vote):
+            values[node.variable] += list_operands(node)
+        elif isinstance(node, ir.Let):
+            values[node.local.identity].append(node.value)
+        elif isinstance(node, ir.For):
+            values[node.variable.identity].append(node.domain)
+        elif isinstance(node, ir.Call):
+            for parameter, argument in zip(protocol.procedure(node.procedure).parameters, node.arguments, strict=True):
+                values[parameter.identity].append(argument)
+    sources, pending = set[str | int](), [root]
+    while pending:
+        for node in walk_with_callees(protocol, pending.pop()):
+            if isinstance(node, ir.Read | ir.Local):
+                source = node.variable if isinstance(node, ir.Read) else node.identity
+                sources.add(source)
+                pending += values.pop(source, ())
+    return sources
 
 
 def _make_own_setting(protocol: Protocol, lost: Sequence[ir.Variable], size: int | None) -> Setting:

@@ -20,6 +20,7 @@ from tests.modelcheck.proof.layers.edits_support import (
     OPERATOR_FLAG,
     PROPERTIES,
     START,
+    UP_TO_DATE,
     VOTED_FOR,
     edit,
 )
@@ -109,6 +110,27 @@ def test_durable_variable_prevents_rejoining_if_its_loss_breaks_a_property(name)
     replacements, is_harmless = LOSSES[name]
     _, results = prove(replacements)
     assert (not results[REJOIN].unmet) is is_harmless
+
+
+SEND_INDEX = "broadcast request_vote(term, last_index)"
+INDIRECT_INDEXES = {
+    "let": ((SEND_INDEX, "let mine = last_index\n    broadcast request_vote(term, mine)"),),
+    "parameter": (
+        (SEND_INDEX, "canvass(last_index)"),
+        (PROPERTIES, f"procedure canvass(mine: int 0..1):\n    broadcast request_vote(term, mine)\n\n{PROPERTIES}"),
+    ),
+    "cache": (
+        ("    durable last_index:", "    durable saved: int 0..1 = 0\n    last_index:"),
+        (START, f"{START}    last_index := saved\n"),
+        ("last_index := last_index + 1\n", "last_index := last_index + 1\n    saved := last_index\n"),
+    ),
+}
+
+
+@pytest.mark.parametrize("name", INDIRECT_INDEXES)
+def test_data_that_voters_compare_prevents_rejoining_even_if_it_is_copied(name):
+    with pytest.raises(UnmetError, match="on which its votes depend"):
+        build_guarantee_obligations(edit((*UP_TO_DATE, *INDIRECT_INDEXES[name])), REJOIN)
 
 
 def test_quorum_that_is_no_majority_needs_confirmation_to_rejoin():
