@@ -81,20 +81,21 @@ def test_leadership_block_is_cancelled_on_loss_and_can_run_again(tmp_path: Path,
             others = [other for other in (1, 2, 3) if other != number]
             for other in others:
                 await cluster.close(other)
-            while not ended:
+            # On a busy machine, the lease may have lapsed and been renewed before, which ends a block too.
+            while len(ended) < len(tokens) or node.token() is not None:
                 await asyncio.sleep(0.005)
-            assert node.token() is None
+            blocks = len(tokens)
             assert not serving.done()
             # The others come back, and this one leads again at some time: with its old token, if none of them has led.
             for other in others:
                 await cluster.open(other)
-            while len(tokens) < 2:
+            while len(tokens) == blocks:
                 leader, _ = await cluster.leader()
                 if leader != number:
                     await cluster.close(leader)
                     await cluster.open(leader)
                 await asyncio.sleep(0.005)
-            assert tokens[1] >= tokens[0]
+            assert tokens == sorted(tokens)
             serving.cancel()
             with contextlib.suppress(asyncio.CancelledError):
                 await serving
