@@ -6,6 +6,9 @@ import asyncio
 import contextlib
 from collections.abc import AsyncGenerator
 
+ACCEPT_ITERATIONS = 3
+"""The iterations of the event loop that pass between accepting a socket and calling the server's callback."""
+
 
 class Proxy:
     """What is sent while the network is cut waits, and arrives when it is healed: late, as it does with TCP."""
@@ -34,10 +37,20 @@ class Proxy:
         for connection in self._connections:
             connection.cancel()
 
-    async def accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        task = asyncio.current_task()
-        assert task is not None
+    def accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        task = asyncio.create_task(self._forward(reader, writer))
         self._connections.add(task)
+        task.add_done_callback(self._connections.discard)
+        task.add_done_callback(lambda _: writer.transport.abort())  # A task can be cancelled before it has started.
+
+    async def close(self) -> None:
+        """Break off all connections, and wait until their sockets are closed."""
+        while self._connections:
+            self.reset()
+            await asyncio.wait(self._connections)
+        await asyncio.sleep(0)
+
+    async def _forward(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         other: asyncio.StreamWriter | None = None
         try:
             answers, other = await asyncio.open_connection("127.0.0.1", self.target)
@@ -47,7 +60,6 @@ class Proxy:
         except (OSError, ExceptionGroup, asyncio.CancelledError):
             pass
         finally:
-            self._connections.discard(task)
             for each in (writer, other):
                 if each is not None:
                     each.transport.abort()
@@ -71,5 +83,6 @@ async def proxy_to(port: int) -> AsyncGenerator[Proxy, None]:
         yield proxy
     finally:
         server.close()
-        proxy.reset()
-        await asyncio.sleep(0)
+        for _ in range(ACCEPT_ITERATIONS):
+            await asyncio.sleep(0)
+        await proxy.close()
