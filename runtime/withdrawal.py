@@ -44,9 +44,10 @@ class Withdrawal:
         return next(iter(self._reasons.values()), None)
 
     def begin(self, cause: Cause, reason: str) -> None:
-        """Withdraw, and log the reason if that lasts."""
-        if cause not in self._reasons:
-            self._reasons[cause] = f"{self._me} stays out of leadership, because {reason}"
+        """Withdraw, and log the reason if that lasts. A later reason for the same cause replaces the earlier one."""
+        is_new = cause not in self._reasons
+        self._reasons[cause] = f"{self._me} stays out of leadership, because {reason}"
+        if is_new:
             asyncio.get_running_loop().call_later(WARNING_DELAY_SECONDS, self._warn, cause)
             self._apply()
 

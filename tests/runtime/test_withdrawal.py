@@ -10,7 +10,9 @@ from oneleader import Election
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.process import Name
 from oneleader.runtime.stall_warning import StallWarning
+from oneleader.runtime.withdrawal import Cause, Withdrawal
 from tests.runtime.lease.cluster_support import Cluster, open_cluster
+from tests.runtime.replica_support import ONE, Scene
 from tests.support.waiting import eventually, eventually_async
 
 
@@ -134,3 +136,13 @@ def test_stall_is_reported_again_only_if_it_is_much_longer(caplog):
     for seconds in (0.1, 0.2, 0.3, 3.0, 3.0):
         stalls.record_delay(seconds)
     assert (stalls.count, len(caplog.records)) == (4, 2)
+
+
+def test_reason_names_the_peers_that_are_known_last():
+    async def main():
+        withdrawal = Withdrawal(ONE, Scene().replica, None, lambda: None)
+        withdrawal.begin(Cause.NO_GRANTS, "it needs node2")
+        withdrawal.begin(Cause.NO_GRANTS, "it needs node2, node3")
+        assert withdrawal.reason.endswith("node2, node3")
+
+    asyncio.run(main())
