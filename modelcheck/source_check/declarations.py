@@ -51,8 +51,8 @@ def find_kind(item: syntax.HandlerItem, spec: Declarations, protocol: ir.Protoco
 def check_inferred_kinds(spec: Declarations, protocol: ir.Protocol) -> None:
     """Raise SourceMismatchError unless each inferred process type is the only one that fits the text.
 
-    If none seems to fit, that is no error here, because a name may be an enumeration value and also another type's
-    variable. The interpreter reports a variable that is really missing.
+    Finding no match is not an error, because a name may be both an enumeration value and a variable of another type.
+    The interpreter reports a variable that is really missing.
     """
     if len(spec.kinds) < 2:
         return

@@ -247,7 +247,7 @@ class _Observer(Evaluator):
     def _record_maskable(
         self, node: _Node, aspect: Hashable, count: int, outcome: Hashable, *, is_masked: bool = False
     ) -> None:
-        """Record an outcome that is too rare to be exposed by chance. It counts as masked until it has been exposed."""
+        """Record an outcome that random states rarely expose. It counts as masked until a state has exposed it."""
         known = self._decisions.get((id(node), aspect))
         is_new = known is None or outcome not in known.witnesses
         decision = self._record(node, aspect, count, outcome, max(self._start, len(self.reads) - 8), PARTS_TRIES)

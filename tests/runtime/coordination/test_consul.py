@@ -21,7 +21,7 @@ LONG = 3600
 
 @pytest.fixture
 def server() -> Iterator[ConsulStandin]:
-    """An agent whose clock stands still, so that a busy machine cannot make a session expire."""
+    """Run an agent with a paused clock, so that no session expires on a busy machine."""
     standin = ConsulStandin(speed=0)
     yield standin
     standin.kill()

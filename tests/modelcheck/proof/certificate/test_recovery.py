@@ -37,7 +37,7 @@ FORGERIES = {
     "no strategy": lambda proof: proof["strategies"].clear(),
     "size without an invariant": lambda proof: proof.update(size=5),
     "any number without an invariant": lambda proof: proof.update(size=None),
-    "goal that is no recovers": lambda proof: proof.update(goal="there_is_a_leader"),
+    "goal of another kind": lambda proof: proof.update(goal="there_is_a_leader"),
     "goal of another schedule": lambda proof: proof.update(goal="a_leader_emerges"),
 }
 

@@ -1,4 +1,4 @@
-"""Ordinary edits of `production` keep their guarantees, and an edit that loses one is told where and how."""
+"""Ordinary edits of `production` keep their guarantees. If one is lost, the warning gives the line and a remedy."""
 
 from functools import cache
 
