@@ -12,48 +12,63 @@ from contextlib import suppress
 from pathlib import Path
 
 from oneleader.spec.cache import cache_directory, list_oldest
+from oneleader.spec.immutable import immutable
 
 REUSE_VARIABLE = "ONELEADER_REUSE"
-MAX_ENTRIES = 500
 MAX_ENTRY_BYTES = 2**17
+ENTRIES_PER_EVICTION = 100
+"""Listing a directory is slow, so a store of n times this many entries is trimmed after one write in n."""
 
 
 def is_reuse_enabled() -> bool:
     return os.environ.get(REUSE_VARIABLE) != "0"
 
 
-def load_entry(key: str) -> str | None:
-    """Return the text that is stored under `key`, or None."""
-    path = _locate(key)
-    try:
-        checksum, _, content = path.read_bytes().partition(b"\n")
-    except OSError:
-        return None
-    if checksum != _compute_checksum(path, content):
-        return None
-    with suppress(OSError):
-        os.utime(path)
-    return content.decode()
+@immutable
+class Store:
+    """A subdirectory of the cache that keeps about `max_entries` of the most recently used texts."""
 
+    name: str
+    max_entries: int
 
-def store_entry(key: str, text: str) -> None:
-    """Store a text under `key` unless it is too long, and evict the least recently used entries."""
-    path = _locate(key)
-    content = text.encode()
-    if len(content) > MAX_ENTRY_BYTES:
-        return
-    with suppress(OSError):
-        path.parent.mkdir(parents=True, exist_ok=True)
-        with tempfile.NamedTemporaryFile(dir=path.parent, delete=False) as file:
-            file.write(_compute_checksum(path, content) + b"\n" + content)
-        Path(file.name).replace(path)
-        if len(entries := list(path.parent.iterdir())) > MAX_ENTRIES:
-            for old in list_oldest(entries, keep=MAX_ENTRIES):
+    def load(self, key: str) -> str | None:
+        """Return the text that is stored under `key`, or None."""
+        path = self._locate(key)
+        try:
+            checksum, _, content = path.read_bytes().partition(b"\n")
+        except OSError:
+            return None
+        if checksum != _compute_checksum(path, content):
+            return None
+        with suppress(OSError):
+            os.utime(path)
+        return content.decode()
+
+    def save(self, key: str, text: str) -> None:
+        """Store a text under `key` unless it is too long, and evict the least recently used entries."""
+        path = self._locate(key)
+        content = text.encode()
+        if len(content) > MAX_ENTRY_BYTES:
+            return
+        with suppress(OSError):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            with tempfile.NamedTemporaryFile(dir=path.parent, delete=False) as file:
+                file.write(_compute_checksum(path, content) + b"\n" + content)
+            Path(file.name).replace(path)
+            if int(path.name, 16) % max(self.max_entries // ENTRIES_PER_EVICTION, 1) == 0:
+                self._evict(path.parent)
+
+    def _evict(self, directory: Path) -> None:
+        if len(entries := list(directory.iterdir())) > self.max_entries:
+            for old in list_oldest(entries, keep=self.max_entries):
                 old.unlink()
 
+    def _locate(self, key: str) -> Path:
+        return cache_directory() / self.name / hashlib.sha256(os.fsencode(key)).hexdigest()
 
-def _locate(key: str) -> Path:
-    return cache_directory() / "earlier-runs" / hashlib.sha256(os.fsencode(key)).hexdigest()
+
+RESULTS = Store("earlier-runs", max_entries=500)
+"""The results of searches and source checks, and the invariants of proofs."""
 
 
 def _compute_checksum(path: Path, content: bytes) -> bytes:

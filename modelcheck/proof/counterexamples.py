@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
@@ -287,12 +288,12 @@ def explore_checks(
     # Importing the search engines takes half a second, and not every proof needs them.
     from oneleader.modelcheck.search.checks import Options, run_check
     from oneleader.modelcheck.search.engines import EngineUnavailableError
-    from oneleader.modelcheck.search.options import Choice
+    from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
 
     # Override the faults only if the user did, so that a check's own restrictions otherwise apply.
     faults = proof.faults if proof.faults != proof.original.faults else None
     limits = Limits(threads=run.jobs, seconds=seconds, max_states=max_states, run=run.quiet())
-    choice = Choice(reduced_after=None) if max_states else Choice()
+    choice = Choice(reduced_after=None if max_states else CHECK_THRESHOLD_STATES)  # This shares results with `check`.
     options = Options(limits, choice, network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver())
     for check in proof.original.checks if checks is None else checks:
         protocol = proof.original
@@ -302,12 +303,12 @@ def explore_checks(
             protocol = replace(protocol, properties=safety)
         try:
             began, cpu_began = time.monotonic(), _measure_cpu_seconds()
-            verdict = run_check(protocol, check, options)
+            verdict = run_check(protocol, check, options, reuse=is_reuse_enabled())
             share = (_measure_cpu_seconds() - cpu_began) / max(time.monotonic() - began, 1e-3)
             # A liveness violation that a busy machine hides here is not found by any later strategy.
             if share < FULL_CORE_SHARE and not max_states and _may_need_more_time(verdict):
                 longer = seconds / max(share, 1 / MAX_SLOWDOWN)
-                verdict = run_check(protocol, check, options.with_limits(seconds=longer))
+                verdict = run_check(protocol, check, options.with_limits(seconds=longer), reuse=is_reuse_enabled())
         except (EngineUnavailableError, SpecError):
             return None
         on_verdict(verdict)

@@ -8,11 +8,12 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import field
-from functools import cache
+from functools import cache, partial
 from typing import Any, TypeVar
 
 from oneleader import format_install_command
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.proof.earlier_answers import recall_or_solve
 from oneleader.spec.immutable import immutable
 
 T = TypeVar("T")
@@ -229,6 +230,11 @@ def _run_z3_with_cpu_limit(text: str, seconds: float, reuses_context: bool = Fal
     return _run_z3(text, seconds * min(elapsed / max(used, 1e-3), MAX_SLOWDOWN))
 
 
+def _solve(text: str, seconds: float, reuses_context: bool = False) -> str:
+    """Return the output that an earlier command got for a script, or else run it."""
+    return recall_or_solve(z3_version(), text, partial(_run_z3_with_cpu_limit, text, seconds, reuses_context))
+
+
 def z3_values(text: str, seconds: float, run: RunContext = DEFAULT_RUN) -> tuple[str, list[str]]:
     """Return Z3's answer to a single quantifier-free query, and the results of the `eval` commands after it.
 
@@ -238,7 +244,7 @@ def z3_values(text: str, seconds: float, run: RunContext = DEFAULT_RUN) -> tuple
     """
     text = text.replace("\n(check-sat)\n", f"\n(check-sat-using {QUANTIFIER_FREE_TACTIC})\n")
     with open_z3_pool(run) as pool:
-        answer, *values = pool.call(_run_z3_with_cpu_limit, text, seconds).splitlines() or ["no answer"]
+        answer, *values = pool.call(_solve, text, seconds).splitlines() or ["no answer"]
     return answer, values
 
 
@@ -252,7 +258,7 @@ def z3_answers(text: str, seconds: float, reuses_context: bool = False) -> list[
     Raises:
         MissingSolverError: Z3 is not installed.
     """
-    output = _run_z3_with_cpu_limit(text, seconds, reuses_context)
+    output = _solve(text, seconds, reuses_context)
     results: list[SolverResponse] = []
     for line in output.splitlines():
         if line.startswith("(error"):

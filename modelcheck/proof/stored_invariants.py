@@ -9,7 +9,7 @@ from dataclasses import field
 from functools import lru_cache
 from pathlib import Path
 
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled, load_entry, store_entry
+from oneleader.modelcheck.base.earlier_runs import RESULTS, is_reuse_enabled
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.obligations import Uses
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
@@ -45,18 +45,18 @@ def may_reuse(run: RunContext) -> bool:
 
 def was_proved(protocol: Protocol) -> bool:
     """Return whether this or an earlier version of a spec has been proved."""
-    return load_entry(_make_key(protocol)) is not None
+    return RESULTS.load(_make_key(protocol)) is not None
 
 
 def load_previous_invariant(protocol: Protocol) -> tuple[ClauseDeclaration, ...]:
     """Return the clauses that were saved for an earlier version of a spec, if they are well-typed for this one."""
-    text = load_entry(_make_key(protocol))
+    text = RESULTS.load(_make_key(protocol))
     return () if text is None else _parse_clauses(protocol, text)
 
 
 def save_invariant(protocol: Protocol, text: str) -> None:
     """Save the clauses of a proof for the next version of the spec."""
-    store_entry(_make_key(protocol), text)
+    RESULTS.save(_make_key(protocol), text)
 
 
 @immutable
@@ -75,11 +75,11 @@ class SolverHints:
 def save_hints(protocol: Protocol, hints: SolverHints) -> None:
     """Save the hints for the invariant that `save_invariant` has saved."""
     content = zlib.compress(json.dumps([hints.clauses, hints.uses, hints.is_for_any_network]).encode())
-    store_entry(f"solver hints for the {_make_key(protocol)}", content.hex())
+    RESULTS.save(f"solver hints for the {_make_key(protocol)}", content.hex())
 
 
 def load_hints(protocol: Protocol) -> SolverHints:
-    text = load_entry(f"solver hints for the {_make_key(protocol)}")
+    text = RESULTS.load(f"solver hints for the {_make_key(protocol)}")
     if text is None:
         return SolverHints()
     clauses, lists, is_for_any_network = json.loads(zlib.decompress(bytes.fromhex(text)))

@@ -13,6 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from types import MappingProxyType
 
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
@@ -160,7 +161,7 @@ def run_check(
         SpecError: The check does not bound the spec, or is otherwise invalid for it.
         EngineUnavailableError: The requested engine cannot search a model.
     """
-    models = _plan_models(protocol, check, options)
+    models = plan_models(protocol, check, options)
     next_models: list[Model] = []
     if next_check is not None:
         with suppress(SpecError):  # The next check reports its own errors.
@@ -186,16 +187,25 @@ def run_check(
     return build_verdict(protocol, check, models, explorations)
 
 
+def recall_check(protocol: Protocol, check: Check, options: Options) -> tuple[Exploration, ...] | None:
+    """Return the explorations of a check if all of them held in an earlier run, without searching. Raises SpecError."""
+    if not is_reuse_enabled() or not is_reusable(options):
+        return None
+    found = tuple(EarlierRun(model, options).load() for model in plan_models(protocol, check, options))
+    return None if None in found else tuple(filter(None, found))
+
+
 def open_background(protocol: Protocol, checks: Sequence[Check], options: Options) -> BackgroundExplorer:
     """Return the workers for a series of checks. They start once a large model has passed its safety search."""
     models: list[Model] = []
     with suppress(SpecError):  # The check reports its own errors, and no later one runs.
         for check in checks:
-            models += _plan_models(protocol, check, options)
+            models += plan_models(protocol, check, options)
     return BackgroundExplorer(models, options, explore)
 
 
-def _plan_models(protocol: Protocol, check: Check, options: Options) -> list[Model]:
+def plan_models(protocol: Protocol, check: Check, options: Options) -> list[Model]:
+    """Return the models of a check in the order in which they are explored. Raises SpecError."""
     models = build_models(protocol, check, options)
     if options.only is None:
         models = split_proof_invariants(models)

@@ -10,11 +10,12 @@ import json
 import os
 import sys
 from contextlib import suppress
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
 from oneleader import IMPORT_TIME, __version__, modelcheck, spec
-from oneleader.modelcheck.base.earlier_runs import REUSE_VARIABLE, load_entry, store_entry
+from oneleader.modelcheck.base.earlier_runs import RESULTS, REUSE_VARIABLE
 from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
 from oneleader.modelcheck.native.build import identify_compilers
 from oneleader.modelcheck.search.options import Options
@@ -34,18 +35,30 @@ def is_reusable(options: Options) -> bool:
 
 
 class EarlierRun:
-    """The entry of one exploration in the cache directory."""
+    """The entry of one exploration in the cache directory.
+
+    A search with a time limit also accepts the result of one without a limit. The reverse is not true, because a time
+    limit changes how liveness is checked.
+    """
 
     def __init__(self, model: Model, options: Options) -> None:
         # The installation is not part of the key, so that a check that finds a violation need not identify it.
-        self._key = digest(("exploration", identify_compilers(), model, options))
+        subject = digest(("exploration", identify_compilers(), model))
+        # The model already includes the overrides of the spec.
+        search = replace(options, network=None, faults=None, fairness=None, timing=None)
+        self._key = digest((subject, search))
+        self._unlimited_key = digest((subject, search.with_limits(seconds=0.0)))
         self._shared = (model, model.protocol, *model.protocol.properties)
         self._is_loaded = False
 
     def load(self) -> Exploration | None:
-        installation, _, text = (load_entry(self._key) or "").partition("\n")
-        self._is_loaded = bool(text) and installation == _identify_installation()
-        return read(json.loads(text), self._shared) if self._is_loaded else None
+        for key in dict.fromkeys((self._unlimited_key, self._key)):
+            installation, _, text = (RESULTS.load(key) or "").partition("\n")
+            if text and installation == _identify_installation():
+                self._is_loaded = True
+                exploration: Exploration = read(json.loads(text), self._shared)
+                return exploration
+        return None
 
     def save(self, exploration: Exploration) -> None:
         is_final = exploration.answer is Answer.HOLDS and not any(
@@ -54,7 +67,7 @@ class EarlierRun:
         if is_final and not self._is_loaded and (installation := _identify_installation()):
             with suppress(TypeError, RecursionError):
                 text = json.dumps(serialize(exploration, self._shared), separators=(",", ":"))
-                store_entry(self._key, f"{installation}\n{text}")
+                RESULTS.save(self._key, f"{installation}\n{text}")
 
 
 def _identify_installation() -> str | None:

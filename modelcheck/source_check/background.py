@@ -16,7 +16,7 @@ from dataclasses import asdict, replace
 from typing import NoReturn, TextIO
 
 from oneleader.build_id import build_id
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled, load_entry, store_entry
+from oneleader.modelcheck.base.earlier_runs import RESULTS, is_reuse_enabled
 from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext, is_only_thread
 from oneleader.modelcheck.base.signals import defer_interrupts, ignore_ctrl_c
 from oneleader.modelcheck.source_check.result import TYPED_FORM, SourceCheck
@@ -133,7 +133,7 @@ def _may_fork(protocol: Protocol, run: RunContext) -> bool:
 
 
 def _recall(key: str) -> SourceCheck | None:
-    if key not in _passed and is_reuse_enabled() and (stored := load_entry(_name_entry(key))) is not None:
+    if key not in _passed and is_reuse_enabled() and (stored := RESULTS.load(_name_entry(key))) is not None:
         _passed[key] = _decode(stored)
     return _passed.get(key)
 
@@ -148,7 +148,7 @@ def _remember(key: str, result: SourceCheck) -> SourceCheck:
         _passed.clear()
     _passed[key] = result
     if is_reuse_enabled():
-        store_entry(_name_entry(key), json.dumps(asdict(result)))
+        RESULTS.save(_name_entry(key), json.dumps(asdict(result)))
     return result
 
 

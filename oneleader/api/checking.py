@@ -15,18 +15,18 @@ from typing import Any
 from oneleader.api.errors import InputError, make_run, public, require_positive
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.needs import describe_needs
 from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.summary import summarize
 from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
-from oneleader.modelcheck.search.checks import Options, open_background, run_check
+from oneleader.modelcheck.search.checks import Options, open_background, recall_check, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
 from oneleader.modelcheck.search.no_compiler import count_python_states
 from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Verdict, collect_needs
+from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Exploration, Verdict, collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, property_names
 from oneleader.modelcheck.source_check.background import check_source_beside
@@ -161,12 +161,21 @@ def check(
         timed=timed,
         given=given,
     )
-    options = replace(plan.options, choice=Choice(reduced_after=CHECK_THRESHOLD_STATES))
-    options = options.with_limits(threads=run.jobs, seconds=seconds or 0.0)
+    options = _add_default_engine(plan.options, run).with_limits(seconds=seconds or 0.0)
     result = run_checks(replace(plan, options=options), run)
     for verdict in result.verdicts:
         verdict.raise_if_interrupted()
     return result
+
+
+def _add_default_engine(options: Options, run: RunContext) -> Options:
+    return replace(options, choice=Choice(reduced_after=CHECK_THRESHOLD_STATES)).with_limits(threads=run.jobs)
+
+
+def recall_explorations(protocol: Protocol, check: Check) -> tuple[Exploration, ...] | None:
+    """Return the results of a check if it held in an earlier run with the default options. Raises SpecError."""
+    options = _add_default_engine(Options(recovery_prover=ScheduleProver()), DEFAULT_RUN)
+    return recall_check(protocol, check, options)
 
 
 @immutable

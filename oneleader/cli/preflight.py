@@ -9,6 +9,7 @@ from pathlib import Path
 
 from click.exceptions import Exit
 
+from oneleader.api.checking import recall_explorations
 from oneleader.cli.console import fail
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.render.violation import format_violation
@@ -84,6 +85,8 @@ def shrink_check(check: Check) -> Check:
 
 def _explore(protocol: Protocol, check: Check) -> tuple[Exploration, ...]:
     """Search briefly for a safety violation in a check. Raises SpecError or EngineUnavailableError."""
+    if earlier := recall_explorations(protocol, check):
+        return earlier
     properties = tuple(claim for claim in protocol.properties if claim.kind in CHECKED_BY_EXPLORATION)
     verdict = run_check(replace(protocol, properties=properties), check, Options(limits=Limits(seconds=SECONDS)))
     if any(exploration.is_interrupted for exploration in verdict.explorations):

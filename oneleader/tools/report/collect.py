@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents
@@ -118,7 +119,8 @@ def _run_checks(
 ) -> Iterator[Verdict]:
     for check in checks:
         limits = Limits(run.jobs, MEMORY_LIMIT_BYTES, run=run.labelled(f"check {check.name}"))
-        verdict = run_check(add_leader_witness(protocol), check, Options(limits, recovery_prover=ScheduleProver()))
+        options = Options(limits, recovery_prover=ScheduleProver())
+        verdict = run_check(add_leader_witness(protocol), check, options, reuse=is_reuse_enabled())
         verdict.raise_if_interrupted()
         measured += (_measure_exploration(check, exploration) for exploration in verdict.explorations)
         yield verdict

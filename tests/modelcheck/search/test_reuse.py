@@ -41,6 +41,26 @@ safety is_small: count <= 2
 check quick: 1 node, count <= 1
 """
 
+ELECTION = """protocol vote
+
+process node:
+    durable has_voted: bool = false
+    votes: set of node = {}
+
+message vote()
+
+input choose(candidate: node) if not has_voted:
+    has_voted := true
+    send vote() to candidate
+
+on vote() from voter:
+    votes := votes + {voter}
+
+leader if quorum(votes) with token 1
+
+check quick: 3 nodes
+"""
+
 
 @pytest.fixture
 def searches(monkeypatch, tmp_path):
@@ -174,9 +194,41 @@ def test_damaged_entry_is_ignored(searches, tmp_path):
     assert len(searches) == 2
 
 
-def test_store_is_bounded(searches, monkeypatch, tmp_path):
-    monkeypatch.setattr(earlier_runs, "MAX_ENTRIES", 2)
+def test_store_is_bounded(searches, tmp_path):
+    store = earlier_runs.Store("small", max_entries=2)
     for key in "abc":
-        earlier_runs.store_entry(key, key)
-    earlier_runs.store_entry("long", "x" * (earlier_runs.MAX_ENTRY_BYTES + 1))
-    assert (len(list(tmp_path.glob("*/*"))), earlier_runs.load_entry("long")) == (2, None)
+        store.save(key, key)
+    store.save("long", "x" * (earlier_runs.MAX_ENTRY_BYTES + 1))
+    assert (len(list(tmp_path.glob("*/*"))), store.load("long")) == (2, None)
+
+
+def test_large_store_stays_near_its_bound(searches, tmp_path):
+    store = earlier_runs.Store("large", max_entries=300)
+    for number in range(400):
+        store.save(str(number), "")
+    assert 300 <= len(list(tmp_path.glob("*/*"))) <= 320
+
+
+def test_search_with_a_time_limit_reuses_one_without_but_not_the_reverse(searches):
+    counts = []
+    for text, limits in ((SPEC, (None, 500)), (COUNTER, (500, None))):
+        for seconds in limits:
+            check(text, seconds=seconds)
+        counts.append(len(searches))
+    assert counts == [1, 3]
+
+
+@pytest.mark.parametrize("command", [("prove", "--sizes", "3"), ("generate", "--out", "package")], ids=lambda c: c[0])
+def test_later_command_does_not_repeat_the_search_of_check(searches, tmp_path, command):
+    (tmp_path / "vote.elect").write_text(ELECTION)
+    assert run_cli("check", "vote.elect", cwd=tmp_path).returncode == 0
+    (model,) = searches
+    assert run_cli(command[0], "vote.elect", *command[1:], cwd=tmp_path).returncode == 0
+    assert [other.caps for other in searches if other.sizes == model.sizes] == [model.caps]
+
+
+def test_generate_still_warns_about_an_edit_after_check(searches, tmp_path):
+    (tmp_path / "vote.elect").write_text(ELECTION)
+    assert run_cli("check", "vote.elect", cwd=tmp_path).returncode == 0
+    (tmp_path / "vote.elect").write_text(ELECTION.replace(" if not has_voted", ""))
+    assert run_cli("generate", "vote.elect", "--out", "package", "--refuse-unsafe", cwd=tmp_path).returncode == 1
