@@ -2,21 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import replace
+from functools import cache, partial
 
 from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.liveness.needs import Need, merge_needs, rename_inputs
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
-from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.background import BackgroundExplorer
+from oneleader.modelcheck.search.checks import Options, explore, plan_models, recall_check, run_check
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict, collect_needs
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, MixedCluster, World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import IncompatibleSpecsError
@@ -118,6 +123,41 @@ class Upgrade:
         )
 
 
+@immutable
+class _Scenario:
+    """A mixed cluster, and the options with which to check it."""
+
+    cluster: MixedCluster
+    options: Options
+
+    def check(self, background: BackgroundExplorer | None = None) -> ScenarioResult:
+        cluster = self.cluster
+        check_source(cluster.protocol)  # The mixed cluster is a spec too, with constructs that neither spec has.
+        verdict = run_check(
+            cluster.protocol, cluster.check, self.options, reuse=is_reuse_enabled(), background=background
+        )
+        return ScenarioResult(cluster, verdict)
+
+
+@contextmanager
+def _explore_ahead(plans: Iterable[Callable[[], _Scenario]], options: Options) -> Iterator[BackgroundExplorer]:
+    """Start on other cores the scenarios that no earlier command has finished."""
+    pending: list[tuple[Model, Options]] = []
+    with suppress(IncompatibleSpecsError, SpecError):  # A scenario reports its errors only if its turn comes.
+        for scenario in (plan() for plan in plans):
+            protocol, check = scenario.cluster.protocol, scenario.cluster.check
+            if recall_check(protocol, check, scenario.options) is None:
+                pending += ((model, scenario.options) for model in plan_models(protocol, check, scenario.options))
+
+    def explore_model(model: Model, limited: Options) -> Exploration:
+        own = next(own for planned, own in pending if planned is model)
+        return explore(model, replace(own, limits=limited.limits))
+
+    with BackgroundExplorer([model for model, _ in pending], options, explore_model) as background:
+        background.start()
+        yield background
+
+
 ScenarioCallback = Callable[[str], None]
 """A progress callback that receives the name of each scenario before it is checked."""
 
@@ -145,12 +185,14 @@ def check_upgrade(
     # The specs may not understand each other's messages, so a node may have to catch up one term at a time.
     assumes_bounds = REBASED not in options.choice.reductions
 
+    def plan(first: Protocol, second: Protocol, mode: UpgradeMode) -> _Scenario:
+        cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new), mode)
+        prover = ScheduleProver(assumes_bounds=assumes_bounds, lemmas=cluster.lemmas)
+        return _Scenario(cluster, replace(options, recovery_prover=prover))
+
     def check_scenario(first: Protocol, second: Protocol, mode: UpgradeMode, label: str) -> ScenarioResult:
         on_scenario(label)
-        cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new), mode)
-        check_source(cluster.protocol)  # The mixed cluster is a spec too, with constructs that neither spec has.
-        proving = replace(options, recovery_prover=ScheduleProver(assumes_bounds=assumes_bounds, lemmas=cluster.lemmas))
-        return ScenarioResult(cluster, run_check(cluster.protocol, cluster.check, proving, reuse=is_reuse_enabled()))
+        return plan(first, second, mode).check()
 
     if stop:
         if len(new.kinds) > 1:
@@ -159,13 +201,18 @@ def check_upgrade(
             )
         stopped = check_scenario(old, new, UpgradeMode.STOPPED, "full-cluster restart")
         return Upgrade(old, new, stopped, stopped=stopped)
-    upgrade = Upgrade(old, new, check_scenario(old, new, UpgradeMode.ONCE, "rolling upgrade"))
-    if back and upgrade.answer is Answer.HOLDS:
-        upgrade = replace(upgrade, back=check_scenario(new, old, UpgradeMode.ONCE, "rollback"))
-    if freely and upgrade.answer is Answer.HOLDS:
-        upgrade = replace(
-            upgrade, freely=check_scenario(old, new, UpgradeMode.FREELY, "repeated upgrades and rollbacks")
-        )
+    plan_rollback = cache(partial(plan, new, old, UpgradeMode.ONCE))
+    plan_repeated = cache(partial(plan, old, new, UpgradeMode.FREELY))
+    on_scenario("rolling upgrade")
+    rolling = plan(old, new, UpgradeMode.ONCE)
+    with _explore_ahead([plan_rollback] * back + [plan_repeated] * freely, options) as background:
+        upgrade = Upgrade(old, new, rolling.check())
+        if back and upgrade.answer is Answer.HOLDS:
+            on_scenario("rollback")
+            upgrade = replace(upgrade, back=plan_rollback().check(background))
+        if freely and upgrade.answer is Answer.HOLDS:
+            on_scenario("repeated upgrades and rollbacks")
+            upgrade = replace(upgrade, freely=plan_repeated().check(background))
     if upgrade.violated_scenario is None:
         return upgrade
     name = get_violated_property(upgrade.violated_scenario)
