@@ -6,20 +6,24 @@ configuration or its application asks for it.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
 from oneleader.modelcheck.liveness.needs import Need, merge_needs
+from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer, collect_needs
 from oneleader.runtime.actions import advise_on_actions, describe_requests
 from oneleader.runtime.membership import ADD, REMOVE
 from oneleader.runtime.step_down import GIVE_UP, TRANSFER
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import Check, OnAction, OnInput, PropertyKind, Protocol
+from oneleader.spec.protocol import Check, OnAction, OnInput, Property, PropertyKind, Protocol
 
 SECONDS = 5.0
 """The time limit of the search for what a recovery needs."""
@@ -55,9 +59,12 @@ def _find_needs(protocol: Protocol, check: Check) -> tuple[Need, ...] | None:
         replace(handler, event=OnInput(handler.event.name, ())) if isinstance(handler.event, OnAction) else handler
         for handler in protocol.handlers
     )
-    unattended = replace(protocol, handlers=handlers, properties=claims, fairness=None)
+    unattended = replace(protocol, handlers=handlers, fairness=None)
     try:
+        if _is_recovery_proved(unattended, claims, check):
+            return ()
         options = Options(limits=Limits(seconds=SECONDS))
+        unattended = replace(unattended, properties=claims)
         explorations = run_check(unattended, check, options, reuse=is_reuse_enabled()).explorations
     except (SpecError, EngineUnavailableError):
         return None
@@ -66,6 +73,20 @@ def _find_needs(protocol: Protocol, check: Check) -> tuple[Need, ...] | None:
     if any(exploration.answer is not Answer.HOLDS for exploration in explorations):
         return None
     return merge_needs(need for needs in collect_needs(explorations).values() for need in needs)
+
+
+def _is_recovery_proved(protocol: Protocol, claims: tuple[Property, ...], check: Check) -> bool:
+    """Return whether schedules without inputs recover if the safety properties hold. This needs no compilation."""
+    prover, run = ScheduleProver(), DEFAULT_RUN.within(SECONDS)
+    names = {claim.name for claim in claims}
+    with suppress(OutOfTimeError):
+        return all(
+            prover(model, claim, run)
+            for model in build_models(protocol, check, Options())
+            for claim in model.protocol.properties
+            if claim.name in names
+        )
+    return False
 
 
 def _describe_need(need: Need, actions: list[str]) -> str:
