@@ -130,7 +130,12 @@ def assemble_program(
         macros += partial_order.emit_definitions(emission)
         model += map(read_c_source, ("partial_order/unfold.c", "partial_order/local_states.c"))
     program = Program(
-        dimensions, macros, "\n\n".join(model), has_liveness=goals is not None, is_shared=emission.spec is not None
+        dimensions,
+        macros,
+        "\n\n".join(model),
+        has_liveness=goals is not None,
+        is_shared=emission.spec is not None,
+        has_partial_order=reductions.partial_order,
     )
     if reductions.fingerprints is not None:
         program = program.specialize(fingerprints.emit_definitions(layout.words, reductions.fingerprints))

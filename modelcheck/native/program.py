@@ -57,6 +57,7 @@ class Program:
     is_shared: bool = False
     engine_macros: tuple[str, ...] = ()
     extensions: tuple[str, ...] = ()
+    has_partial_order: bool = False
 
     def specialize(self, macros: str) -> Program:
         return replace(self, engine_macros=(*self.engine_macros, macros))

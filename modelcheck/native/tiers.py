@@ -30,6 +30,8 @@ from oneleader.spec.immutable import immutable
 
 OPTIMIZE_AFTER_CPU_SECONDS = {UNOPTIMISED: 0.0, QUICKLY_COMPILED: 0.25, OPTIMISED: 5.0}
 """How long searches run before each level is compiled. By then, it would have saved about its compilation time."""
+PARTIAL_ORDER_DELAY_FACTOR = 10
+"""With partial-order reduction, the last build takes longer to compile and saves only about a tenth of the search."""
 SPECIALIZE_AFTER_CPU_SECONDS = 0.75
 """The least such time for a search that starts at `PRECOMPILED_LEVEL`, which gains less from another build."""
 PRECOMPILED_LEVEL = "-Og"
@@ -55,6 +57,8 @@ def plan_tiers(program: Program, max_level: str = OPTIMISED) -> list[Tier]:
         for level, seconds in OPTIMIZE_AFTER_CPU_SECONDS.items()
         if level <= max_level
     ]
+    if program.has_partial_order and max_level == OPTIMISED:
+        tiers[-1] = replace(tiers[-1], after_cpu_seconds=PARTIAL_ORDER_DELAY_FACTOR * tiers[-1].after_cpu_seconds)
     if program.is_shared:
         text, parameters = program.shared_unit
         levels = (UNOPTIMISED,) if max_level == UNOPTIMISED else (UNOPTIMISED, PRECOMPILED_LEVEL)
