@@ -12,8 +12,8 @@ import shlex
 import statistics
 import sys
 import tempfile
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
@@ -24,8 +24,17 @@ COMMAND = "python -m bench.commands"
 TITLES = ("command", "other: CPU s", "this: CPU s", "CPU ratio", "other: wall s", "this: wall s", "wall ratio")
 
 RAFT, PRODUCTION = "spec/protocols/raft.elect", "spec/protocols/production.elect"
-EDIT = ("    role := candidate\n    voted_for := self\n", "    voted_for := self\n    role := candidate\n")
+EDIT = {"    role := candidate\n    voted_for := self\n": "    voted_for := self\n    role := candidate\n"}
 """Swaps two assignments. That changes every compiled model, but no verdict or state count."""
+
+DRAINING = {
+    "    timer election:": "    draining: bool = false\n    timer election:",
+    "on take_over(t) from old_leader if t == term and role == follower:": (
+        "input drain(value: bool):\n    draining := value\n\n"
+        "on take_over(t) from old_leader if t == term and role == follower and not draining:"
+    ),
+}
+"""Adds a variable and a handler to `production`."""
 
 UNKNOWN = 3
 """The exit status of a command that has no answer."""
@@ -40,8 +49,10 @@ class Case:
 
     Attributes:
         arguments: The arguments of `oneleader`. `{spec}` is a copy of `spec`. None means `make verify` in a new clone.
+            Semicolons separate commands that run in a row, and whose times are added.
         warm_up: The arguments of a command that runs first with the same cache, and is not timed.
         spec: A file in this checkout, so that both checkouts get the same input.
+        changes: The replacements that turn `spec` into `{spec}`.
         edits_spec: Whether `{spec}` is edited before the timed command.
         statuses: The exit statuses of a successful run.
     """
@@ -52,6 +63,11 @@ class Case:
     spec: str = RAFT
     edits_spec: bool = False
     statuses: tuple[int, ...] = (0,)
+    changes: Mapping[str, str] = field(default_factory=dict)
+
+
+def _own_spec_case(title: str, arguments: str, warm_up: str | None = None) -> Case:
+    return Case(f"{title}, a new variable and handler", arguments, warm_up, PRODUCTION, changes=DRAINING)
 
 
 def _lease_case(duration: str, renew: str, retry: str) -> Case:
@@ -84,7 +100,20 @@ FIRST_RUNS = {
 }
 """Commands with empty caches."""
 
-CASES = FIRST_RUNS | {
+_UPGRADE = "upgrade production {spec}"
+OWN_SPEC = {
+    "own-check": _own_spec_case("`check`", "check {spec}"),
+    "own-path": _own_spec_case(
+        "`check` to `generate`",
+        "check {spec}; prove {spec}; compare {spec}; report {spec} --out report.html; generate {spec} --out package",
+    ),
+    "own-upgrade": _own_spec_case("`upgrade`", _UPGRADE),
+    "own-bundle": _own_spec_case("`bundle --upgrades`", "bundle {spec} --upgrades production --out dist", _UPGRADE),
+}
+"""The path of a user's own election, which starts with empty caches."""
+
+CASES = FIRST_RUNS | OWN_SPEC
+CASES |= {
     "check-edited": Case("`check` of an edited `raft`", "check {spec}", "check {spec}", edits_spec=True),
     "check-unchanged": Case("`check` of an unchanged `raft`", "check {spec}", "check {spec}"),
     "check-first": Case("`check raft`, empty cache", "check {spec}", None),
@@ -98,7 +127,7 @@ CASES = FIRST_RUNS | {
     "upgrade": Case("`upgrade raft production`", "upgrade raft production"),
     "verify": Case("`make verify` in a new clone", None, None),
 }
-GROUPS = {"first-runs": tuple(FIRST_RUNS)}
+GROUPS = {"first-runs": tuple(FIRST_RUNS), "own-spec": tuple(OWN_SPEC)}
 
 
 class CommandError(Exception):
@@ -110,7 +139,7 @@ def time_case(case: Case, checkout: Path, limit_seconds: float) -> FinishedProce
     with tempfile.TemporaryDirectory(prefix="oneleader-bench-") as name:
         directory = Path(name)
         spec = directory / Path(case.spec).name
-        text = (ROOT / case.spec).read_text(encoding="utf-8")
+        text = _apply_changes((ROOT / case.spec).read_text(encoding="utf-8"), case.changes)
         spec.write_text(text, encoding="utf-8")
 
         def run(*command: str) -> FinishedProcess:
@@ -123,11 +152,9 @@ def time_case(case: Case, checkout: Path, limit_seconds: float) -> FinishedProce
         if case.warm_up is not None:
             oneleader(case.warm_up)
         if case.edits_spec:
-            if EDIT[0] not in text:
-                raise CommandError(f"{case.spec} no longer contains the lines that this benchmark edits")
-            spec.write_text(text.replace(*EDIT), encoding="utf-8")
+            spec.write_text(_apply_changes(text, EDIT), encoding="utf-8")
         if case.arguments is not None:
-            finished = oneleader(case.arguments)
+            finished = _add_times([oneleader(arguments) for arguments in case.arguments.split(";")])
         elif (finished := run("git", "clone", "--quiet", str(checkout), "clone")).exit_status == 0:
             finished = run("make", "-C", "clone", "verify")
     if finished.wall_seconds >= limit_seconds or (finished.exit_status == UNKNOWN and UNKNOWN not in case.statuses):
@@ -135,6 +162,23 @@ def time_case(case: Case, checkout: Path, limit_seconds: float) -> FinishedProce
     if finished.exit_status not in case.statuses:
         raise CommandError(f"{case.title} in {checkout}: status {finished.exit_status}\n{finished.output[-2000:]}")
     return finished
+
+
+def _apply_changes(text: str, changes: Mapping[str, str]) -> str:
+    for old, new in changes.items():
+        if old not in text:
+            raise CommandError(f"the spec no longer contains {old!r}, which this benchmark edits")
+        text = text.replace(old, new)
+    return text
+
+
+def _add_times(runs: Sequence[FinishedProcess]) -> FinishedProcess:
+    """Return the first run that failed, or else the first run, with the total times of all."""
+    return replace(
+        max(runs, key=lambda run: run.exit_status != 0),
+        cpu_seconds=sum(run.cpu_seconds for run in runs),
+        wall_seconds=sum(run.wall_seconds for run in runs),
+    )
 
 
 def _executable(checkout: Path) -> Path:
@@ -176,7 +220,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
         except CommandError as problem:
             sys.exit(f"{COMMAND}: {problem}")
     text = (
-        f"{describe_machine()}. Medians of {options.runs} runs. A ratio above 1 means that this checkout is faster; "
+        f"{describe_machine()}. Each figure is the median of {options.runs} run{'s' * (options.runs > 1)}. A ratio above "
+        "1 means that this checkout is faster; "
         f"`-` means that a run had no answer within {options.limit:g} s.\n\n{markdown_table(TITLES, rows)}"
     )
     if options.document:
