@@ -220,7 +220,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         except CommandError as problem:
             sys.exit(f"{COMMAND}: {problem}")
     text = (
-        f"{describe_machine()}. Each figure is the median of {options.runs} run{'s' * (options.runs > 1)}. A ratio above "
+        f"{describe_machine()}. Runs of each command: {options.runs}. The figures are medians. A ratio above "
         "1 means that this checkout is faster; "
         f"`-` means that a run had no answer within {options.limit:g} s.\n\n{markdown_table(TITLES, rows)}"
     )

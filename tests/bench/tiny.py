@@ -98,6 +98,7 @@ RUNS = {
     "regressions": TinyRun("murphi_drops_conjuncts", expected_output="test_murphi_text.py"),
     "sampling": TinyRun("vote_forgotten", {"NODES": 3, "ENOUGH": math.inf}),
     "simulation": TinyRun("--elections 2 --seconds 1 --runs 1", saves=False),
+    "search_floor": TinyRun("--terms 2 --runs 1", saves=False, expected_output="the whole search"),
     "source_check": TinyRun(
         "loop_depends_on_order", {"list_builtin_specs": dict, "COMPOUND_SEEDS": ()}, expected_output="1 of 1"
     ),
