@@ -6,6 +6,7 @@ Every guess comes from the spec's syntax. The obligations prove whatever a guess
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from itertools import product
 from typing import TypeVar
@@ -16,6 +17,7 @@ from oneleader.modelcheck.proof.layers.roles import (
     Flags,
     find_election_roles,
     find_token_variable,
+    list_elected_roles,
     list_flags,
     list_stored,
 )
@@ -44,6 +46,7 @@ class Basis:
         invariant: The clauses that the obligations assume of the node that takes a step.
         needs_disk: Whether the invariant holds only while no node loses its disk.
         lemmas: The clauses which help to prove that the spec's properties survive the loss of further variables.
+        elected: The roles other than the leader's in which a node has won its term.
     """
 
     term: str = ""
@@ -53,6 +56,7 @@ class Basis:
     invariant: tuple[str, ...] = ()
     needs_disk: bool = False
     lemmas: tuple[str, ...] = ()
+    elected: tuple[str, ...] = ()
 
 
 PLAIN = Basis()
@@ -69,14 +73,28 @@ def list_lease_guesses(protocol: Protocol, terms: Sequence[str], *, needs_disk: 
 
 def list_rejoin_guesses(protocol: Protocol) -> Iterator[Basis]:
     """Yield the bases to try for rejoining, simplest first. Raises UnmetError."""
+    guesses: list[Basis] = []
+    if elected := list_elected_roles(protocol):
+        with suppress(UnmetError):
+            guesses += _iter_rejoin_guesses(protocol, elected)
+    try:
+        guesses += _iter_rejoin_guesses(protocol, ())
+    except UnmetError:
+        if not guesses:
+            raise
+    yield from guesses
+
+
+def _iter_rejoin_guesses(protocol: Protocol, elected: tuple[str, ...]) -> Iterator[Basis]:
     assert protocol.leader is not None
     token = find_token_variable(protocol)
     stored = [item.name for item in list_stored(protocol) if isinstance(item.type, NatType) and item.initial == 0]
     terms = [term for term in list_terms(protocol) if (term or token) in stored] or [""]
-    roles = find_election_roles(protocol, terms[0])
+    roles = find_election_roles(protocol, terms[0], elected=elected)
     optional = OptionType(ProcessType(protocol.leader.kind))
     votes = [variable.name for variable in list_stored(protocol, optional) if variable.name != roles.vote]
-    guesses = [Basis(*guess) for guess in product(terms, ("", *votes), (*list_flags(protocol, roles.ballot), ()))]
+    flags = (*list_flags(protocol, roles.ballot), ())
+    guesses = [Basis(*guess, elected=elected) for guess in product(terms, ("", *votes), flags)]
     yield from (guess for guess in guesses if not guess.term)
     yield from _add_invariants(protocol, guesses)
 
@@ -107,7 +125,7 @@ def _add_invariants(protocol: Protocol, guesses: Sequence[Basis]) -> Iterator[Ba
 
 def find_roles(protocol: Protocol, basis: Basis) -> ElectionRoles:
     """Return the roles of the election under a basis. Raises UnmetError."""
-    roles = find_election_roles(protocol, basis.term, basis.vote)
+    roles = find_election_roles(protocol, basis.term, basis.vote, basis.elected)
     if basis.granting and basis.granting not in list_flags(protocol, roles.ballot):
         raise UnmetError(f"`{roles.ballot}` has the argument that grants a vote")
     return replace(roles, flags=basis.granting)
@@ -125,7 +143,7 @@ def list_local_clauses(protocol: Protocol, basis: Basis) -> dict[str, ir.Express
     me = ir.Self(ProcessType(kind.name))
     originals, conditions = [basis.term or find_token_variable(protocol)], [leader.condition]
     try:
-        roles = find_election_roles(protocol, basis.term, basis.vote)
+        roles = find_election_roles(protocol, basis.term, basis.vote, basis.elected)
         originals.append(roles.vote or "")
         conditions.append(roles.is_candidate)
     except UnmetError:

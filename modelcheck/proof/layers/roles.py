@@ -5,14 +5,14 @@ A role is only a guess from the spec's syntax. The obligations decide whether it
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.proof.layers.gaps import UnmetError
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import walk_nodes
+from oneleader.spec.traversal import find_nodes, walk_nodes
 from oneleader.spec.types import BoolType, EnumType, NatType, OptionType, ProcessType, SetType, Type
 
 Flags = tuple[tuple[int, bool | str], ...]
@@ -23,7 +23,8 @@ Flags = tuple[tuple[int, bool | str], ...]
 class ElectionRoles:
     """The names of the variables for the term, the vote and the voters, and of the message that carries a vote.
 
-    Only a `ballot` with the given `flags` grants a vote.
+    Only a `ballot` with the given `flags` grants a vote. `is_elected` holds in the further roles in which a node has
+    won its term, but does not lead.
     """
 
     term: str
@@ -32,12 +33,16 @@ class ElectionRoles:
     ballot: str
     is_candidate: ir.Expression
     flags: Flags = ()
+    is_elected: tuple[ir.Expression, ...] = ()
 
 
-def find_election_roles(protocol: Protocol, term: str = "", vote: str = "") -> ElectionRoles:
+def find_election_roles(
+    protocol: Protocol, term: str = "", vote: str = "", elected: Sequence[str] = ()
+) -> ElectionRoles:
     """Return the roles of an election in the style of Raft. Raises UnmetError.
 
-    By default, the term is the token, and the vote is the first durable variable that can hold one.
+    By default, the term is the token, and the vote is the first durable variable that can hold one. `elected`
+    names the roles between a candidate and the leader.
     """
     leader = protocol.leader
     if leader is None or len(protocol.kinds) > 1:
@@ -56,17 +61,20 @@ def find_election_roles(protocol: Protocol, term: str = "", vote: str = "") -> E
         raise UnmetError("a durable variable holds the vote", f"keep the vote in a `durable` `{optional}`", line)
     vote = votes[0]
     if (leading := match_role_test(expand_call(protocol, leader.condition))) is not None:
+        role, winners = leading[0], (leading[1], *elected)
+        is_elected = tuple(_build_role_test(protocol.kinds[0], role, value) for value in elected)
         for handler in protocol.handlers:
             nodes = list(_walk_handler(protocol, handler))
-            if not isinstance(handler.event, ir.OnMessage) or not any(_assigns(node, *leading) for node in nodes):
+            wins = any(_may_assign(node, role, elected) if elected else _assigns(node, *leading) for node in nodes)
+            if not isinstance(handler.event, ir.OnMessage) or not wins:
                 continue
             tests = [
                 node
                 for node in nodes
                 if isinstance(node, ir.Compare | ir.OneOf)
                 and (test := match_role_test(node))
-                and test[0] == leading[0]
-                and test != leading
+                and test[0] == role
+                and test[1] not in winners
             ]
             counted = [
                 part.variable
@@ -76,12 +84,41 @@ def find_election_roles(protocol: Protocol, term: str = "", vote: str = "") -> E
                 if isinstance(part, ir.Read) and isinstance(part.type, SetType)
             ]
             if tests and counted:
-                return ElectionRoles(term, vote, counted[0], handler.event.message, tests[0])
+                return ElectionRoles(term, vote, counted[0], handler.event.message, tests[0], (), is_elected)
     raise UnmetError(
         "a candidate wins as in the spec `raft`, where the leader's condition is `role == leader` and the handler of a "
         "vote tests `role == candidate` and `quorum(votes)`",
         "write the leader's condition and the handler of a vote in that form",
         leader.span.line,
+    )
+
+
+def list_elected_roles(protocol: Protocol) -> tuple[str, ...]:
+    """Return the roles from which a node becomes the leader, directly or not, and that it enters in an old term."""
+    assert protocol.leader is not None
+    if (leading := match_role_test(expand_call(protocol, protocol.leader.condition))) is None:
+        return ()
+    role, winners = leading[0], [leading[1]]
+    numbers = {variable.name for variable in list_stored(protocol) if isinstance(variable.type, NatType)}
+    bodies = (list(find_nodes(routine.body, ir.Assign)) for routine in protocol.routines)
+    with_new_term = [node for body in bodies if any(item.variable in numbers for item in body) for node in body]
+    for winner in winners:  # The list grows.
+        for handler in protocol.handlers:
+            nodes = list(_walk_handler(protocol, handler))
+            tests = map(match_role_test, nodes) if any(_may_assign(node, role, [winner]) for node in nodes) else ()
+            for variable, value in filter(None, tests):
+                is_new = variable == role and value not in winners
+                if is_new and not any(_may_assign(node, role, [value]) for node in with_new_term):
+                    winners.append(value)
+    return tuple(value for value in winners[1:] if isinstance(value, str))
+
+
+def _build_role_test(kind: ir.ProcessKind, role: str, value: str) -> ir.Expression:
+    type_ = kind.variable(role).type
+    if not isinstance(type_, EnumType) or value not in type_.values:
+        raise UnmetError(f"{value!r} is a value of `{role}`")
+    return ir.Compare(
+        ir.Comparison.EQUAL, ir.Read(ir.Self(ProcessType(kind.name)), role, type_), ir.Constant(value, type_)
     )
 
 
@@ -177,6 +214,12 @@ def _assigns(node: object, variable: str, value: object) -> bool:
     if not isinstance(node, ir.Assign) or node.variable != variable:
         return False
     return isinstance(node.value, ir.Constant) and node.value.value == value
+
+
+def _may_assign(node: object, variable: str, values: Sequence[object]) -> bool:
+    if not isinstance(node, ir.Assign) or node.variable != variable:
+        return False
+    return any(constant.value in values for constant in find_nodes(node.value, ir.Constant))
 
 
 def _sends(protocol: Protocol, handler: ir.Handler, message: str) -> bool:

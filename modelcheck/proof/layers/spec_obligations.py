@@ -116,7 +116,8 @@ def require_election(step: SpecStep, roles: ElectionRoles, votes: tuple[Contains
     """Require that the step is a sequence of the steps `campaign`, `adopt`, `vote`, `count`, `win` and `restart`.
 
     `votes` is the node's vote before and after the step. A reply without the `flags` of the roles is a refusal. It is
-    no message of the model, which is sound because no candidate counts it.
+    no message of the model, which is sound because no candidate counts it. The step `win` is the one in which a node
+    becomes the leader or enters an elected role, so a later step from such a role to the leader's is none of the model.
     """
     before, after = step.before, step.after
     keeps_term = logic.equal(before.term, after.term)
@@ -176,8 +177,9 @@ def require_election(step: SpecStep, roles: ElectionRoles, votes: tuple[Contains
         f"that grant a `{roles.ballot}` for that term",
     )
     wins = disjoin(conjoin(continues, before.is_quorum(counted)), conjoin(campaigns, before.is_quorum(step.is_me)))
+    had_won, has_won = (disjoin(state.is_leader, *map(state.has_role, roles.is_elected)) for state in (before, after))
     yield Requirement(
         "a node leads only in a term in which a quorum voted for it",
-        logic.implication(after.is_leader, disjoin(conjoin(before.is_leader, keeps_term), wins)),
+        logic.implication(has_won, disjoin(conjoin(had_won, keeps_term), wins)),
         f"let only a candidate with `quorum({roles.voters})` become the leader, and step down when `{term}` changes",
     )

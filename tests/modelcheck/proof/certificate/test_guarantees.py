@@ -104,7 +104,15 @@ def test_invariant_that_is_not_inductive_is_not_confirmed(tmp_path):
 
 @pytest.mark.parametrize(
     "basis",
-    [{"invariant": ["false"]}, {"term": "role"}, {"vote": "term"}, {"granting": [[0, True]]}, {"needs_disk": True}],
+    [
+        {"invariant": ["false"]},
+        {"term": "role"},
+        {"vote": "term"},
+        {"granting": [[0, True]]},
+        {"needs_disk": True},
+        {"elected": ["candidate"]},
+        {"elected": ["nobody"]},
+    ],
 )
 def test_forged_basis_is_rejected(basis, tmp_path):
     certify(RAFT, tmp_path, (Guarantee.REJOIN,))

@@ -110,6 +110,31 @@ TIE_BREAKER = (
         ),
     ),
 )
+SECOND_PHASE = (
+    ("| candidate | leader =", "| candidate | establishing | leader ="),
+    ("and role != leader:", "and role not in {establishing, leader}:"),
+    (WIN, "        role := if quorum({self}) then leader else establishing\n"),
+    ("on timeout heartbeat if role == leader:", "on timeout heartbeat if role in {establishing, leader}:"),
+    (
+        "procedure become_follower",
+        (
+            "on heartbeat_ack(t) from peer if role == establishing and t == term:\n    backers := backers + {peer}\n"
+            "    if quorum(backers):\n        role := leader\n\nprocedure become_follower"
+        ),
+    ),
+)
+"""The winner leads only after a quorum has acknowledged its first heartbeat, as in ZooKeeper."""
+WAITING_WINNER = (
+    ("| candidate | leader =", "| candidate | waiting | leader ="),
+    (WIN, "        role := waiting\n"),
+    (
+        "on timeout heartbeat if role == leader:",
+        (
+            "on timeout heartbeat if role == waiting:\n    role := leader\n    reset heartbeat\n\n"
+            "on timeout heartbeat if role == leader:"
+        ),
+    ),
+)
 
 EDITS = {
     "rejections": REJECTIONS,
@@ -132,6 +157,8 @@ EDITS = {
     "operator flag": OPERATOR_FLAG,
     "tie breaker": TIE_BREAKER,
     "three are enough": THREE_ARE_ENOUGH,
+    "second phase": SECOND_PHASE,
+    "waiting winner": WAITING_WINNER,
 }
 """The edits that keep both guarantees."""
 
@@ -146,6 +173,13 @@ NEAR_MISSES = {
     ),
     "leader counts its terms": (*LEADER_TERM, ("leader_term := term", "leader_term := leader_term + 1")),
     "stored copy": STORED_COPY,
+    "waiting needs no votes": (
+        *WAITING_WINNER,
+        (
+            "# A cluster of one",
+            "on timeout election if role == candidate:\n    role := waiting\n    reset heartbeat\n\n# A cluster of one",
+        ),
+    ),
     "one term each": ONE_TERM_EACH,
     "up to date": UP_TO_DATE,
     "either end breaks a tie": (

@@ -50,6 +50,7 @@ CULPRITS = {
     "cache is not loaded": {EXCLUSIVE: "on start:", REJOIN: "on start:"},
     "leader counts its terms": {EXCLUSIVE: "on vote(t)", REJOIN: "on vote(t)"},
     "stored copy": {REJOIN: "on start:"},
+    "waiting needs no votes": {REJOIN: "on timeout election if role == candidate"},
     "one term each": {REJOIN: "durable has_led"},
     "up to date": {REJOIN: "durable last_index"},
     "either end breaks a tie": {EXCLUSIVE: "define quorum", REJOIN: "define quorum"},

@@ -170,6 +170,13 @@ def test_invariant_that_a_lost_disk_breaks_lets_a_node_vote_twice():
         assert list_errors(name, lose_the_only_voter) == set()
 
 
+def test_elected_role_that_needs_no_votes_elects_two_leaders():
+    slow = Link(0.2, 0.3)
+    assert list_errors("waiting needs no votes", run_undisturbed, link=slow) == {TwoLeadersError}
+    assert list_errors("waiting winner", run_undisturbed, link=slow) == set()
+    assert list_errors("second phase", lose_the_only_voter) == set()
+
+
 def test_disjoint_quorums_elect_two_leaders():
     assert list_errors("either end breaks a tie", split_in_half, size=4) == {TwoLeadersError}
     assert list_errors("tie breaker", split_in_half, size=4) == set()
