@@ -160,7 +160,8 @@ def describe_sizes(model: Model) -> str:
     if founding is not None and 0 < (count := len(founding.initial)) < model.size(kind_of(founding.type)):
         kind = kind_of(founding.type)
         names = ", ".join(f"{kind}{number + 1}" for number in sorted(founding.initial))
-        parts.append(f"{count} founder{'' if count == 1 else 's'}" + (f" ({names})" * model.kinds[kind].ordered))
+        are_distinct = model.kinds[kind].ordered or bool(model.fixed)
+        parts.append(f"{count} founder{'' if count == 1 else 's'}" + f" ({names})" * are_distinct)
     return ", ".join(parts)
 
 

@@ -144,3 +144,10 @@ def test_ordered_initial_members_are_named_in_sizes() -> None:
     spec = protocol(SECOND)
     sizes = [describe_sizes(one) for one in build_models(spec, spec.checks[0], Options())]
     assert sizes == ["2 nodes, 1 founder (node1)", "2 nodes, 1 founder (node2)"]
+
+
+def test_initial_members_are_named_if_the_user_has_chosen_the_constants() -> None:
+    spec = protocol(OUTGROWN.replace("node ordered:", "node:\n    given is_slow: bool"))
+    options = Options(given=((("node", "is_slow"), (False, True)),))
+    sizes = [describe_sizes(model) for model in build_models(spec, spec.checks[0], options)]
+    assert sizes == ["2 nodes with is_slow false, true, 1 founder (node1)"]
