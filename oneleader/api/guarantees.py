@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict
 
 UPGRADE_UNMET = "the invariant of the durable variables holds for those that an upgrade takes over"
+UPGRADE_REMEDY = "keep the term in a single durable variable, or copy it to the others in `on start`"
 
 
 def find_generation_obstacle(protocol: Protocol) -> str | None:
@@ -43,19 +44,28 @@ def prove_node_guarantees(protocol: Protocol) -> tuple[GuaranteeResult, ...]:
     return tuple(replace(result, unmet=unmet, obstacle=obstacle, line=0, remedy="") for result in results)
 
 
-def check_runtime_support(protocol: Protocol, *, is_upgrade: bool = False) -> RuntimeSupport:
-    """Return what a generated node must know about the proofs of its guarantees. Raises MissingSolverError.
+def check_spec_obligations(protocol: Protocol, *, is_upgrade: bool = False) -> tuple[GuaranteeResult, ...]:
+    """Return whether a spec meets the obligations of each guarantee. Raises MissingSolverError.
 
     In an upgrade, a node starts from the durable variables of another spec, which need not satisfy an invariant.
     """
+    return tuple(
+        replace(result, unmet=UPGRADE_UNMET, remedy=UPGRADE_REMEDY)
+        if is_upgrade and result.basis.needs_disk
+        else result
+        for result in prove_guarantees(protocol, with_models=False)
+    )
+
+
+def check_runtime_support(protocol: Protocol, *, is_upgrade: bool = False) -> RuntimeSupport:
+    """Return what a generated node must know about the proofs of its guarantees. Raises MissingSolverError."""
     from oneleader.codegen.python.template_values import RuntimeSupport
 
-    results = {result.guarantee: result for result in prove_guarantees(protocol, with_models=False)}
+    results = {result.guarantee: result for result in check_spec_obligations(protocol, is_upgrade=is_upgrade)}
     support = RuntimeSupport("")
     if (lease := results.get(Guarantee.EXCLUSIVE)) is not None:
         term = (lease.basis.term or find_token_variable(protocol)) if lease.basis.has_refusals else ""
-        unmet = UPGRADE_UNMET if is_upgrade and lease.basis.needs_disk else lease.unmet
-        support = RuntimeSupport(unmet, term=term, largest_leased=None if unmet else lease.largest)
+        support = RuntimeSupport(lease.unmet, term=term, largest_leased=None if lease.unmet else lease.largest)
     if (rejoin := results.get(Guarantee.REJOIN)) is not None and not rejoin.unmet:
         roles = find_roles(protocol, rejoin.basis)
         assert roles.vote is not None

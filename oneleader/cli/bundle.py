@@ -46,7 +46,7 @@ def run(request: BundleOptions) -> None:
                 f"  this wheel does not replace {old_name}: its command is {wheel.name} and its package is "
                 f"{wheel.package}. Update units and imports, or pass --name {old_name}"
             )
-    print_warnings([*warn_about_guarantees(protocol, request.spec), *warnings])
+    print_warnings([*warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None), *warnings])
 
 
 def _validate_wheel(wheel: Wheel) -> None:

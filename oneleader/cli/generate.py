@@ -7,6 +7,7 @@ from pathlib import Path
 from oneleader import __version__
 from oneleader.api.buildable import require_buildable
 from oneleader.api.generating import GeneratedPackage, build_package, validate_package_directory, write_package
+from oneleader.api.guarantees import check_spec_obligations
 from oneleader.cli import generate_tests
 from oneleader.cli.console import exit_on_error, fail, read
 from oneleader.cli.deployment import plan_deployment, write_new
@@ -17,7 +18,6 @@ from oneleader.cli.upgrade_options import VerifiedUpgrade, print_upgrade_advice,
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
 from oneleader.modelcheck.proof.layers.claims import describe_unmet
-from oneleader.modelcheck.proof.layers.guarantees import prove_guarantees
 from oneleader.spec.protocol import Protocol
 
 EXIT_UNKNOWN = 3
@@ -53,7 +53,7 @@ def run(request: GenerateOptions) -> None:
         print_upgrade_advice(predecessor)
         if plan is not None and steps is not None:
             generate_tests.print_test_summary(plan, steps)
-    print_warnings([*warn_about_guarantees(protocol, request.spec), *warnings])
+    print_warnings([*warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None), *warnings])
 
 
 def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tuple[list[str], VerifiedUpgrade | None]:
@@ -81,6 +81,7 @@ def print_package_summary(where: Path, spec: Path, protocol: Protocol, emitted: 
     print(f"  {emitted.shown}")
 
 
-def warn_about_guarantees(protocol: Protocol, spec: Path) -> list[str]:
+def warn_about_guarantees(protocol: Protocol, spec: Path, *, is_upgrade: bool) -> list[str]:
     """Return a warning for each guarantee of the runtime that a node of this spec lacks."""
-    return [f"{spec}: {line}" for line in describe_unmet(protocol, prove_guarantees(protocol, with_models=False))]
+    results = check_spec_obligations(protocol, is_upgrade=is_upgrade)
+    return [f"{spec}: {line}" for line in describe_unmet(protocol, results)]

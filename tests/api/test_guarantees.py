@@ -7,11 +7,13 @@ import pytest
 
 from oneleader import api
 from oneleader.api.guarantees import (
+    UPGRADE_UNMET,
     check_runtime_support,
     find_generation_obstacle,
     prove_node_guarantees,
     withdraw_vacuous_guarantees,
 )
+from oneleader.cli.generate import warn_about_guarantees
 from oneleader.tools.report.archive import unpack
 from oneleader.tools.report.verify import parse_report
 from tests.golden import assert_golden
@@ -95,6 +97,13 @@ def test_generated_node_knows_what_its_guarantees_rely_on(name, expected, tmp_pa
     api.generate(edit(EDITS[name]), tmp_path / "elector", runtime_from="oneleader.runtime")
     text = (tmp_path / "elector" / "node.py").read_text(encoding="utf-8")
     assert [part for part in expected if part not in text] == []
+
+
+def test_guarantee_that_only_an_upgrade_loses_gets_a_warning():
+    protocol = edit(NEAR_MISSES["stored copy"])
+    new, upgraded = (warn_about_guarantees(protocol, "my.elect", is_upgrade=flag) for flag in (False, True))
+    (added,) = set(upgraded) - set(new)
+    assert UPGRADE_UNMET in added
 
 
 def test_upgrade_does_not_rely_on_an_invariant_of_the_disk():
