@@ -25,8 +25,10 @@ from oneleader.runtime.step_down import GIVE_UP, TRANSFER
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, OnAction, OnInput, Property, PropertyKind, Protocol
 
-SECONDS = 5.0
+SECONDS = 30.0
 """The time limit of the search for what a recovery needs."""
+PROOF_SECONDS = 5.0
+"""The time limit of the proof that it needs nothing, which comes first."""
 LEADER_INPUTS = frozenset({TRANSFER, GIVE_UP, ADD, REMOVE})
 """The inputs that the runtime itself calls on a leader. Only a leader takes them, so no election waits for them."""
 
@@ -34,14 +36,21 @@ LEADER_INPUTS = frozenset({TRANSFER, GIVE_UP, ADD, REMOVE})
 def warn_about_requests(protocol: Protocol, spec: Path | str, check: Check | None) -> list[str]:
     """Return a warning for each group of actions and inputs of which a recovery in `check` needs at least one.
 
-    If the search cannot tell, one warning names all actions.
+    If the search cannot tell, one warning names all actions, and another says that inputs may be needed.
     """
     actions, inputs = _list_requests(protocol, OnAction), _list_requests(protocol, OnInput)
     if not actions and LEADER_INPUTS.issuperset(inputs):
         return []
-    needs = None if check is None else _find_needs(protocol, check)
+    claims = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.RECOVERS and not claim.within)
+    needs = _find_needs(protocol, claims, check) if claims and check is not None else None
     if needs is None:
-        return [f"{spec}: a node does not run {_describe_actions(actions)}"] if actions else []
+        warnings = [f"{spec}: a node does not run {_describe_actions(actions)}"] if actions else []
+        if claims and check is not None and (others := [name for name in inputs if name not in LEADER_INPUTS]):
+            warnings.append(
+                f"{spec}: a brief search could not show that the cluster recovers without "
+                f"{describe_requests('input', others)}; run `oneleader check {spec}`"
+            )
+        return warnings
     return [f"{spec}: {_describe_need(need, actions)}" for need in needs if need.inputs and not need.has_old_messages]
 
 
@@ -50,11 +59,8 @@ def _list_requests(protocol: Protocol, sort: type[OnAction | OnInput]) -> list[s
     return list(dict.fromkeys(event.name for event in events if isinstance(event, sort)))
 
 
-def _find_needs(protocol: Protocol, check: Check) -> tuple[Need, ...] | None:
+def _find_needs(protocol: Protocol, claims: tuple[Property, ...], check: Check) -> tuple[Need, ...] | None:
     """Return what the `recovers` properties need if actions are requests like inputs, or None if that is unknown."""
-    claims = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.RECOVERS and not claim.within)
-    if not claims:
-        return None
     handlers = tuple(
         replace(handler, event=OnInput(handler.event.name, ())) if isinstance(handler.event, OnAction) else handler
         for handler in protocol.handlers
@@ -77,7 +83,7 @@ def _find_needs(protocol: Protocol, check: Check) -> tuple[Need, ...] | None:
 
 def _is_recovery_proved(protocol: Protocol, claims: tuple[Property, ...], check: Check) -> bool:
     """Return whether schedules without inputs recover if the safety properties hold. This needs no compilation."""
-    prover, run = ScheduleProver(), DEFAULT_RUN.within(SECONDS)
+    prover, run = ScheduleProver(), DEFAULT_RUN.within(PROOF_SECONDS)
     names = {claim.name for claim in claims}
     with suppress(OutOfTimeError):
         return all(

@@ -7,6 +7,7 @@ import pytest
 from oneleader import api
 from oneleader.api.buildable import require_buildable
 from oneleader.cli import generate, unattended, upgrade
+from oneleader.cli.preflight import shrink_check
 from oneleader.spec.renewal import find_other_timers
 from tests.recipes import recipes_support
 from tests.support.commands import run_cli
@@ -83,6 +84,20 @@ def test_warnings_name_only_what_recovery_needs(monkeypatch, prepare, stand, nam
     spec = api.parse(SMALL.format(prepare=prepare, stand=stand))
     warnings = unattended.warn_about_requests(spec, "small.elect", spec.checks[0])
     assert [[name for name in ("prepare", "stand", "relax") if name in text] for text in warnings] == named
+
+
+def test_search_that_runs_out_of_time_is_not_silent_about_inputs(monkeypatch):
+    monkeypatch.setattr(unattended, "_find_needs", lambda *_: None)
+    spec = api.parse(SMALL.format(prepare="input prepare()", stand="action stand"))
+    warnings = unattended.warn_about_requests(spec, "small.elect", spec.checks[0])
+    assert ["prepare" in text for text in warnings] == [False, True]
+
+
+def test_recovery_that_is_proved_without_inputs_needs_no_search(monkeypatch):
+    monkeypatch.setattr(unattended, "PROOF_SECONDS", None)
+    monkeypatch.delattr(unattended, "run_check")
+    spec = api.parse(api.load("production").source.text + "\ninput forget():\n    content := false\n")
+    assert unattended.warn_about_requests(spec, "my.elect", shrink_check(spec.checks[0])) == []
 
 
 def test_warning_names_all_actions_without_a_check():
