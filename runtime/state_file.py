@@ -20,8 +20,9 @@ from oneleader.runtime.lease import layer, mode
 from oneleader.runtime.old_constants import bind_old_constants
 from oneleader.runtime.process import Process
 from oneleader.runtime.recovery_advice import KEEP_FILE
+from oneleader.runtime.state_database import APPLICATION_ID
 from oneleader.runtime.state_migration import describe_predecessor_state
-from oneleader.runtime.storage import APPLICATION_ID, Identity, Storage, journal_path, state_exists
+from oneleader.runtime.storage import Identity, Storage, journal_path, state_exists
 from oneleader.runtime.storage_errors import ForeignStateError, StorageError, describe_corruption
 from oneleader.runtime.wire import fields_of
 

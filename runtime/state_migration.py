@@ -10,7 +10,8 @@ import msgspec
 
 from oneleader.runtime.config import FOUNDERS
 from oneleader.runtime.process import Everyone, Name, Predecessor, Process
-from oneleader.runtime.storage import FOUNDED_BY, ForeignStateError, Identity, PredecessorState
+from oneleader.runtime.state_identity import FOUNDED_BY, Identity, PredecessorState
+from oneleader.runtime.storage_errors import ForeignStateError
 from oneleader.runtime.transport.handshake import ProtocolIdentity
 from oneleader.runtime.wire import fields_of, name_in
 

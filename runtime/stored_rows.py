@@ -40,7 +40,7 @@ def build_checksum_row(rows: Iterable[Row]) -> Row:
 
 
 def verify_rows(found: Sequence[Sequence[object]]) -> tuple[dict[str, str], dict[str, bytes]]:
-    """Verify the checksums, and return the identity (in the form of `storage.describe_identity`) and the fields.
+    """Verify the checksums, and return the identity (in the form of `describe_identity`) and the fields.
 
     Raises:
         CorruptRowsError: A row is malformed, altered, missing or stale.

@@ -98,7 +98,7 @@ def test_failed_migration_keeps_old_state(
         raise sqlite3.OperationalError("no room")
 
     with monkeypatch.context() as patch:
-        patch.setattr("oneleader.runtime.storage.build_checksum_row", fails)
+        patch.setattr("oneleader.runtime.state_database.build_checksum_row", fails)
         with pytest.raises(StorageError):
             opened(tmp_path / "state", process)
     with Storage.open(tmp_path / "state", OLD) as state:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import lzma
 import os
 import shutil
 import sqlite3
@@ -15,14 +16,16 @@ import tempfile
 import threading
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import reduce
+from itertools import takewhile
 from pathlib import Path
 from random import Random
 
 import pytest
 
 from oneleader.runtime.process import Name
+from oneleader.runtime.state_identity import ALIASES, identity_rows
 from oneleader.runtime.storage import (
-    ALIASES,
     DurableStore,
     ForeignStateError,
     Identity,
@@ -30,21 +33,20 @@ from oneleader.runtime.storage import (
     Storage,
     StorageError,
     StorageInUseError,
-    identity_rows,
-    row,
-    verify_rows,
 )
+from oneleader.runtime.stored_rows import row, verify_rows
 from tests.runtime.disk import Disk, Event, Files, Said, Sync, child, contents, put, traced
 
 IDENTITY = Identity("raft", ("ab" * 32,), "blue", {"node": 3}, Name("node", 0))
 STATE, JOURNAL = "state", "state-journal"
+CLOSED_BYTES = 8192
+"""The part of a closed file with a small state that is in use. Free pages follow."""
 Fields = dict[str, bytes]
 
 
 PROGRAM = """
 import os
 from oneleader.runtime.process import Name
-from oneleader.runtime.storage import ALIASES, identity_rows
 from oneleader.runtime.storage import ForeignStateError, Identity, Storage, StorageError, StorageInUseError
 path, identity = sys.argv[1], Identity("raft", ("ab" * 32,), "blue", {"node": 3}, Name("node", 0))
 def say(text):
@@ -206,8 +208,8 @@ def test_state_adopts_new_identity_of_compatible_spec(stored: Path) -> None:
 
 
 def test_a_newer_format_is_refused(stored: Path) -> None:
-    execute(stored / STATE, "PRAGMA user_version = 3")
-    with pytest.raises(ForeignStateError, match=r"format version 3, but this runtime reads only versions up to 2"):
+    execute(stored / STATE, "PRAGMA user_version = 4")
+    with pytest.raises(ForeignStateError, match=r"format version 4, but this runtime reads only versions up to 3"):
         Storage.open(stored / STATE, IDENTITY)
 
 
@@ -363,16 +365,21 @@ def found_in(folder: Path, files: Files) -> Fields | None:
         return None
 
 
-def cut(files: Files, every: int) -> Iterator[Files]:
+def list_positions(content: bytes, every: int, dense_bytes: int) -> list[int]:
+    """Return every `every`-th position in the first `dense_bytes`, and a sample of those after them."""
+    return [*range(0, min(len(content), dense_bytes), every), *range(dense_bytes, len(content), every * 23)]
+
+
+def cut(files: Files, every: int, dense_bytes: int = CLOSED_BYTES) -> Iterator[Files]:
     """The files with one of them cut off."""
     for name, content in files.items():
-        yield from ({**files, name: content[:at]} for at in range(0, len(content), every))
+        yield from ({**files, name: content[:at]} for at in list_positions(content, every, dense_bytes))
 
 
-def flipped(files: Files, every: int) -> Iterator[Files]:
+def flipped(files: Files, every: int, dense_bytes: int = CLOSED_BYTES) -> Iterator[Files]:
     """The files with one byte of one of them changed."""
     for name, content in files.items():
-        for at in range(0, len(content), every):
+        for at in list_positions(content, every, dense_bytes):
             yield {**files, name: content[:at] + bytes([content[at] ^ (1 << at % 8)]) + content[at + 1 :]}
 
 
@@ -385,7 +392,60 @@ def test_corrupt_file_loads_latest_state_or_is_rejected(memory_folder: Path, sto
         found = found_in(memory_folder / "damaged", damaged)
         assert found in (numbered(2), None)
         refused += found is None
-    assert refused > len(files[STATE]) / every
+    assert refused > CLOSED_BYTES / every
+
+
+def crash_after(folder: Path, *states: Fields) -> Files:
+    """Return the files that a process leaves if it dies after storing `states`."""
+    with Storage.open(folder / STATE, IDENTITY) as storage:
+        for state in states:
+            storage.store(state)
+        return contents(folder)
+
+
+@pytest.mark.parametrize("every", [4999, 61])
+def test_corrupt_file_of_a_crashed_node_loads_latest_state_or_is_rejected(
+    memory_folder: Path, stored: Path, every: int
+) -> None:
+    files = crash_after(stored, numbered(3), numbered(4))
+    size = len(files[STATE])
+    damages = (*cut(files, every, size), *flipped(files, every, size))
+    found = [found_in(memory_folder / "damaged", damaged) for damaged in damages]
+    assert all(fields in (numbered(4), None) for fields in found)
+    assert None in found and numbered(4) in found
+
+
+@pytest.mark.parametrize("statement", ["DELETE FROM copies", "DROP TABLE copies", "PRAGMA user_version = 2"])
+def test_tampered_file_of_a_crashed_node_is_rejected(stored: Path, statement: str) -> None:
+    put(stored, crash_after(stored, numbered(3)))
+    execute(stored / STATE, statement)
+    with pytest.raises(ForeignStateError, match="is damaged"):
+        Storage.open(stored / STATE, IDENTITY)
+
+
+def test_state_that_grows_and_shrinks_survives_a_crash(stored: Path) -> None:
+    states = [numbered(3), numbered(4, 3000), numbered(5, 3001), numbered(6)]
+    for count, state in enumerate(states, 1):
+        assert found_in(stored, crash_after(stored, *states[:count])) == state
+
+
+def test_recorded_file_of_format_3_opens(tmp_path: Path) -> None:
+    recorded = lzma.decompress(Path(__file__).with_name("format-3.state.xz").read_bytes())
+    assert found_in(tmp_path, {STATE: recorded}) == numbered(4)
+
+
+def test_closing_in_a_forked_child_leaves_the_file_alone(stored: Path) -> None:
+    program = f"""{PROGRAM}
+storage = Storage.open(path, identity)
+if os.fork() == 0:
+    storage.close()
+    os._exit(0)
+os.wait()
+storage.store({{"term": b"3", "voted_for": b"3"}})
+os._exit(0)
+"""
+    subprocess.run(child(program, str(stored / STATE)), check=True)
+    assert fields_of(stored) == numbered(3)
 
 
 def test_non_utf8_schema_is_reported_as_damage(stored: Path) -> None:
@@ -403,22 +463,27 @@ def test_non_utf8_schema_is_reported_as_damage(stored: Path) -> None:
 def test_corrupt_interrupted_write_loads_old_or_new_or_is_rejected(
     memory_folder: Path, stored: Path, every: int
 ) -> None:
-    before = contents(stored)
-    for size, events in stores(stored):
-        disk = Disk(before)
-        for event in events:
+    for size, opened, events in stores(stored):
+        disk = opened
+        dense_bytes = len(disk.cached()[STATE]) if size == 1 else CLOSED_BYTES
+        for event in takewhile(lambda event: not isinstance(event, Said), events):
             disk = disk.after(event)
             states = (numbered(2), numbered(3, size), None)
-            for damaged in (*cut(disk.cached(), every), *flipped(disk.cached(), every)):
+            for damaged in (*cut(disk.cached(), every, dense_bytes), *flipped(disk.cached(), every, dense_bytes)):
                 assert found_in(memory_folder / "damaged", damaged) in states
 
 
-def stores(stored: Path) -> Iterator[tuple[int, list[Event]]]:
-    """What one store does to the disk, for a small state and for one of many pages. `stored` is as it was before."""
+def stores(stored: Path) -> Iterator[tuple[int, Disk, list[Event]]]:
+    """Yield the size of a state, the disk after opening, and what storing that state and closing do to it.
+
+    The first state is small, and the second has many pages. `stored` is left as it was.
+    """
     before = contents(stored)
     for size in (1, 6000):
         put(stored, before)
-        yield size, after_opening(traced(storing(3, 3, size), str(stored / STATE), files=(STATE, JOURNAL)))
+        events = traced(storing(3, 3, size), str(stored / STATE), files=(STATE, JOURNAL))
+        later = after_opening(events)
+        yield size, reduce(Disk.after, events[: -len(later)], Disk(before)), later
     put(stored, before)
 
 
@@ -482,11 +547,17 @@ def test_power_cut_leaves_old_or_new_state(memory_folder: Path, stored: Path, si
 
 
 @pytest.mark.external("strace")
+def test_store_takes_one_sync(stored: Path) -> None:
+    events = after_opening(traced(storing(3, 6, 1), str(stored / STATE), files=(STATE, JOURNAL)))
+    outline = [event for event in events if isinstance(event, Sync | Said)]
+    assert outline[:8] == [event for number in range(3, 7) for event in (Sync(STATE), Said(f"stored {number}"))]
+
+
+@pytest.mark.external("strace")
 def test_state_loaded_after_kill_survives_power_cut(memory_folder: Path, stored: Path) -> None:
     """A killed store may have reached the system's memory only. What the next process loads of it, it acts upon."""
     random = Random(2)
-    _, events = next(stores(stored))
-    killed = Disk(contents(stored))
+    _, killed, events = next(stores(stored))
     opening = f"""{PROGRAM}
 with Storage.open(path, identity) as storage:
     say("loaded " + storage.load()["term"].decode())
@@ -508,9 +579,7 @@ with Storage.open(path, identity) as storage:
 @pytest.mark.external("strace")
 def test_power_cut_simulation_detects_missing_fsync(memory_folder: Path, stored: Path) -> None:
     """A negative control: the same writes without the syncs lose what was stored."""
-    before = contents(stored)
-    _, events = next(stores(stored))
-    disk = Disk(before)
+    _, disk, events = next(stores(stored))
     for event in events:
         if not isinstance(event, Sync):
             disk = disk.after(event)
