@@ -561,6 +561,7 @@ def test_state_loaded_after_kill_survives_power_cut(memory_folder: Path, stored:
     opening = f"""{PROGRAM}
 with Storage.open(path, identity) as storage:
     say("loaded " + storage.load()["term"].decode())
+    os._exit(0)
 """
     for event in events:
         killed = killed.after(event)
