@@ -77,7 +77,6 @@ class Counts:
     sent: Counter[str] = field(default_factory=Counter)
     received: Counter[str] = field(default_factory=Counter)
     unreadable: int = 0
-    stores: Durations = field(default_factory=lambda: Durations(STORE_BOUNDS))
     elections: Elections = field(default_factory=Elections)
     shortened_timers: int = 0
 

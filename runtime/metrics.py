@@ -94,7 +94,7 @@ def _collect_leadership(node: Node) -> Iterator[Metric]:
 
 
 def _collect_steps(node: Node) -> Iterator[Metric]:
-    replica, counts = node.replica, node.replica.counts
+    replica, counts, writes = node.replica, node.replica.counts, node.disk.monitor
     numbers = {
         field.encode_name: getattr(replica.state, field.name)
         for field in msgspec.structs.fields(replica.state)
@@ -108,7 +108,9 @@ def _collect_steps(node: Node) -> Iterator[Metric]:
     yield _counters("messages_sent", "Messages sent, by type.", "message", counts.sent)
     yield _counters("messages_received", "Messages received, by type.", "message", counts.received)
     yield _counter("messages_unreadable", "Messages from members that could not be decoded.", counts.unreadable)
-    yield _histogram("store_seconds", "Latency of writing the durable state to disk.", counts.stores)
+    yield _histogram("store_seconds", "Latency of writing the durable state to disk.", writes.durations)
+    help_text = "Disk writes that took at least a third of the shortest election timeout, or one second."
+    yield _counter("slow_writes", help_text, writes.slow_count)
     yield _counter(
         "hints", "Timers that were shortened because a peer's process died (fast failover).", counts.shortened_timers
     )

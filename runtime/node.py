@@ -19,7 +19,7 @@ import time
 import warnings
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from oneleader.runtime.blocks import RunningBlocks
 from oneleader.runtime.config import Settings
@@ -33,13 +33,13 @@ from oneleader.runtime.given import bind_given
 from oneleader.runtime.leader_announcer import LeaderAnnouncer
 from oneleader.runtime.lease.mode import ExclusiveMode, Exclusivity
 from oneleader.runtime.membership import MembershipManager, lets_members_change, restore_addresses
+from oneleader.runtime.node_disk import NodeDisk, open_disk
 from oneleader.runtime.peer_registry import StateReplacedError
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.rejoin.rejoiner import Rejoiner
 from oneleader.runtime.replica import Replica, Took
 from oneleader.runtime.stall_warning import StallWarning
 from oneleader.runtime.state_display import display_state
-from oneleader.runtime.state_file import open_state
 from oneleader.runtime.status import Status as Status
 from oneleader.runtime.step_down import CannotStepDownError, can_choose_successor, hand_over, resign
 from oneleader.runtime.storage import Storage, StorageError
@@ -79,7 +79,9 @@ class Node:
         replica: Replica,
         transport: TcpTransport | CoordinationTransport,
         failed: asyncio.Future[None],
+        disk: NodeDisk,
     ) -> None:
+        self.disk = disk
         self.settings = settings
         self.replica = replica
         self.transport = transport
@@ -158,6 +160,9 @@ class Node:
     def ask(self, name: str, *arguments: Any) -> bool:
         """Invoke one of the protocol's inputs or actions.
 
+        If the step changes a durable variable, this blocks until the change is on disk, because the caller may rely on
+        it. A step that cancels a leadership block is written in the background instead, so that the block can end.
+
         Args:
             name: Name of the input or action in the spec.
             *arguments: Its arguments.
@@ -168,7 +173,14 @@ class Node:
         Raises:
             ValueError: The protocol does not accept these arguments.
         """
-        return self.replica.ask(name, *arguments)
+        replica = self.replica
+        token, store_count = replica.token, replica.store_count
+        if not replica.ask(name, *arguments):
+            return False
+        has_cancelled_block = replica.token != token and len(self.blocks) > 0
+        if replica.store_count != store_count and not has_cancelled_block:
+            self.disk.writes.block_until_written()
+        return replica.failure is None
 
     def resign(self) -> bool:
         """Step down, and delay the next campaign so that another node can become leader.
@@ -295,7 +307,7 @@ class Node:
     def disk_hangs(self, hangs: bool) -> None:
         """Record that the state file's disk has stopped responding, or has recovered.
 
-        While the disk hangs, the node does not participate, because a disk write would block the whole application.
+        While the disk hangs, the node does not participate, because its writes would only pile up.
         """
         if hangs and not self.replica.away:
             log.error(
@@ -501,8 +513,10 @@ async def open_node(
             failed.set_exception(NodeFailedError(f"{settings.me} has stopped: {error}"))
             failed.exception()  # mark it as retrieved, since awaiting it is optional
 
-    with contextlib.ExitStack() as stack:
-        store = stack.enter_context(contextlib.closing(open_state(settings, process, Path(settings.config.state))))
+    async with contextlib.AsyncExitStack() as stack:
+        # A crash may cost a trace only one step, so each step of a traced node needs its own write.
+        disk = await stack.enter_async_context(open_disk(settings, process, merges=recording is None))
+        store = cast("Storage", disk)  # The wiring uses only its `DurableStore` methods.
         for warning in (*settings.warnings, *_find_unused_settings(settings, recording is not None, has_services)):
             log.warning("%s", warning)
         record = stack.enter_context(recording) if recording is not None else None
@@ -510,7 +524,8 @@ async def open_node(
         everyone = settings.everyone
         wiring = Wiring(settings, process, everyone, store, service, record, fail)
         replica, transport = wiring.replica, wiring.transport
-        wiring.node = node = Node(settings, replica, transport, failed)
+        wiring.node = node = Node(settings, replica, transport, failed, disk)
+        disk.writes.on_failure = replica.stop
         node.mode, node.rejoiner = wiring.mode, wiring.rejoiner
         if isinstance(transport, TcpTransport) and lets_members_change(process):
             node.electorate = MembershipManager(
@@ -520,7 +535,7 @@ async def open_node(
             wiring.mode.log_startup()
         wiring.ages.begin()
         await transport.start()
-        disk_watcher = loop.create_task(_watch_disk(node, store))
+        disk_watcher = loop.create_task(_watch_disk(node))
         try:
             if isinstance(transport, TcpTransport):
                 await wiring.registry.wait_for_recognition(transport)
@@ -535,6 +550,7 @@ async def open_node(
                 await _leave(node)
                 if not replica.away:
                     wiring.ages.remember()
+                    await disk.flush()
             finally:  # even if a callback raises
                 await wiring.close()
 
@@ -574,10 +590,17 @@ async def _leave(node: Node) -> None:
                 lease.close(saves_promise=is_healthy)
 
 
-async def _watch_disk(node: Node, store: Storage) -> None:
-    replica = node.replica
+async def _watch_disk(node: Node) -> None:
+    replica, disk = node.replica, node.disk
     try:
-        await watch_disk(store, Path(node.settings.config.state), lambda: replica.token is not None, node.disk_hangs)
+        await watch_disk(
+            disk.storage,
+            Path(node.settings.config.state),
+            lambda: replica.token is not None,
+            node.disk_hangs,
+            is_writing=lambda: disk.writes.is_writing,
+            record_write=disk.monitor.record_write,
+        )
     except StorageError as error:
         replica.stop(error)
 

@@ -3,86 +3,40 @@
 The order is: receive, read the clock once, compute the step, write to disk, set timers and send, record the step, and
 notify the application.
 
-If a step fails, its messages cannot be encoded, or its state cannot be stored, it has no effect at all. No message is
-sent, and the process stops permanently.
+The write may go on in the background (see `runtime.write_queue`). The world then holds back the messages and the record
+until it is complete, and leadership does not begin or grow longer before that either.
+
+If a step fails, its messages cannot be encoded, or its state cannot be stored, it has no effect outside the process. No
+message is sent, and the process stops permanently.
 """
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
-from random import Random
-from time import perf_counter
-from typing import Any, NamedTuple, assert_never
+from functools import partial
+from typing import Any, assert_never
 
 import msgspec
 
 from oneleader.runtime.actions import ActionRunner, is_enabled
-from oneleader.runtime.clock import CLOCK_TOLERANCE_SECONDS, Clock
+from oneleader.runtime.clock import CLOCK_TOLERANCE_SECONDS
 from oneleader.runtime.confirmation import NEVER, AcknowledgementLog
 from oneleader.runtime.counters import Counts
+from oneleader.runtime.environment import Took as Took
+from oneleader.runtime.environment import World as World
 from oneleader.runtime.fast_failover import STAGGER_FRACTION, FastFailover
-from oneleader.runtime.lease.layer import LeaseLayer, LeaseOwner, LeaseWorld
-from oneleader.runtime.process import Accepted, Everyone, Name, Process, Timer
+from oneleader.runtime.input_arguments import accepts_arguments
+from oneleader.runtime.leadership_limit import LeadershipLimit
+from oneleader.runtime.lease.layer import LeaseLayer, LeaseOwner
+from oneleader.runtime.process import Everyone, Name, Process
+from oneleader.runtime.slow_writes import SLOW_WRITE_FRACTION
 from oneleader.runtime.steps import Impossible, Reset, Send, Step, Stop
-from oneleader.runtime.storage import DurableStore, StorageError
+from oneleader.runtime.storage import StorageError
 from oneleader.runtime.timers import Timers
 from oneleader.runtime.wire import Letter, MessageDecodeError, NumberTooLargeError, codec_of, fields_of, name_in
 
 log = logging.getLogger("oneleader")
-
-
-class Took(NamedTuple):
-    """A record of one step that a process has taken, for tracing."""
-
-    event: str
-    """`start`, `receive`, `timeout`, or the name of an input or action."""
-    name: str
-    """The name of the message or timer."""
-    number: int
-    """The position of this step since the process started, counting from 1."""
-    sender: Name | None
-    letter: Letter | None
-    arguments: tuple[Any, ...]
-    before: Any
-    after: Any
-    sent: tuple[tuple[Name, Letter], ...]
-    at: float
-    first: int
-    """The sequence number of the first message sent in this step or, if it sent none, of the next one to be sent."""
-
-
-@dataclass(frozen=True)
-class World:
-    """The environment of a process: its clock, disk, network and callbacks.
-
-    Attributes:
-        send: Hands bytes to the network. Never fails.
-        changed: Called after each step in which the process gains leadership, loses it, or gets a new token.
-        failed: Called when the process has stopped permanently.
-        record: If set, called after each step.
-        ran_out: Called when a timer expires while the process is not leader.
-    """
-
-    loop: Clock
-    random: Random
-    store: DurableStore
-    send: Callable[[Name, bytes], None]
-    changed: Callable[[], None] = lambda: None
-    failed: Callable[[Exception], None] = lambda _: None
-    record: Callable[[Took], None] | None = None
-    ran_out: Callable[[Timer], None] = lambda _: None
-    suspended: Callable[[], float] = lambda: 0.0
-    """Returns the total seconds of system suspend that the clock has missed."""
-    reached: Callable[[], frozenset[int]] | None = None
-    """Returns the connected processes of the same type. None if connectivity is unknown."""
-    lease: LeaseWorld | None = None
-    """The environment of the lease layer, or None to run without that layer."""
-    late: Callable[[float], None] = lambda _: None
-    """Receives the seconds by which the loop delayed a timer."""
-    actions: tuple[str, ...] = ()
-    """The actions that the process runs by itself whenever they are enabled."""
 
 
 class Replica:
@@ -118,6 +72,9 @@ class Replica:
         self._lacked_quorum = False
         """Whether no quorum was reachable when the last election began."""
         self._step_count = 0
+        self.store_count = 0
+        """The number of steps that have changed durable state."""
+        self._limit = LeadershipLimit(world.writes, lambda: self._find_lease_end() + self._suspended, self._on_renewal)
         self.state: Any = self._restore_state(world.store.load())
         confirmation = process.confirmation
         self._suspended = world.suspended()
@@ -135,6 +92,7 @@ class Replica:
                     is_quorum=self.is_quorum,
                     renewed=self._on_renewal,
                     stop=self.stop,
+                    writes=world.writes,
                 )
                 self.lease = LeaseLayer(world.lease, owner)
 
@@ -165,13 +123,18 @@ class Replica:
         """
         if self.token is None or self.withdrawn:
             return NEVER
+        # The limit is read last, because a step in another thread lowers it before it lengthens the lease.
+        return min(self._find_lease_end(), self._limit.until - self._suspended) - self._measure_new_suspend()
+
+    def _find_lease_end(self) -> float:
+        """Return the loop time until which the acknowledgements, grants and timers would let a leader act."""
         confirmed = float("inf") if self._confirmed is None else self._confirmed.until
         if self.lease is not None and self.is_exclusive:
             confirmed = min(confirmed, self.lease.until - self._suspended)
         if self.process.until is None:
-            return confirmed - self._measure_new_suspend()
+            return confirmed
         deadline = self._timers.deadline(self.process.until)
-        return NEVER if deadline is None else min(deadline, confirmed) - self._measure_new_suspend()
+        return NEVER if deadline is None else min(deadline, confirmed)
 
     def heard_since(self, at: float) -> bool:
         """Return whether a quorum has acknowledged, in this term, a message sent at loop time `at` or later.
@@ -264,7 +227,7 @@ class Replica:
         Raises:
             ValueError: The protocol does not accept these arguments. Steps are only correct for those that it does.
         """
-        if not self._accepts_arguments(name, arguments):
+        if not accepts_arguments(self.process, self.everyone, name, arguments):
             raise ValueError(f"invalid arguments for {name}: {arguments}")
         self.requested.add(name)
         if self.failure is not None or self.is_suspended:
@@ -285,7 +248,7 @@ class Replica:
         return is_enabled(self.process, self.me, self.everyone, self.state, name)
 
     def _run_action(self, name: str) -> None:
-        if not self.away:  # The step might wait for a disk that does not respond.
+        if not self.away:  # Its write would only queue up behind the one that hangs.
             self.ask(name)
 
     def _may_change_members(self, after: Any) -> bool:
@@ -305,29 +268,8 @@ class Replica:
 
     def may_be_asked(self, name: str, arguments: tuple[Any, ...]) -> bool:
         """Return whether the protocol has an input or action `name` that accepts `arguments`."""
-        return (name in self.process.inputs or name in self.process.actions) and self._accepts_arguments(
-            name, arguments
-        )
-
-    def _accepts_arguments(self, name: str, arguments: tuple[Any, ...]) -> bool:
-        accepted = self.process.arguments.get(name, ())
-        return len(arguments) == len(accepted) and all(map(self._accepts_value, arguments, accepted))
-
-    def _accepts_value(self, value: object, accepted: Accepted) -> bool:
-        number = value if isinstance(value, int) and not isinstance(value, bool) else None
-        for option in accepted:
-            match option:
-                case None if value is None:
-                    return True
-                case range() if number is not None and number in option:
-                    return True
-                case frozenset() if isinstance(value, str) and value in option:
-                    return True
-                case str() if number is not None and number in self.everyone[option]:
-                    return True
-                case type() if isinstance(value, bool):
-                    return True
-        return False
+        is_known = name in self.process.inputs or name in self.process.actions
+        return is_known and accepts_arguments(self.process, self.everyone, name, arguments)
 
     def died(self, peer: Name) -> None:
         """Handle a hint that `peer` has died, by expiring early the timers that wait only for that peer."""
@@ -394,7 +336,11 @@ class Replica:
         now = self._now()
         if self._token is None:
             self._world.ran_out(self.process.timers[timer])
-            if self._is_election_hopeless(timer) or (self.withdrawn and self._may_postpone_campaign(timer)):
+            if (
+                (self._world.writes.is_writing and timer == self._find_election_timer())
+                or self._is_election_hopeless(timer)
+                or (self.withdrawn and self._may_postpone_campaign(timer))
+            ):
                 self._timers.rearm(
                     timer,
                     now
@@ -407,6 +353,22 @@ class Replica:
         if confirmation is not None and timer == confirmation.within and self._token is None:
             self.counts.elections.record_timeout(now)
         self._take_step("timeout", timer, now, lambda: self.process.timeout(self.me, self.everyone, self.state, timer))
+
+    def _find_election_timer(self) -> str | None:
+        """Return the timer that starts elections, if the spec names one and lets it expire at any moment."""
+        confirmation = self.process.confirmation
+        return None if confirmation is None or self.process.timed else confirmation.within
+
+    def _restart_timer_after_slow_write(self, step_at: float) -> None:
+        """Time an election from now, if the disk has held back the messages of the step at `step_at` for long.
+
+        A candidate would otherwise give up before its voters had written their votes.
+        """
+        timer, now = self._find_election_timer(), self._world.loop.time()
+        if timer is None or self._token is not None or self._timers.deadline(timer) is None:
+            return
+        if now - step_at >= SLOW_WRITE_FRACTION * self.process.timers[timer].shortest:
+            self._timers.restart(timer, now)
 
     def _may_postpone_campaign(self, timer: str) -> bool:
         """Return whether `timer` would start a term, and may be postponed.
@@ -443,7 +405,7 @@ class Replica:
         """Take one step, applying its effects in the safe order given in the module docstring."""
         if self.failure is not None or self.is_suspended:
             return
-        before = self.state
+        before, store_count = self.state, self.store_count
         try:
             after, effects = step()
             letters = self._encode_messages(effects, letter.number if letter is not None else 0)
@@ -455,6 +417,9 @@ class Replica:
         self.counts.steps[event] += 1
         token = self.process.leader(self.me, self.everyone, after)
         became_leader = token is not None and token != self._token
+        is_unwritten = (became_leader or self.store_count != store_count) and self._world.writes.is_writing
+        if is_unwritten:
+            self._limit.freeze(becomes_leader=became_leader)
         if became_leader:
             self.counts.elections.record_win()
             if self._confirmed is not None:
@@ -480,7 +445,7 @@ class Replica:
             took = Took(
                 event, name, self._step_count, sender, letter, arguments, before, after, tuple(sent), now, first
             )
-            self._world.record(took)
+            self._world.writes.run_after_writes(partial(self._world.record, took))
         self._actions.record_step(event)
         has_new_members = self._changes_members(before, after)
         if token is not None and self.lease is not None:
@@ -488,6 +453,9 @@ class Replica:
                 self.lease.recount()
             if sent or is_own_quorum:
                 self.lease.ask_self()
+        if is_unwritten:
+            self._limit.raise_after_writes()
+            self._world.writes.run_after_writes(partial(self._restart_timer_after_slow_write, now))
         if token != self._token:
             self.turned = event, name, sender
             self._set_token(token)
@@ -539,9 +507,8 @@ class Replica:
             if value is not (old := getattr(before, name)) and value != old:
                 changed[name] = self._fields.encode(value)
         if changed:
-            started_at = perf_counter()
             self._world.store.store(changed)
-            self.counts.stores.add(perf_counter() - started_at)
+            self.store_count += 1
 
     def _encode_messages(
         self, effects: tuple[Send[Any] | Reset | Stop, ...], answers: int

@@ -15,6 +15,12 @@ WARNING_INTERVAL_SECONDS = 60.0
 LONGER_STALL_FACTOR = 3
 
 
+def find_leader_timeout(process: Process[Any, Any]) -> float:
+    """Return the seconds of silence after which a leader may be replaced, or infinity if the spec does not say."""
+    timer = process.until if process.confirmation is None else process.confirmation.within
+    return float("inf") if timer is None else process.timers[timer].shortest
+
+
 class StallWarning:
     """Counts the stalls of a node's event loop that last at least half of its lease, and logs some of them.
 
@@ -24,8 +30,7 @@ class StallWarning:
     def __init__(self, me: Name, process: Process[Any, Any]) -> None:
         self.count = 0
         self._me = me
-        timer = process.until if process.confirmation is None else process.confirmation.within
-        self._timeout = float("inf") if timer is None else process.timers[timer].shortest
+        self._timeout = find_leader_timeout(process)
         self._warned_at = float("-inf")
         self._warned_seconds = 0.0
 

@@ -41,6 +41,12 @@ class Timers:
         self._reset_at[name] = started_at
         self._arm(name, started_at + self._random.uniform(timer.shortest, timer.longest))
 
+    def restart(self, name: str, now: float) -> None:
+        """Let an armed timer count from `now` again, unless that would make it expire sooner."""
+        deadline = self._deadlines[name]
+        self.reset(name, now)
+        self._arm(name, max(deadline, self._deadlines[name]))
+
     def hasten(self, name: str, deadline: float) -> None:
         """Move the deadline of an armed timer to `deadline`, if that is earlier."""
         if deadline < self._deadlines.get(name, float("-inf")):

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from functools import partial
 from random import Random
 from typing import Final, assert_never
 
@@ -20,6 +21,7 @@ from oneleader.runtime.lease import machine
 from oneleader.runtime.lease.machine import Ask, Grant, Grantor, Session, SessionId
 from oneleader.runtime.lease.terms import MAX_PROMISE_SECONDS, LeaseTerms
 from oneleader.runtime.storage import DurableStore, StorageError
+from oneleader.runtime.write_queue import NO_PENDING_WRITES, WriteBarrier
 
 ROW: Final = "lease promise"
 """The name of the stored field. It cannot clash with a protocol field, because those contain no spaces."""
@@ -71,12 +73,14 @@ class LeaseWorld:
         store: Where the promise is stored.
         send: Sends a note to the node with a number, followed by a protocol message unless that is empty.
         birth: Returns the birth of the node's state file.
+        send_at_once: Sends a note without waiting for pending writes. By default, `send` is used.
     """
 
     terms: LeaseTerms | None
     store: DurableStore
     send: Callable[[int, bytes, bytes], None]
     birth: Callable[[], int] = int
+    send_at_once: Callable[[int, bytes], None] | None = None
 
 
 @dataclass(frozen=True)
@@ -90,6 +94,7 @@ class LeaseOwner:
         is_quorum: Returns whether some nodes are a quorum at present.
         renewed: Called when a grant has lengthened the lease.
         stop: Stops the process permanently after a failed write.
+        writes: The writes that are not on disk yet.
     """
 
     me: int
@@ -100,6 +105,7 @@ class LeaseOwner:
     is_quorum: Callable[[frozenset[int]], bool]
     renewed: Callable[[], None]
     stop: Callable[[Exception], None]
+    writes: WriteBarrier = NO_PENDING_WRITES
 
 
 class LeaseLayer:
@@ -179,8 +185,14 @@ class LeaseLayer:
     def _send(self, to: int, note: Note) -> None:
         if self._is_closed:
             return
-        if to == self._owner.me:
+        # Only a grant relies on the disk. The other notes report on blocks, which end no sooner if the disk is slow.
+        is_grant = isinstance(note, Grant)
+        if to == self._owner.me and is_grant:
+            self._owner.writes.run_after_writes(partial(self._handle, to, note), may_be_lost=True)
+        elif to == self._owner.me:
             self._handle(to, note)
+        elif not is_grant and self._world.send_at_once is not None:
+            self._world.send_at_once(to, _encode(note))
         else:
             self._world.send(to, _encode(note), b"")
 
@@ -308,7 +320,7 @@ class LeaseLayer:
         return answer if self._commit(machine.configure(grantor, needed, now)) else None
 
     def _commit(self, grantor: Grantor) -> bool:
-        """Adopt a state once its bound is on disk. Return False if the write failed."""
+        """Store the bound of a state, and adopt the state. Return False if the disk has failed."""
         if not self._store(StoredPromise(grantor.longest, abandoned=self._stored.abandoned)):
             return False
         self._grantor = grantor

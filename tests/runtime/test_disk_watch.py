@@ -1,4 +1,4 @@
-"""The disk of a leader's state, which is tried while it leads."""
+"""The periodic test of the disk under a node's state."""
 
 from __future__ import annotations
 
@@ -10,11 +10,13 @@ from pathlib import Path
 import pytest
 
 from oneleader.generated.raft.node import PROCESS
+from oneleader.runtime import disk_watch
 from oneleader.runtime.disk_watch import watch_disk
 from oneleader.runtime.node import Node
 from oneleader.runtime.process import Name
 from oneleader.runtime.storage import Identity, Storage, StorageError
 from tests.runtime.node_support import SECONDS, cluster_of_three
+from tests.support.waiting import eventually_async
 
 
 class Disk:
@@ -64,21 +66,43 @@ def test_failed_disk_probe_raises_storage_failed(tmp_path: Path) -> None:
     asyncio.run(main())
 
 
-def test_only_leader_probes_disk(tmp_path: Path) -> None:
+def test_follower_tests_its_disk_and_reports_the_duration(tmp_path: Path) -> None:
     async def main() -> None:
-        disk, asked = Disk(), 0
-
-        def leads() -> bool:
-            nonlocal asked
-            asked += 1
-            return False
-
-        watch = asyncio.create_task(watch_disk(disk, tmp_path, leads, lambda _: None, 0.001))
-        async with asyncio.timeout(SECONDS):
-            while asked < 3:
-                await asyncio.sleep(0.001)
+        disk, durations = Disk(), list[float]()
+        disk.works.set()
+        watch = asyncio.create_task(
+            watch_disk(disk, tmp_path, lambda: False, lambda _: None, 0.01, record_write=durations.append)
+        )
+        await eventually_async(lambda: durations)
         watch.cancel()
-        assert disk.tried == 0
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize(
+    ("leads", "is_writing", "is_tested"), [(False, False, False), (True, False, True), (False, True, True)]
+)
+def test_test_by_another_follower_excuses_only_an_idle_follower(
+    leads: bool, is_writing: bool, is_tested: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(disk_watch, "_LAST_TESTED", {(tmp_path.stat().st_dev, False): float("inf")})
+
+    async def main() -> None:
+        disk, rounds = Disk(), list[None]()
+        disk.works.set()
+        watch = asyncio.create_task(
+            watch_disk(
+                disk,
+                tmp_path,
+                lambda: rounds.append(None) or leads,
+                lambda _: None,
+                0.001,
+                is_writing=lambda: is_writing,
+            )
+        )
+        await eventually_async(lambda: len(rounds) >= 3)
+        watch.cancel()
+        assert bool(disk.tried) == is_tested
 
     asyncio.run(main())
 

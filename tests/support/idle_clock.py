@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import selectors
 import time
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
+from concurrent.futures import Future
 from typing import Any, TypeVar
 
 import pytest
@@ -28,6 +29,16 @@ class IdleClockSelector(selectors.DefaultSelector):
         return events
 
 
+def run_at_once(work: Callable[[], T]) -> Future[T]:
+    """Stand in for `start_in_thread`, so that the event loop is not idle while it waits for the disk."""
+    future: Future[T] = Future()
+    try:
+        future.set_result(work())
+    except Exception as error:
+        future.set_exception(error)
+    return future
+
+
 def run_on_idle_clock(main: Coroutine[Any, Any, T]) -> T:
     """Run `main` like `asyncio.run`, but with a `time.monotonic` that never passes the next timer.
 
@@ -38,5 +49,6 @@ def run_on_idle_clock(main: Coroutine[Any, Any, T]) -> T:
         patch.setattr(time, "monotonic", lambda: selector.now)
         # A node would take the time that this clock omits for a system suspend.
         patch.setattr("oneleader.runtime.wiring.get_suspended_seconds", lambda: 0.0)
+        patch.setattr("oneleader.runtime.node_disk.start_in_thread", run_at_once)
         with asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(selector)) as runner:
             return runner.run(main)
