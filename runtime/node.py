@@ -38,10 +38,17 @@ from oneleader.runtime.peer_registry import StateReplacedError
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.rejoin.rejoiner import Rejoiner
 from oneleader.runtime.replica import Replica, Took
+from oneleader.runtime.shutdown import leave_cluster
 from oneleader.runtime.stall_warning import StallWarning
 from oneleader.runtime.state_display import display_state
 from oneleader.runtime.status import Status as Status
-from oneleader.runtime.step_down import CannotStepDownError, can_choose_successor, hand_over, resign
+from oneleader.runtime.step_down import (
+    TRANSFER_RETRY_SECONDS,
+    CannotStepDownError,
+    can_choose_successor,
+    hand_over,
+    resign,
+)
 from oneleader.runtime.storage import Storage, StorageError
 from oneleader.runtime.term import OVERDUE_SECONDS
 from oneleader.runtime.term import Term as Term
@@ -54,8 +61,6 @@ log = logging.getLogger("oneleader")
 Changed = Callable[[int | None], None]
 """A callback that receives the fencing token when leadership is confirmed, and None when it is lost."""
 
-TRANSFER_RETRY_SECONDS = 0.005
-"""Seconds between attempts at a leadership transfer that the spec does not allow yet."""
 MAX_CHECK_INTERVAL_SECONDS = 1.0
 """Maximum seconds between two leadership checks on a leader. The monotonic clock may miss a system suspend."""
 CAMPAIGN_DELAY_FACTOR = 2
@@ -547,7 +552,7 @@ async def open_node(
         finally:
             disk_watcher.cancel()
             try:
-                await _leave(node)
+                await leave_cluster(node, node._longest_timeout())
                 if not replica.away:
                     wiring.ages.remember()
                     await disk.flush()
@@ -569,25 +574,6 @@ def _hand_over(node: Node) -> None:
     """Step down in favour of another member, if the spec allows it."""
     with contextlib.suppress(CannotStepDownError):
         node.resign()
-
-
-async def _leave(node: Node) -> None:
-    """Transfer leadership at once if the spec allows it, close the replica, and release its grants."""
-    replica, lease = node.replica, node.replica.lease
-    is_healthy = replica.failure is None and not replica.away
-    try:
-        try:
-            hand_over(replica, node.likely())
-        finally:
-            replica.close()
-            node.look()  # report the loss of leadership
-    finally:
-        if lease is not None:
-            lease.end_session()
-            try:
-                await node.blocks.wait_until_ended()
-            finally:
-                lease.close(saves_promise=is_healthy)
 
 
 async def _watch_disk(node: Node) -> None:

@@ -14,6 +14,8 @@ from oneleader.runtime.process import Name, Process
 from oneleader.runtime.replica import Replica
 
 TRANSFER, GIVE_UP = "transfer", "give_up"
+TRANSFER_RETRY_SECONDS = 0.005
+"""Seconds between attempts at a leadership transfer that the spec does not allow yet."""
 
 
 class CannotStepDownError(Exception):
