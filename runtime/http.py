@@ -133,24 +133,10 @@ def _check_health(node: Node) -> Answer:
 
 
 def _check_readiness(node: Node) -> Answer:
-    """Answer the readiness probe, which succeeds if this node knows of a leader.
-
-    It also succeeds if the node has no way of knowing. Otherwise a rolling upgrade from a version that does not
-    announce its leader would wait forever.
-    """
-    if node.replica.failure is not None:
-        return _check_health(node)
-    if node.replica.away:
-        return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", b"the disk is not responding\n"
-    if (rejoining := node.status().rejoining) is not None:
-        return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", f"{rejoining.reason}\n".encode()
-    leader = node.announcer.leader()
-    unsure = node.announcer.explain_uncertainty()
-    if leader is not None:
-        return HTTPStatus.OK, "text/plain", f"{leader.node} is the leader\n".encode()
-    if unsure is not None:
-        return HTTPStatus.OK, "text/plain", f"ok, but {unsure}\n".encode()
-    return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", b"no known leader\n"
+    """Answer the readiness probe."""
+    readiness = node.assess_readiness()
+    status = HTTPStatus.OK if readiness.ready else HTTPStatus.SERVICE_UNAVAILABLE
+    return status, "text/plain", f"{readiness.reason}\n".encode()
 
 
 def _report_leader(node: Node) -> Answer:

@@ -36,6 +36,7 @@ from oneleader.runtime.membership import MembershipManager, lets_members_change,
 from oneleader.runtime.node_disk import NodeDisk, open_disk
 from oneleader.runtime.peer_registry import StateReplacedError
 from oneleader.runtime.process import Name, Process
+from oneleader.runtime.readiness import Readiness, assess_readiness
 from oneleader.runtime.rejoin.rejoiner import Rejoiner
 from oneleader.runtime.replica import Replica, Took
 from oneleader.runtime.shutdown import leave_cluster
@@ -278,7 +279,12 @@ class Node:
             self.transport.certificate,
             exclusive=self.describe_exclusivity(),
             rejoining=None if self.rejoiner is None else self.rejoiner.describe(),
+            readiness=self.assess_readiness(),
         )
+
+    def assess_readiness(self) -> Readiness:
+        """Return whether this node can vote and grant and knows of a leader, and if not, why and for how long."""
+        return assess_readiness(self.replica, self.rejoiner, self.announcer)
 
     def explain_failure(self) -> str | None:
         """Return why this node cannot become the leader, or None if it can."""

@@ -7,6 +7,7 @@ from typing import Any
 
 from oneleader.runtime.leaders import Change, Leader
 from oneleader.runtime.lease.mode import Exclusivity
+from oneleader.runtime.readiness import Readiness
 from oneleader.runtime.rejoin.rejoiner import RejoinStatus
 from oneleader.runtime.transport.renewal import Certificate
 from oneleader.runtime.version import RUNTIME_VERSION
@@ -45,3 +46,5 @@ class Status:
     """Whether there is at most one leader at a time. None if the spec does not confirm leadership with a quorum."""
     rejoining: RejoinStatus | None = None
     """What the node is waiting for, while it rejoins after the loss of its state."""
+    readiness: Readiness | None = None
+    """Whether the node is ready, and if not, why and for how long."""

@@ -128,6 +128,8 @@ class LeaseLayer:
         """The latest ask of each node."""
         self._wake_call: Call | None = None
         self._is_closed = self._has_disk_failed = False
+        self._has_granted = False
+        """Whether the running promise was made since the node last started or lost its state."""
 
     def start(self) -> None:
         """Update the stored promise now, so that the first grant does not wait for the disk."""
@@ -150,6 +152,7 @@ class LeaseLayer:
     def forget_promise(self, longest: float, since: float) -> None:
         """Grant nothing until `longest` seconds after `since`, when the node found that it had lost its state."""
         self._asks.clear()
+        self._has_granted = False
         unknown = machine.restart(max(longest, self._grantor.longest), since)
         self._commit(replace(unknown, until=max(unknown.until, self._grantor.until)))
 
@@ -288,6 +291,12 @@ class LeaseLayer:
         self._world.send(to, _encode(answer), payload)
         return True
 
+    def measure_grant_delay(self) -> float:
+        """Return the seconds for which a promise that the current leader may not hold keeps the node from granting."""
+        if self._has_granted and self._grantor.waiting is None:
+            return 0.0
+        return max(0.0, self._grantor.until - self._owner.loop.time())
+
     def inquire(self) -> None:
         """Ask the holder of a running promise whether its session has ended."""
         holder = self._grantor.holder
@@ -316,6 +325,7 @@ class LeaseLayer:
         grantor, answer = machine.grant(self._grantor, now)
         if answer is None:
             return None
+        self._has_granted = True
         needed = max(answer.duration, 0.0 if self.terms is None else self.terms.promise)
         return answer if self._commit(machine.configure(grantor, needed, now)) else None
 

@@ -10,6 +10,24 @@ from pathlib import Path
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.config import Config, settings_of
 from oneleader.runtime.node import Node, open_node
+from oneleader.runtime.transport.addresses import Address
+
+ANYWHERE = Address("127.0.0.1", 0)
+
+
+async def ask(where: Address, path: str) -> tuple[str, str]:
+    """The first line of an answer, and its body."""
+    head, _, body = (await said(where, f"GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close")).partition("\r\n\r\n")
+    return head.partition("\r\n")[0], body
+
+
+async def said(where: Address, asked: str) -> str:
+    """All that is answered until the connection is closed."""
+    reader, writer = await asyncio.open_connection(*where)
+    writer.write(f"{asked}\r\n\r\n".encode())
+    answer = (await reader.read()).decode()
+    writer.close()
+    return answer
 
 
 def alone(folder: Path, look: Callable[[Node], Awaitable[None]]) -> None:

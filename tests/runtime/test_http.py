@@ -13,28 +13,10 @@ import pytest
 
 from oneleader.runtime.http import serving
 from oneleader.runtime.node import Node, Term
-from oneleader.runtime.transport.addresses import Address
 from tests.paths import ROOT
-from tests.runtime.http_support import alone
+from tests.runtime.http_support import ANYWHERE, alone, ask, said
 from tests.runtime.leader_announcer_support import led_by_the_first
 from tests.runtime.node_support import cluster_of_three
-
-ANYWHERE = Address("127.0.0.1", 0)
-
-
-async def ask(where: Address, path: str) -> tuple[str, str]:
-    """The first line of an answer, and its body."""
-    head, _, body = (await said(where, f"GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close")).partition("\r\n\r\n")
-    return head.partition("\r\n")[0], body
-
-
-async def said(where: Address, asked: str) -> str:
-    """All that is answered until the connection is closed."""
-    reader, writer = await asyncio.open_connection(*where)
-    writer.write(f"{asked}\r\n\r\n".encode())
-    answer = (await reader.read()).decode()
-    writer.close()
-    return answer
 
 
 def test_metrics_reflect_cluster_activity(tmp_path: Path, ports: list[int]) -> None:

@@ -1,0 +1,59 @@
+"""A node is ready only while it can grant to the leader."""
+
+import asyncio
+import json
+
+from oneleader.runtime.http import serving
+from tests.runtime.http_support import ANYWHERE, ask
+from tests.runtime.lease.cluster_support import open_cluster
+from tests.support.idle_clock import run_on_idle_clock
+from tests.support.waiting import eventually_async
+
+
+async def restart_follower(cluster, *, crashes):
+    """Restart a follower that has granted to the leader, and return it once it follows that leader again."""
+    await cluster.start_all()
+    leader, _ = await cluster.wait_for_leader()
+    name = next(name for name in cluster.names if name != leader)
+    await eventually_async(lambda: cluster.nodes[name].replica.counts.sent["heartbeat_ack"] >= 3)
+    assert cluster.nodes[name].status().readiness.ready
+    if crashes:
+        cluster.nodes[name].replica.lease.close(saves_promise=False)
+    await cluster.stop(name)
+    node = (await cluster.start(name)).node
+    await eventually_async(lambda: node.announcer.leader() and node.replica.counts.sent["heartbeat_ack"] >= 3)
+    return node
+
+
+def test_node_is_not_ready_until_a_forgotten_promise_has_run_out(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, cleanup="30 s") as cluster:
+            node = await restart_follower(cluster, crashes=True)
+            async with serving(node, ANYWHERE) as address:
+                line, reason = await ask(address, "/readyz")
+                assert "503" in line and "promise" in reason
+                assert "200" in (await ask(address, "/healthz"))[0]
+                readiness = json.loads((await ask(address, "/status"))[1])["readiness"]
+                assert readiness["ready"] is False and "promise" in readiness["reason"]
+                assert 20 < readiness["seconds_left"] <= node.settings.lease_terms.promise + 0.001
+
+    run_on_idle_clock(main())
+
+
+def test_node_is_ready_once_the_time_that_it_reported_has_passed(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, cleanup="1 s") as cluster:
+            node = await restart_follower(cluster, crashes=True)
+            await asyncio.sleep((node.status().readiness.seconds_left or 0.0) + 0.01)
+            assert node.status().readiness.ready
+
+    run_on_idle_clock(main())
+
+
+def test_node_that_was_stopped_is_ready_as_soon_as_it_grants_again(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, cleanup="30 s") as cluster:
+            node = await restart_follower(cluster, crashes=False)
+            assert node.status().readiness.ready
+
+    run_on_idle_clock(main())
