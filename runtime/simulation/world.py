@@ -13,6 +13,8 @@ from oneleader.runtime.process import Name
 from oneleader.runtime.simulation.loop import ScheduledCall, VirtualLoop
 from oneleader.runtime.storage import StorageError
 
+SYNC_FAILURE = "a sync of the simulated disk failed"
+
 
 @dataclass(frozen=True)
 class Link:
@@ -90,7 +92,7 @@ class PowerCut(BaseException):
 
 
 class Cut(Enum):
-    """The outcome of a write that a power loss interrupts. Writes are atomic, so there are only two."""
+    """The outcome of a write that a power loss or an error interrupts. Writes are atomic, so there are only two."""
 
     BEFORE = "before"
     """None of the write reached the disk."""
@@ -102,8 +104,8 @@ class Cut(Enum):
 class Disk:
     """The durable storage of a process, which survives its crashes.
 
-    Writes are sequential, and each takes `latency()` seconds. A full disk stores nothing. A disk that `lies`
-    acknowledges a write that a power loss then undoes.
+    Writes are sequential, and each takes `latency()` plus `slowdown` seconds. A full disk stores nothing. A disk that
+    `lies` acknowledges a write that a power loss then undoes.
     """
 
     now: Callable[[], float] = lambda: 0.0
@@ -116,6 +118,9 @@ class Disk:
     busy_until: float = 0.0
     before: dict[str, bytes] = field(default_factory=dict)
     """The contents before the last write."""
+    slowdown: float = 0.0
+    sync_failure: Cut | None = None
+    """If set, every write reports an error, and this says whether it reaches the disk nevertheless."""
 
     def load(self) -> dict[str, bytes]:
         return dict(self.fields)
@@ -126,11 +131,19 @@ class Disk:
         cut, self.cut = self.cut, None
         if cut is Cut.BEFORE:
             raise PowerCut
+        if self.sync_failure is Cut.BEFORE:
+            raise StorageError(SYNC_FAILURE)
         self.before = self.fields
         self.fields = {**self.fields, **changed}
-        self.busy_until = max(self.busy_until, self.now()) + self.latency()
+        self.busy_until = max(self.busy_until, self.now()) + self.latency() + self.slowdown
         if cut is Cut.AFTER:
             raise PowerCut
+        if self.sync_failure is Cut.AFTER:
+            raise StorageError(SYNC_FAILURE)
+
+    def repair(self) -> None:
+        """End slow and failing syncs."""
+        self.slowdown, self.sync_failure = 0.0, None
 
     def forget(self) -> None:
         """Simulate a power loss, which undoes the last write if the disk lies."""

@@ -1,4 +1,4 @@
-"""The network of a simulated cluster."""
+"""The network and the disks of a simulated cluster."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ import pytest
 
 from oneleader.runtime.process import Name
 from oneleader.runtime.simulation.loop import VirtualLoop
-from oneleader.runtime.simulation.world import Link, Network, ProcessLoop
+from oneleader.runtime.simulation.world import Cut, Disk, Link, Network, ProcessLoop
+from oneleader.runtime.storage import StorageError
 
 ONE, OTHER = Name("node", 0), Name("node", 1)
 
@@ -76,3 +77,22 @@ def test_cancelled_timer_does_not_fire_on_resume() -> None:
     loop.call_at(4.0, process.resume)
     loop.run(5.0)
     assert not found
+
+
+def test_slow_disk_holds_messages_until_it_is_repaired() -> None:
+    disk = Disk(latency=lambda: 0.25, slowdown=1.0)
+    disk.store({"term": b"1"})
+    assert disk.wait() == 1.25
+    disk.repair()
+    disk.store({"term": b"2"})
+    assert disk.wait() == 1.5
+
+
+@pytest.mark.parametrize(("outcome", "left"), [(Cut.BEFORE, {}), (Cut.AFTER, {"term": b"1"})])
+def test_write_whose_sync_fails_may_or_may_not_be_on_disk(outcome: Cut, left: dict[str, bytes]) -> None:
+    disk = Disk(sync_failure=outcome)
+    with pytest.raises(StorageError):
+        disk.store({"term": b"1"})
+    assert disk.load() == left
+    disk.repair()
+    disk.store({"term": b"2"})
