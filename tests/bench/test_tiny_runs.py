@@ -35,6 +35,7 @@ REQUIREMENTS = {
     "peers": [pytest.mark.external("spin")],
     "recorder": [needs_linux],
     "regressions": [needs_clone],
+    "slow_disks": [needs_linux, pytest.mark.external("strace")],
 }
 
 

@@ -99,6 +99,7 @@ RUNS = {
     "sampling": TinyRun("vote_forgotten", {"NODES": 3, "ENOUGH": math.inf}),
     "simulation": TinyRun("--elections 2 --seconds 1 --runs 1", saves=False),
     "search_floor": TinyRun("--terms 2 --runs 1", saves=False, expected_output="the whole search"),
+    "slow_disks": TinyRun("--trials 1 --sync-ms 1 --without-etcd", expected_output="oneleader"),
     "source_check": TinyRun(
         "loop_depends_on_order", {"list_builtin_specs": dict, "COMPOUND_SEEDS": ()}, expected_output="1 of 1"
     ),
