@@ -418,7 +418,8 @@ class Replica:
         token = self.process.leader(self.me, self.everyone, after)
         became_leader = token is not None and token != self._token
         is_unwritten = (became_leader or self.store_count != store_count) and self._world.writes.is_writing
-        if is_unwritten:
+        is_limited = is_unwritten and (became_leader or not self._is_lease_renewed_by_peers())
+        if is_limited:
             self._limit.freeze(becomes_leader=became_leader)
         if became_leader:
             self.counts.elections.record_win()
@@ -453,14 +454,21 @@ class Replica:
                 self.lease.recount()
             if sent or is_own_quorum:
                 self.lease.ask_self()
-        if is_unwritten:
+        if is_limited:
             self._limit.raise_after_writes()
+        if is_unwritten:
             self._world.writes.run_after_writes(partial(self._restart_timer_after_slow_write, now))
         if token != self._token:
             self.turned = event, name, sender
             self._set_token(token)
         if is_own_quorum or has_new_members:
             self._on_renewal()
+
+    def _is_lease_renewed_by_peers(self) -> bool:
+        """Return whether only replies can lengthen leadership. The messages that they answer waited for the disk."""
+        confirmation = self.process.confirmation
+        has_fixed_quorums = confirmation is not None and confirmation.own_quorum is None
+        return has_fixed_quorums and self.process.until is None and not self.is_quorum(frozenset({self.me}))
 
     def _is_muted(self, event: str) -> bool:
         """Return whether to lose the messages of a step, because they would start a withdrawn process's campaign."""

@@ -247,6 +247,18 @@ def test_slow_disks_elect_a_lasting_leader(seconds: float) -> None:
         assert replica.leading() is not None
 
 
+def test_leader_that_writes_with_every_heartbeat_keeps_its_lease() -> None:
+    def write_on_heartbeat(me: int, everyone: Any, state: Any, timer: str) -> Step[Any, Any]:
+        after, effects = PROCESS.timeout(me, everyone, state, timer)
+        if timer == "heartbeat":  # No other node campaigns, so the vote may stand in for any durable variable.
+            after = msgspec.structs.replace(after, voted_for=(after.voted_for + 1) % 3)
+        return Step(after, effects)
+
+    cluster = SlowCluster(3, 0.08, process=replace(PROCESS, timeout=write_on_heartbeat))
+    replica = cluster.wait_for_leader()
+    assert not cluster.loop.run(cluster.loop.time() + 3.0, lambda: replica.leading() is None)
+
+
 def test_successor_does_not_wait_for_the_disk_of_the_old_leader() -> None:
     cluster = SlowCluster(3, 0.001)
     old = cluster.wait_for_leader()
