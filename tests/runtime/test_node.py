@@ -268,7 +268,7 @@ def test_on_change_callback_reports_leadership_loss(tmp_path: Path, ports: list[
             assert told == [None]
             assert token > 0
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
 
 
 def test_closing_leader_notifies_callbacks_and_logs(
