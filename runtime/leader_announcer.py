@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import time
 from asyncio import AbstractEventLoop
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 import msgspec
@@ -37,7 +37,9 @@ class LeaderAnnouncer:
         replica: Replica,
         transport: TcpTransport | CoordinationTransport,
         loop: AbstractEventLoop,
+        describe_slow_disk: Callable[[], str | None] = lambda: None,
     ) -> None:
+        self._describe_slow_disk = describe_slow_disk
         self._settings = settings
         self._replica = replica
         self._transport = transport
@@ -116,6 +118,8 @@ class LeaderAnnouncer:
                 f"nothing runs {describe_requests('action', actions)}, which this node could take now: "
                 f"{advise_on_actions(actions)}"
             )
+        if (slow_disk := self._describe_slow_disk()) is not None:
+            problems.append(slow_disk)
         if problems:
             return "; ".join(problems)
         advice = (

@@ -19,7 +19,7 @@ import time
 import warnings
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 from oneleader.runtime.blocks import RunningBlocks
 from oneleader.runtime.config import Settings
@@ -50,7 +50,7 @@ from oneleader.runtime.step_down import (
     hand_over,
     resign,
 )
-from oneleader.runtime.storage import Storage, StorageError
+from oneleader.runtime.storage import StorageError
 from oneleader.runtime.term import OVERDUE_SECONDS
 from oneleader.runtime.term import Term as Term
 from oneleader.runtime.transport.tcp import TcpTransport
@@ -119,7 +119,7 @@ class Node:
         self.on_renewal: Callable[[int, float], None] = lambda _, __: None
         """Receives the token and the end of confirmed leadership, whenever that may have moved."""
         self._failed = failed
-        self.announcer = LeaderAnnouncer(settings, replica, transport, self._loop)
+        self.announcer = LeaderAnnouncer(settings, replica, transport, self._loop, disk.monitor.describe_slowness)
         self.electorate: MembershipManager | None = None
         """Manages membership changes. None if membership is fixed."""
 
@@ -527,7 +527,7 @@ async def open_node(
     async with contextlib.AsyncExitStack() as stack:
         # A crash may cost a trace only one step, so each step of a traced node needs its own write.
         disk = await stack.enter_async_context(open_disk(settings, process, merges=recording is None))
-        store = cast("Storage", disk)  # The wiring uses only its `DurableStore` methods.
+        store = disk.writes
         for warning in (*settings.warnings, *_find_unused_settings(settings, recording is not None, has_services)):
             log.warning("%s", warning)
         record = stack.enter_context(recording) if recording is not None else None

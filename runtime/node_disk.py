@@ -34,20 +34,6 @@ class NodeDisk:
         self._has_advanced = asyncio.Event()
         self.writes = WriteQueue(fields, self._loop, self._start_write, merges=merges)
 
-    def load(self) -> dict[str, bytes]:
-        """Implement `DurableStore.load`."""
-        return self.writes.load()
-
-    def store(self, changed: Mapping[str, bytes]) -> None:
-        """Implement `DurableStore.store`, for callers whose messages do not wait for queued writes."""
-        self.writes.store(changed)
-        self.writes.block_until_written()
-        self.writes.store({})  # This raises if the write failed.
-
-    def close(self) -> None:
-        """Implement `DurableStore.close`."""
-        self.writes.close()
-
     async def flush(self) -> None:
         """Wait until the queued writes are on disk, but not for a disk that hangs."""
         with contextlib.suppress(TimeoutError):

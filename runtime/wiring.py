@@ -27,10 +27,11 @@ from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.rollback_detection import Ages
 from oneleader.runtime.state_file import can_rejoin
 from oneleader.runtime.step_down import CannotStepDownError
-from oneleader.runtime.storage import Storage, StorageError
+from oneleader.runtime.storage import StorageError
 from oneleader.runtime.transport import MalformedPayloadError
 from oneleader.runtime.transport.tcp import TcpTransport
 from oneleader.runtime.withdrawal import Cause
+from oneleader.runtime.write_queue import WriteQueue
 
 if TYPE_CHECKING:
     from oneleader.runtime.node import Node
@@ -51,7 +52,7 @@ class Wiring:
         settings: Settings,
         process: Process[Any, Any],
         everyone: Everyone,
-        store: Storage,
+        store: WriteQueue,
         service: LockService | None,
         record: Callable[[Took], None] | None,
         fail: Callable[[Exception], None],
@@ -81,6 +82,7 @@ class Wiring:
         self.registry = PeerRegistry(self.ages, me, settings.peers, process, path, self._send_note, self._stop, rejoin)
         tuned = replace(process, timers=settings.timers)
         self.transport = self._create_transport(tuned, service)
+        self.transport.writes = store
         self.mode: ExclusiveMode | None = None
         lease = None
         if settings.lease_terms is not None and process.confirmation is not None:
@@ -91,6 +93,7 @@ class Wiring:
                 self.ages,
                 self._send_lease_note,
                 lambda: self.registry.birth or 0,
+                self._send_lease_note_at_once,
             )
         world = World(
             asyncio.get_running_loop(),
@@ -106,6 +109,7 @@ class Wiring:
             lease,
             lambda seconds: self.node.stalls.record_delay(seconds),
             settings.actions,
+            store,
         )
         self.replica = Replica(tuned, me.number, everyone, world)
         self.rejoiner: Rejoiner | None = None
@@ -247,6 +251,10 @@ class Wiring:
                 self.transport.send(peer, payload, note)
             else:
                 self.transport.send_note(peer, note)
+
+    def _send_lease_note_at_once(self, to: int, note: bytes) -> None:
+        if isinstance(self.transport, TcpTransport):
+            self.transport.send_note_at_once(Name(self._process.kind, to), note)
 
     def _handle_disconnect(self, peer: Name) -> None:
         self._update_mode(peer, lambda _: None)

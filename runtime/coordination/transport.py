@@ -28,6 +28,7 @@ from oneleader.runtime.process import Name, Process
 from oneleader.runtime.transport import Received
 from oneleader.runtime.transport.stats import DropReason, Stats
 from oneleader.runtime.wire import Letter, MessageDecodeError, codec_of, codec_reading
+from oneleader.runtime.write_queue import NO_PENDING_WRITES, WriteBarrier
 
 log = logging.getLogger("oneleader")
 
@@ -96,6 +97,8 @@ class CoordinationTransport:
         self._logged_failures: set[str] = set()
         self._is_busy = False
         self._closed = False
+        self.writes: WriteBarrier = NO_PENDING_WRITES
+        """The disk writes that requests wait for, because they may depend on them."""
         self._warned = False
 
     @property
@@ -144,6 +147,9 @@ class CoordinationTransport:
         Messages to anyone but the lock service are dropped, because an application writes to its storage directly, with
         the fencing token.
         """
+        self.writes.run_after_writes(lambda: self._queue_request(to, payload), may_be_lost=True)
+
+    def _queue_request(self, to: Name, payload: bytes) -> None:
         if self._closed or to != SERVICE:
             self._stats.dropped[DropReason.CLOSED] += 1
         elif len(self._waiting) >= MAX_QUEUED_REQUESTS:

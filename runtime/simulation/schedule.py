@@ -25,6 +25,11 @@ class Fault(Enum):
     HEAL = "heal"
     FILL = "fill the disk of"
     EMPTY = "empty the disk of"
+    SLOW_SYNCS = "slow down the disk of"
+    FAIL_SYNCS = "fail the syncs of"
+    """Every write reports an error and is lost."""
+    FAIL_SYNCS_LATE = "fail the syncs, but keep the writes, of"
+    REPAIR_DISK = "repair the disk of"
     BEFORE_STORE = "cut the power before the next store of"
     AFTER_STORE = "cut the power after the next store of"
     """The write completes, but nothing that was to follow it happens."""
@@ -73,6 +78,7 @@ Schedule = tuple[FaultEvent, ...]
 DEADLY = frozenset({Fault.KILL, Fault.BEFORE_STORE, Fault.AFTER_STORE, Fault.FORGET, Fault.WIPE, Fault.CHANGE_TIMERS})
 TIMER_FACTORS = (1.0, 4.0, 0.5, 2.0)
 """The multiples of the configured timers that a process goes through when its timers are changed."""
+SLOW_SYNC_SECONDS = 0.15
 RECOVERY_EVENTS = {
     **dict.fromkeys(DEADLY, (Fault.START,)),
     Fault.CHANGE_SPEC: (Fault.START,),
@@ -83,6 +89,8 @@ RECOVERY_EVENTS = {
     Fault.SEPARATE: (Fault.HEAL,),
     Fault.CUT: (Fault.HEAL,),
     Fault.FILL: (Fault.EMPTY, Fault.START),
+    Fault.SLOW_SYNCS: (Fault.REPAIR_DISK,),
+    **dict.fromkeys((Fault.FAIL_SYNCS, Fault.FAIL_SYNCS_LATE), (Fault.REPAIR_DISK, Fault.START)),
 }
 """The events that end each fault."""
 
@@ -206,6 +214,12 @@ def inject_fault(cluster: Cluster, one: FaultEvent) -> None:
             cluster.members[name].disk.is_full = True
         case Fault.EMPTY, (name,):
             cluster.members[name].disk.is_full = False
+        case Fault.SLOW_SYNCS, (name,):
+            cluster.members[name].disk.slowdown = SLOW_SYNC_SECONDS
+        case Fault.FAIL_SYNCS | Fault.FAIL_SYNCS_LATE, (name,):
+            cluster.members[name].disk.sync_failure = Cut.BEFORE if one.fault is Fault.FAIL_SYNCS else Cut.AFTER
+        case Fault.REPAIR_DISK, (name,):
+            cluster.members[name].disk.repair()
         case Fault.CUT, (sender, receiver):
             cluster.network.cut.add((sender, receiver))
         case Fault.SEPARATE, group:

@@ -16,6 +16,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import partial
 from random import Random
 from typing import Any
 
@@ -35,6 +36,7 @@ from oneleader.runtime.transport.renewal import Certificate, OwnCertificate
 from oneleader.runtime.transport.sockets import listen
 from oneleader.runtime.transport.stats import DropReason, Reason, Stats
 from oneleader.runtime.transport.tls import Contexts, TlsFiles, certificate_names, find_certified_nodes
+from oneleader.runtime.write_queue import NO_PENDING_WRITES, WriteBarrier
 
 logger = logging.getLogger(__name__)
 
@@ -91,6 +93,8 @@ class TcpTransport:
         self._alive: set[Name] = set()
         """The peers that have had a connection established since they were last reported as broken."""
         self._closed = False
+        self.writes: WriteBarrier = NO_PENDING_WRITES
+        """The disk writes that payloads, notes and greetings wait for, because they may depend on them."""
         self._spec_refused: Counter[Name] = Counter()
         meeting = ConnectionContext(
             self._limits, self._stats, self._create_connection, self._contexts, self._on_refusal
@@ -165,7 +169,7 @@ class TcpTransport:
         if self._closed:
             self._stats.dropped[DropReason.CLOSED] += 1
         elif 0 < len(payload) <= self._limits.frame_bytes:
-            link.send(payload, note)
+            self.writes.run_after_writes(partial(link.send, payload, note), may_be_lost=True)
         else:
             self._stats.dropped[DropReason.TOO_LARGE] += 1
             self._notices.log(
@@ -180,10 +184,14 @@ class TcpTransport:
     def note(self, text: bytes) -> None:
         """Send a note to every connected peer that supports notes."""
         for link in self._links.values():
-            link.send_note(text)
+            self.writes.run_after_writes(partial(link.send_note, text), may_be_lost=True)
 
     def send_note(self, to: Name, text: bytes) -> None:
         """Send a note to one node, if it is a connected peer that supports notes."""
+        self.writes.run_after_writes(partial(self.send_note_at_once, to, text), may_be_lost=True)
+
+    def send_note_at_once(self, to: Name, text: bytes) -> None:
+        """Send a note that depends on no durable state, ahead of everything that is waiting for the disk."""
         if to in self._links:
             self._links[to].send_note(text)
 
@@ -248,11 +256,8 @@ class TcpTransport:
         link = self._links.get(peer)
         if connection.dialled:
             assert link is not None
-            for greeting in self._greetings() if connection.reads_notes else ():
-                connection.write(NOTE + greeting)
-            link.outlet = connection
-            link.trouble = ""
-            link.flush()
+            greetings = self._greetings() if connection.reads_notes else ()
+            self.writes.run_after_writes(partial(self._open_outlet, link, connection, greetings))
         else:
             previous = self._incoming.pop(peer, None)
             self._incoming[peer] = connection
@@ -263,7 +268,15 @@ class TcpTransport:
                 link.wanted.set()
         if self._registry is not None and connection.met not in (None, self._registry.birth):
             self._registry.handle_refusal(peer, connection.met)
-        self._established(peer, connection.has_layers)
+        self.writes.run_after_writes(partial(self._established, peer, connection.has_layers))
+
+    def _open_outlet(self, link: Link, connection: Connection, greetings: tuple[bytes, ...]) -> None:
+        if connection in self._open and not self._closed:
+            for greeting in greetings:
+                connection.write(NOTE + greeting)
+            link.outlet = connection
+            link.trouble = ""
+            link.flush()
 
     def on_payload(self, connection: Connection, payload: bytes) -> None:
         """See `connection.Owner`."""

@@ -117,6 +117,17 @@ def test_wipe_fault_clears_disk() -> None:
     assert cluster.members[leader].disk.fields == {}
 
 
+@pytest.mark.parametrize("seed", range(3))
+def test_cluster_elects_again_after_slow_and_failing_syncs(seed: int) -> None:
+    faults = (Fault.SLOW_SYNCS, Fault.FAIL_SYNCS, Fault.FAIL_SYNCS_LATE, Fault.KILL)
+    cluster = raft(seed)
+    assert play(cluster, generate_faults(seed, NAMES, 5.0, faults=faults, lasting=0.5), 5.0) is None
+    for name in NAMES:
+        for fault in (Fault.REPAIR_DISK, Fault.START):
+            inject_fault(cluster, FaultEvent(5.0, fault, (name,)))
+    assert cluster.run(5.0, lambda: bool(cluster.confirmed_leaders()))
+
+
 def test_failed_process_is_restarted() -> None:
     cluster = raft(1)
     for name in NAMES:
