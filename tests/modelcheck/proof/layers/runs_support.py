@@ -3,6 +3,7 @@
 from collections import namedtuple
 from itertools import combinations, product
 
+from oneleader.modelcheck.proof.layers.bootstrap import Bootstrap
 from oneleader.modelcheck.proof.layers.formulas import FiniteUniverse
 from oneleader.modelcheck.proof.layers.lease import Lease
 from oneleader.modelcheck.proof.layers.membership import MembershipChange
@@ -120,6 +121,20 @@ class RejoinRun(Run):
 
     def do_rejoin(self, node, first, second):
         self.play(f"ask {node} {first}; start_round_2 {node} {first}; ask {node} {second}; finish {node} {second}")
+
+
+class BootstrapRun(Run):
+    def __init__(self, flaw="", nodes="abc"):
+        super().__init__(Bootstrap(FiniteUniverse({"Node": nodes, "Int": range(12)}), {}, flaw))
+
+    def do_meet(self, node, peers):
+        for peer in peers:
+            self.take("hear", node, peer, self.state.birth(peer))
+
+    def do_ask(self, node, peers):
+        for peer in peers:
+            self.take("report", peer, self.state.nonce(node))
+            self.take("confirm", node, peer, self.state.nonce(node))
 
 
 Configuration = namedtuple("Configuration", "members version")

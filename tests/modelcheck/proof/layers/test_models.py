@@ -2,6 +2,7 @@
 
 import pytest
 
+from oneleader.modelcheck.proof.layers.bootstrap import Bootstrap
 from oneleader.modelcheck.proof.layers.lease import Lease, LeaseTiming
 from oneleader.modelcheck.proof.layers.membership import MembershipChange
 from oneleader.modelcheck.proof.layers.model import build_model_obligations
@@ -9,6 +10,7 @@ from oneleader.modelcheck.proof.layers.reconfiguration import Reconfiguration
 from oneleader.modelcheck.proof.layers.rejoin import Rejoin
 from oneleader.modelcheck.proof.solvers import UNSAT, z3_answers
 from tests.modelcheck.proof.layers.runs_support import (
+    BootstrapRun,
     DisabledStepError,
     LeaseRun,
     MembershipRun,
@@ -22,7 +24,14 @@ WINNER_LOSES_DISK = "campaign b 1; collect b a; lose_disk a 0; ask a cde; collec
 A_MOVES_AWAY = "publish a ab; grant a ab; change a ab ab; publish a ab; change a a ab; grant a a"
 A_LEADS = "elect a 1 abc; restamp a"
 A_SHRINKS = f"{A_LEADS}; commit a abc; change a abc abc; commit a ab; change a ab ab; commit a ab"
-RUNS = {Lease: LeaseRun, Rejoin: RejoinRun, Reconfiguration: ReconfigurationRun, MembershipChange: MembershipRun}
+A_FOUNDS = "meet a bc; ask a bc; found a a"
+RUNS = {
+    Lease: LeaseRun,
+    Rejoin: RejoinRun,
+    Reconfiguration: ReconfigurationRun,
+    MembershipChange: MembershipRun,
+    Bootstrap: BootstrapRun,
+}
 
 COUNTEREXAMPLES = {
     Lease: {
@@ -52,6 +61,14 @@ COUNTEREXAMPLES = {
         f"win b abc; {D_WINS}",
         "no second round": f"{WINNER_LOSES_DISK}; ask a b; start_round_2 a bcd; finish a bcd; {D_WINS}",
         "rejoining nodes answer round 2": f"{WINNER_LOSES_DISK}; rejoin a b bde; {D_WINS}",
+    },
+    Bootstrap: {
+        "one member may be absent": f"{A_FOUNDS}; lose_disk b; meet b c; ask b c; found b a",
+        "a single collect": "store c; lose_disk a; meet a b; ask a b; store b; lose_disk c; meet a c; ask a c; "
+        "found a a",
+        "an old echo counts": "report b 1; report c 1; store b; lose_disk a; meet a bc; confirm a b 1; confirm a c 1; "
+        "found a a",
+        "any birth may join": f"{A_FOUNDS}; join b 3 1; lose_disk b; join b 3 1",
     },
     Reconfiguration: {
         "change without a lease": "elect c 1 bc; grant c bc; elect a 2 ab; publish a ab; change a ab ab; "
@@ -88,6 +105,10 @@ POSSIBLE = {
         ),
     ),
     "election during a rejoin": (RejoinRun, f"lose_disk e 0; ask e ab; {A_WINS}"),
+    "founding after all disks are lost": (
+        BootstrapRun,
+        f"{A_FOUNDS}; join b 3 1; restart c; join c 3 1; lose_disk a; lose_disk b; lose_disk c; {A_FOUNDS}",
+    ),
     "a deposed leader changes the members": (
         MembershipRun,
         f"{A_LEADS}; commit a abc; elect b 2 bcd; restamp b; change a abc abc; commit b bcd; change b abcde bcd",
@@ -103,7 +124,7 @@ POSSIBLE = {
 }
 
 
-@pytest.mark.parametrize("model", [Lease, LeaseTiming, Rejoin, Reconfiguration, MembershipChange])
+@pytest.mark.parametrize("model", [Lease, LeaseTiming, Rejoin, Bootstrap, Reconfiguration, MembershipChange])
 def test_z3_proves_model(model):
     for file in build_model_obligations(model()):
         assert z3_answers(file.text, 60, reuses_context=True) == [(UNSAT, ())] * len(file.goals), file.name
