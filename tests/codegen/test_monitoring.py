@@ -63,3 +63,9 @@ def test_alerts_have_unique_names_and_annotations() -> None:
     assert len({rule["alert"] for rule in rules}) == len(rules)
     for rule in rules:
         assert set(rule["annotations"]) == {"summary", "description"}
+
+
+def test_alerts_cover_a_falling_token_and_a_guarantee_that_is_not_in_force() -> None:
+    rules = {rule["alert"]: rule["expr"] for group in documents(ALERTS)[0]["groups"] for rule in group["rules"]}
+    assert METRIC.findall(rules["TokenFell"]) == ["oneleader_token"] * 2
+    assert METRIC.findall(rules["GuaranteeNotInForce"]) == ["oneleader_exclusive"]

@@ -22,6 +22,23 @@ groups:
           summary: Two nodes of raft-election have reported leadership for over a minute (split brain).
           description: The node with the lower fencing token has been deposed. Compare `leader` in their /status.
 
+      - alert: TokenFell
+        expr: >-
+          (max(oneleader_token{job="raft-election"}) > 0) < max(max_over_time(oneleader_token{job="raft-election"}[1d]))
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: The leader of raft-election has a lower fencing token than an earlier leader.
+          description: Nodes have lost their state or were restored from backups. Start over with the setting `tokens-above`.
+
+      - alert: GuaranteeNotInForce
+        expr: oneleader_exclusive{job="raft-election"} == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A node of raft-election cannot guarantee one leader at a time.
+          description: The field `exclusive.reason` of its /status gives the cause.
+
       - alert: NodeFailed
         expr: oneleader_failed{job="raft-election"} == 1 or up{job="raft-election"} == 0
         for: 1m
@@ -35,7 +52,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: A node of raft-election has lost its state and has not rejoined.
+          summary: A node of raft-election has no state, and has neither rejoined nor founded the cluster.
           description: The field `rejoining` of its /status names the members that it is waiting for.
 
       - alert: CleanupOverrun
