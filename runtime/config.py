@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
 import msgspec
 
@@ -112,15 +112,21 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
     """The time that a leadership block may take to end after leadership is lost, 100 ms by default."""
     clock_drift: str | int | float | None = None
     """How much any node's clock may run fast or slow, `1 %` by default."""
-    tokens_above: Annotated[int, msgspec.Meta(ge=0, le=2**62)] = 0
-    """A number that every later fencing token exceeds, for starting over after too many disks were lost."""
+    tokens_above: Annotated[int, msgspec.Meta(ge=0, le=2**62)] | Literal["clock"] = 0
+    """A number that every later fencing token exceeds, for starting over after too many disks were lost.
+
+    With `clock`, that is the time at which the cluster is founded, in microseconds since the Unix epoch.
+    """
     previous_spec: str | None = None
     """The hash of the spec text that wrote the state file, for a file from a release that did not record it."""
     actions: tuple[str, ...] = ()
     """The actions of the spec that the node runs whenever their guards are true. The application may run the others."""
+    bootstrap: Literal["quorum", "all"] = "quorum"
+    """The members that must be present with empty states to found the cluster."""
 
 
 KEYS = tuple(field.encode_name for field in msgspec.structs.fields(Config))
+CHOICES = {"bootstrap": '"quorum" or "all"', "tokens-above": 'a number from 0 to 2^62, or "clock"'}
 
 
 class Settings(msgspec.Struct, frozen=True):
@@ -251,6 +257,8 @@ def _convert(document: dict[str, Any], node: str | None) -> Config:
             for match in get_close_matches(name, unused_keys, 1)
         ]
         message = re.sub(r"^Object (?:contains (unknown)|(missing required)) field", r"\1\2 key", str(problem))
+        if choices := next((text for key, text in CHOICES.items() if message.endswith(f"`$.{key}`")), None):
+            message += f"; expected {choices}"
         raise ConfigError(f"{message}{f'; did you mean `{matches[0]}`?' if matches else ''}") from None
     if node is None and "node" not in document:
         config = msgspec.structs.replace(config, node=find_own_name(config.members))
@@ -334,6 +342,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
         _parse_address(config.http, "http")
     if config.tokens_above and kinds[me.kind].rejoining is None:
         raise ConfigError(f"tokens-above: nodes of {kinds[me.kind].protocol} cannot skip terms; remove this setting")
+    _validate_bootstrap(config, kinds)
     if config.previous_spec is not None and not re.fullmatch("[0-9a-f]{12,64}", config.previous_spec):
         raise ConfigError(
             f"previous-spec: invalid hash {config.previous_spec!r}; expected the 12 hexadecimal digits that the "
@@ -395,10 +404,25 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     check_assumptions(kinds[me.kind], settings.everyone)
     warnings += warn_about_sole_member(bind_given(kinds[me.kind], given, me), settings.everyone)
     lease_terms = _parse_lease_terms(config, kinds[me.kind], own_timers, kinds)
-    check_proved_size(kinds[me.kind], sizes[me.kind], exclusive=config.exclusive, tokens_above=config.tokens_above)
+    check_proved_size(
+        kinds[me.kind], sizes[me.kind], exclusive=config.exclusive, tokens_above=bool(config.tokens_above)
+    )
     return msgspec.structs.replace(
         settings, warnings=tuple(warnings), lease_terms=lease_terms, actions=actions, old_given=old_given
     )
+
+
+def _validate_bootstrap(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> None:
+    """Raise `ConfigError` if `bootstrap` could have no effect."""
+    if config.bootstrap == "quorum":
+        return
+    if config.coordination is not None:
+        raise ConfigError("bootstrap: a client of a lock service has no members; remove this setting")
+    if not any(process.durable and not process.loses_disks for process in kinds.values()):
+        raise ConfigError(
+            "bootstrap: this setting has no effect, because the spec has no durable variables or declares the fault "
+            "`disk loss`; remove `bootstrap`"
+        )
 
 
 def check_defaults(kinds: Mapping[str, Process[Any, Any]]) -> list[str]:

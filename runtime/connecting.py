@@ -15,6 +15,7 @@ from oneleader.runtime.process import Name, Process
 from oneleader.runtime.state_migration import find_concurrent_predecessor
 from oneleader.runtime.transport import Broken, Noted, Received, Transport
 from oneleader.runtime.transport.cluster import Cluster
+from oneleader.runtime.transport.handshake import Refusal
 from oneleader.runtime.transport.tcp import TcpTransport
 from oneleader.runtime.transport.tls import TlsFiles
 
@@ -55,6 +56,7 @@ def create_tcp_transport(
     greetings: Callable[[], tuple[bytes, ...]],
     strangers: Callable[[], frozenset[Name]],
     established: Callable[[Name, bool], None],
+    refused: Callable[[Name | None, Refusal], None],
 ) -> TcpTransport:
     """Create the TCP transport that connects the node to the other members. May raise `TlsFilesError`."""
     config, me = settings.config, settings.me
@@ -73,7 +75,7 @@ def create_tcp_transport(
     )
     files = tls_files(settings)
     return TcpTransport(
-        replace(cluster, strangers=strangers),
+        replace(cluster, strangers=strangers, sizes=() if settings.founders else tuple(sorted(settings.sizes.items()))),
         received,
         broken,
         random,
@@ -83,4 +85,5 @@ def create_tcp_transport(
         registry=registry,
         greetings=greetings,
         established=established,
+        refused=refused,
     )

@@ -6,11 +6,12 @@ message, or when it connects to a peer that has already made a promise. A node t
 ignores it, because the peer has forgotten its promises. The peer then rejoins under a new birth (see `runtime.rejoin`)
 or, if its spec does not allow that, stays out of elections.
 
-A node with an empty state concludes that it is new when every peer has either answered or failed to answer, and none of
-them knows it. Peers that are new themselves may answer too. This suffices because a promise, such as a vote, only
-matters to the node that received it. That node knows the voter, and so does every node that it has reached since. In a
-new cluster nobody knows anybody, so it starts at once, even if some nodes are down. A wiped node is indistinguishable
-from a new one while all nodes that ever heard of it are down. It is detected as soon as one of them returns.
+By default, a node with an empty state concludes that it is new when every peer has either answered or failed to
+answer, and none of them knows it. Peers that are new themselves may answer too. This suffices because a promise, such
+as a vote, only matters to the node that received it. That node knows the voter, and so does every node that it has
+reached since. In a new cluster nobody knows anybody, so it starts at once, even if some nodes are down. A wiped node is
+indistinguishable from a new one while all nodes that ever heard of it are down. It is detected as soon as one of them
+returns. `runtime.admission` adds further conditions.
 
 Early 0.1.0 nodes (those without `spec_identity` in their status) neither announce nor record births. They reject no
 peer, and no peer rejects them.
@@ -130,6 +131,8 @@ class PeerRegistry:
         self._confirmed = {Name(kind, number) for kind, number in stored.confirmed}
         self._is_blank = self.birth is not None and ROW in fields and not self.promises.is_stored
         self._announced_births: dict[Name, int | None] = {}
+        self.on_begin: Callable[[], None] = lambda: None
+        """Called once the node has started, before it handles any message."""
         self._buffered: deque[tuple[Name, bytes]] | None = (
             deque(maxlen=MAX_BUFFERED_MESSAGES) if self._is_blank else None
         )
@@ -157,6 +160,15 @@ class PeerRegistry:
                 self.known[node] = birth
             self._confirmed.add(node)
             self._persist()
+
+    def confirm_founders(self, births: Mapping[Name, int]) -> None:
+        """Record the births with which all members founded the cluster. May raise `StorageError`."""
+        for node, birth in births.items():
+            has_rejoined_since = node in self._confirmed and self.known.get(node, birth) > birth
+            if node != self._me and not has_rejoined_since:
+                self.known[node] = birth
+        self._confirmed.update(births)
+        self._persist()
 
     def forget_peers(self) -> None:
         """Forget the births of all other nodes. May raise `StorageError`."""
@@ -291,6 +303,7 @@ class PeerRegistry:
 
     def begin(self) -> None:
         """Handle the buffered messages. Call this once the node has started."""
+        self.on_begin()
         buffered, self._buffered = self._buffered or (), None
         for sender, payload in buffered:
             with suppress(MalformedPayloadError):

@@ -10,6 +10,7 @@ from dataclasses import replace
 from random import Random, SystemRandom
 from typing import TYPE_CHECKING, Any
 
+from oneleader.runtime.admission import Admission
 from oneleader.runtime.clock import get_suspended_seconds
 from oneleader.runtime.config import Settings
 from oneleader.runtime.config_consistency import ConsistencyChecker
@@ -29,6 +30,7 @@ from oneleader.runtime.state_file import can_rejoin
 from oneleader.runtime.step_down import CannotStepDownError
 from oneleader.runtime.storage import StorageError
 from oneleader.runtime.transport import MalformedPayloadError
+from oneleader.runtime.transport.handshake import Refusal
 from oneleader.runtime.transport.tcp import TcpTransport
 from oneleader.runtime.withdrawal import Cause
 from oneleader.runtime.write_queue import WriteQueue
@@ -112,17 +114,32 @@ class Wiring:
             store,
         )
         self.replica = Replica(tuned, me.number, everyone, world)
+        self.admission: Admission | None = None
         self.rejoiner: Rejoiner | None = None
         is_covered = process.rejoining is not None and process.rejoining.covers(settings.sizes[me.kind])
         if process.rejoining is not None and is_covered and isinstance(self.transport, TcpTransport):
             self.rejoiner = Rejoiner(
-                settings, process.rejoining, self.replica, self.transport, self.registry, self.ages, random
+                settings,
+                process.rejoining,
+                self.replica,
+                self.transport,
+                self.registry,
+                self.ages,
+                random,
+                lambda: None if self.admission is None else self.admission.describe_wait(),
             )
+        if isinstance(self.transport, TcpTransport):
+            self.admission = Admission(
+                settings, self.replica, self.transport, self.registry, self.ages, self.rejoiner, random, self._withdraw
+            )
+            self.registry.on_begin = self.admission.begin
 
     async def close(self) -> None:
         """Stop probing peers, and close the transport."""
         for probe in tuple(self._probes):
             probe.cancel()
+        if self.admission is not None:
+            self.admission.close()
         await self.transport.close()
 
     def _create_transport(
@@ -141,6 +158,7 @@ class Wiring:
                 self._list_greetings,
                 self._find_strangers,
                 self._handle_connection,
+                self._handle_refusal,
             )
         where = config.coordination if config.coordination is not None else "its own lock service"
         name = f"{settings.me}.{config.cluster}"
@@ -194,7 +212,9 @@ class Wiring:
         self._update_mode(sender, lambda mode: mode.handle_note(sender, text, self.replica.is_quorum))
         self.registry.handle_note(sender, text)
         self.ages.handle_note(sender, text)
-        if self.rejoiner is not None:
+        if self.admission is not None:
+            self.admission.handle_note(sender, text)
+        if self.rejoiner is not None and self._get_dispute() is None:
             self.rejoiner.handle_note(sender, text)
         self._consistency.handle_note(sender, text)
         self.node.announcer.leaders.handle_note(sender, text)
@@ -217,8 +237,17 @@ class Wiring:
         self._update_mode(peer, lambda mode: mode.record_connection(peer, has_layers))
         if self.replica.lease is not None:
             self.replica.lease.inquire()  # The peer may be a leader that has restarted.
+        if self.admission is not None:
+            self.admission.handle_connection(peer)
         if self.rejoiner is not None:
             self.rejoiner.ask_peers()
+
+    def _handle_refusal(self, dialled: Name | None, refusal: Refusal) -> None:
+        if self.admission is not None:
+            self.admission.handle_refusal(dialled, refusal)
+
+    def _get_dispute(self) -> str | None:
+        return None if self.admission is None else self.admission.dispute
 
     def _update_mode(self, peer: Name, update: Callable[[ExclusiveMode], None]) -> None:
         """Let the mode learn something about `peer`, and apply the result."""
@@ -232,17 +261,27 @@ class Wiring:
         if not self.mode.enabled and lease.terms is not None:
             lease.end_session()
             lease.terms = None
+        self._withdraw()
+
+    def _withdraw(self) -> None:
+        """Report a failure while the node's peers cannot support it, and end the report when they can."""
+        if (reason := self._get_dispute() or self._explain_missing_grants()) is not None:
+            self.node.withdrawal.begin(Cause.NO_GRANTS, reason)
+        else:
+            self.node.withdrawal.end(Cause.NO_GRANTS)
+
+    def _explain_missing_grants(self) -> str | None:
+        if self.mode is None or not self.mode.enabled:
+            return None
         connected = self._find_connected_peers()
         old_peers = sorted(name for name in self.mode.old_peers if name.number in connected)
         grantors = connected - {name.number for name in old_peers} | {self._settings.me.number}
-        if self.mode.enabled and old_peers and not self.replica.is_quorum(grantors):
-            self.node.withdrawal.begin(
-                Cause.NO_GRANTS,
-                f"it needs grants from {', '.join(map(str, old_peers))}, whose release has no lease layer. Upgrade "
-                "all nodes, or set `exclusive = false`",
-            )
-        else:
-            self.node.withdrawal.end(Cause.NO_GRANTS)
+        if not old_peers or self.replica.is_quorum(grantors):
+            return None
+        return (
+            f"it needs grants from {', '.join(map(str, old_peers))}, whose release has no lease layer. Upgrade all "
+            "nodes, or set `exclusive = false`"
+        )
 
     def _send_lease_note(self, to: int, note: bytes, payload: bytes) -> None:
         peer = Name(self._process.kind, to)

@@ -11,6 +11,7 @@ from oneleader.codegen.python.module import Module
 from oneleader.codegen.python.names import attribute_name
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.codegen.templates import create_environment
+from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import GivenConstraint, OnAction, Protocol, Variable
@@ -72,6 +73,8 @@ class Deployment:
     """A line of TOML with example values for each `given` constant."""
     actions: str
     """The list of the spec's actions as text, or an empty string if it has none."""
+    guards_state: bool
+    """Whether the nodes have durable state whose loss they must notice, so that `bootstrap` applies."""
     port: int = PORT
     http_port: int = HTTP_PORT
 
@@ -98,7 +101,14 @@ def render_deployment(protocol: Protocol, wheel: Wheel, examples: Examples | Non
     events = (handler.event for handler in protocol.handlers)
     spontaneous = list(dict.fromkeys(event.name for event in events if isinstance(event, OnAction)))
     actions = json.dumps(spontaneous) if spontaneous else ""
-    context = vars(Deployment(app, wheel.name, wheel.package, groups, me, tuple(timers), founders, given, actions))
+    guards_state = any(
+        any(variable.durable for variable in kind.variables)
+        and StateLoss.DISK not in find_state_losses(protocol.faults, kind.name)
+        for kind in protocol.kinds
+    )
+    context = vars(
+        Deployment(app, wheel.name, wheel.package, groups, me, tuple(timers), founders, given, actions, guards_state)
+    )
     return tuple(
         Module(name.format(app=app), TEMPLATES.get_template(template).render(context))
         for name, template in FILES.items()

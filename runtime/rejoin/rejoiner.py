@@ -6,6 +6,7 @@ import asyncio
 import logging
 import math
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from random import Random
 
@@ -36,13 +37,17 @@ class RejoinStatus:
     """The progress of a node that is rejoining, as `/status` shows it."""
 
     round: int
+    """1 or 2, or 0 while a node with an empty state does not know yet whether it is new."""
     waiting_for: tuple[str, ...]
     """The members that have not answered in this round. Round 1 needs all of them."""
     reason: str
 
 
 class Rejoiner:
-    """One node's part in rejoining. Use it only from the node's event loop."""
+    """One node's part in rejoining. Use it only from the node's event loop.
+
+    `describe_wait` returns what the node is waiting for if it is not rejoining, but has not been admitted either.
+    """
 
     def __init__(
         self,
@@ -53,7 +58,9 @@ class Rejoiner:
         registry: PeerRegistry,
         ages: Ages,
         random: Random,
+        describe_wait: Callable[[], RejoinStatus | None],
     ) -> None:
+        self._describe_wait = describe_wait
         self.completed = 0
         """How many times the node has rejoined since it started."""
         self._settings, self._variables, self._replica = settings, variables, replica
@@ -66,16 +73,34 @@ class Rejoiner:
         self._may_be_backup = registry.promises.is_stored
         self._vouches_from = math.inf
         """When the node starts to answer in round 2. Until then, it may be about to find that its own state is lost."""
-        if self._get_term() < settings.config.tokens_above:
+        self._tokens_above = 0 if settings.config.tokens_above == "clock" else settings.config.tokens_above
+        if self._get_term() < self._tokens_above:
             # The state is older than the start-over, and would tell every peer that it has lost its own.
             registry.forget_peers()
 
+    @property
+    def is_rejoining(self) -> bool:
+        """Whether the node has begun to rejoin, and has not finished."""
+        return self._state.progress is not None
+
     def start(self) -> None:
-        """Record that the node has started, and apply the setting `tokens-above`."""
+        """Record that the node has started."""
         # Only a node with an empty state has already waited for its peers to recognize it.
         self._vouches_from = self._loop.time() + (PEER_WAIT_SECONDS if self._may_be_backup else 0.0)
-        if self._state.progress is None and self._get_term() < self._settings.config.tokens_above:
-            self._abstain(0)
+
+    def admit(self, floor: int) -> None:
+        """Let a node that is not rejoining take steps, in a term of at least `floor` and `tokens-above`."""
+        if self._get_term() < max(floor, self._tokens_above):
+            self._abstain(floor)
+        elif self._replica.is_suspended:
+            self._replica.resume({})
+
+    def abandon(self) -> None:
+        """Stop rejoining, because no member has any state left. May raise `StorageError`."""
+        if self._retry is not None:
+            self._retry.cancel()
+        self._state = msgspec.structs.replace(self._state, progress=None)
+        self._ages.set_outdated(None)
 
     def begin(self, witness: Name, known_birth: int | None = None) -> None:
         """Start rejoining, because `witness` knows of a state that this node lacks, with the birth `known_birth`."""
@@ -121,7 +146,8 @@ class Rejoiner:
             self._state, sender.number, question, self._get_term(), promise, self._draw_nonce()
         )
         self._adopt(state, sender)
-        if reply is not None and (question.round == 1 or self._loop.time() >= self._vouches_from):
+        may_vouch = self._loop.time() >= self._vouches_from and not self._replica.is_suspended
+        if reply is not None and (question.round == 1 or may_vouch):
             self._transport.send_note(sender, msgspec.msgpack.encode(reply))
 
     def _receive(self, sender: Name, reply: Answer) -> None:
@@ -164,7 +190,7 @@ class Rejoiner:
             )
 
     def _abstain(self, term: int) -> None:
-        term = max(term, self._settings.config.tokens_above)
+        term = max(term, self._tokens_above)
         self._replica.resume({self._variables.term: term, self._variables.vote: self._settings.me.number})
 
     def ask_peers(self) -> None:
@@ -177,7 +203,7 @@ class Rejoiner:
             self._transport.send_note(peer, msgspec.msgpack.encode(question))
 
     def _ask_periodically(self) -> None:
-        if self._replica.failure is not None or (status := self.describe()) is None:
+        if self._replica.failure is not None or not self.is_rejoining or (status := self.describe()) is None:
             return
         self._retry = self._loop.call_later(RETRY_SECONDS, self._ask_periodically)
         self.ask_peers()
@@ -186,10 +212,10 @@ class Rejoiner:
             log.warning("%s", status.reason)
 
     def describe(self) -> RejoinStatus | None:
-        """Return what the node is waiting for, or None if it is not rejoining."""
+        """Return what the node is waiting for, or None if it is neither rejoining nor waiting to be admitted."""
         progress = self._state.progress
         if progress is None:
-            return None
+            return self._describe_wait()
         missing = [peer for number, peer in sorted(self._peers.items()) if number not in progress.answered]
         silent = "it has not answered yet" if progress.round == 1 else "it is rejoining too, or has not answered yet"
         details = "; ".join(f"{peer}: {self._transport.trouble(peer) or silent}" for peer in missing)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from oneleader.runtime.process import Name
 from oneleader.runtime.transport.addresses import Address
-from oneleader.runtime.transport.handshake import ProtocolIdentity
+from oneleader.runtime.transport.handshake import ProtocolIdentity, Sizes
 
 _LONGEST_TEXT = 255
 """The maximum length of a name in a handshake, which has to fit in one small frame."""
@@ -36,6 +36,7 @@ class Cluster:
     """The cluster's identity in handshakes, if it includes more than the name."""
     strangers: Callable[[], frozenset[Name]] = frozenset
     """Returns the non-peers that may connect and send notes. Their messages are dropped until they become peers."""
+    sizes: Sizes = ()
 
     def __post_init__(self) -> None:
         if self.me in self.peers:

@@ -140,19 +140,21 @@ class Dialler:
         except (OSError, UnicodeError) as error:  # UnicodeError means an invalid host name
             self._meeting.stats.failed_dials += 1
             self._link.trouble = f"cannot connect to {self._address} ({describe_os_error(error)})"
+            self._link.refusal = None
             return None
         if not isinstance(outcome, Refusal):
             return connection
+        self._link.refusal = outcome
         if outcome.reason is Reason.TIMEOUT and not connection.made:
             self._meeting.stats.failed_dials += 1
             self._link.trouble = f"cannot connect to {self._address} ({outcome.detail})"
         else:
-            self._link.trouble = _describe_refusal(outcome)
+            self._link.trouble = describe_refusal(outcome)
             self._meeting.refused(self._peer, str(self._address), outcome)
         return None
 
 
-def _describe_refusal(refusal: Refusal) -> str:
+def describe_refusal(refusal: Refusal) -> str:
     """Describe which side rejected the connection and why, without OpenSSL's internal details."""
     if refusal.reason is Reason.GONE:
         return "it closed the connection; check its log"

@@ -2,8 +2,8 @@
 
 The dialling node sends `hello`, the other replies with `hello`, and the first finishes with `ready`. Either may instead
 send `refuse` with a reason, and close. Each message is one MessagePack array in one frame. The first two entries of
-`hello` and all of `refuse` are the same in every wire version, so that two versions can tell each other that they
-differ.
+`hello` and the first four of `refuse` are the same in every wire version, so that two versions can tell each other that
+they differ.
 
 Two nodes run the same spec if they share one of its identifiers (`Process.spec`). The earliest nodes know only the hash
 of their spec's source text, send only that, and reject any other. They are sent their own hash, if it is known.
@@ -12,6 +12,9 @@ A node whose spec may run alongside a predecessor (`ProtocolIdentity`) is at fir
 which do not know the new spec. It then presents itself as running the predecessor, which was verified to be safe, and
 gives its real spec in `runs`. A node therefore also accepts a peer that declares itself compatible with the node's
 spec. The cluster's identity includes the spec's `given` constants, so it changes with the spec that a node presents.
+
+Nodes with fixed members must list the same ones. Host names are part of the cluster's identity, and other names follow
+from the number of members. Releases before 0.4.0 do not send that number, and are accepted without it.
 
 This module contains only values and pure functions, and no input makes them raise.
 """
@@ -25,7 +28,7 @@ from typing import Annotated, TypeVar
 import msgspec
 
 from oneleader.runtime.process import Name
-from oneleader.runtime.storage import CONFIGURED_WITH
+from oneleader.runtime.storage import CONFIGURED_WITH, FOUNDED_BY
 from oneleader.runtime.transport.stats import Reason
 
 WIRE_VERSION = 1
@@ -35,6 +38,8 @@ _MAX_QUOTED_CHARACTERS = 100
 """The maximum number of characters of the other side's text to quote, in replies and in the log."""
 
 Natural = Annotated[int, msgspec.Meta(ge=0)]
+Sizes = tuple[tuple[str, Natural], ...]
+"""The number of members of each process type, in sorted order. Empty if the members can change, or are not known."""
 Told = TypeVar("Told")
 
 
@@ -57,6 +62,7 @@ class _Hello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
     """The identifiers of the sender's real spec, if it presents itself as the receiver's. Older nodes ignore this."""
     layers: bool = False
     """Whether the sender's release has the lease layer and rejoining."""
+    sizes: Sizes = ()
 
 
 class _AnyHello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
@@ -67,14 +73,32 @@ class _Ready(msgspec.Struct, frozen=True, array_like=True, tag="ready"):
     pass
 
 
+class Rival(msgspec.Struct, frozen=True, array_like=True):
+    """The other side of a handshake, if it runs the same spec under the same cluster name, but with other members."""
+
+    birth: int | None = None
+    """The birth of its state. None if it refused while that state was empty."""
+    met: int | None = None
+    """The birth by which it knows the state of the node that it dialled."""
+    size: int = 0
+    """The number of its members, or 0 if it did not say."""
+
+
 class _Refuse(msgspec.Struct, frozen=True, array_like=True, tag="refuse"):
     version: int
     reason: str
     detail: str
 
 
+class _RefuseRival(_Refuse, frozen=True, array_like=True, tag="refuse"):
+    """A refusal that describes its sender. Releases before 0.4.0 neither send nor read the last entry."""
+
+    rival: Rival | None = None
+
+
 _encode = msgspec.msgpack.Encoder().encode
 _hello_decoder = msgspec.msgpack.Decoder(_Hello)
+_rival_decoder = msgspec.msgpack.Decoder(_RefuseRival)
 _message_decoder = msgspec.msgpack.Decoder(_AnyHello | _Ready | _Refuse)
 
 
@@ -105,6 +129,9 @@ class Terms:
     """A predecessor spec whose nodes this node also accepts."""
     accepts_rejoining: bool = False
     """Whether a peer with an unknown birth may connect, if its release can rejoin."""
+    sizes: Sizes = ()
+    is_empty: bool = False
+    """Whether this node has not stored any promise yet."""
 
     @property
     def own(self) -> ProtocolIdentity:
@@ -130,6 +157,7 @@ class Refusal:
     by_peer: bool = False
     claimed: Name | None = None
     met: int | None = None
+    rival: Rival | None = None
 
 
 @dataclass(frozen=True)
@@ -186,7 +214,8 @@ def advance_handshake(handshake: Handshake, body: bytes) -> Turn:
     message = _try_decode(_message_decoder, body)
     match message:
         case _Refuse():
-            return Turn(None, _build_peer_refusal(handshake, message))
+            extended = _try_decode(_rival_decoder, body) if message.version == WIRE_VERSION else None
+            return Turn(None, _build_peer_refusal(handshake, message, None if extended is None else extended.rival))
         case _AnyHello() if message.version != WIRE_VERSION:
             return _refuse(Reason.VERSION, f"wire version {message.version}, not {WIRE_VERSION}")
         case _AnyHello() if handshake.claimed is None:
@@ -223,6 +252,7 @@ def _encode_hello(terms: Terms, to: Name, called: ProtocolIdentity, source_hash:
         met=terms.known.get(to),
         runs=() if called == terms.own else terms.spec,
         layers=True,
+        sizes=terms.sizes,
     )
     return _encode(hello)
 
@@ -244,17 +274,25 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
     if beside and terms.beside is not None and not _claims_spec(hello, terms.own):
         cluster = terms.beside.cluster or cluster
     if hello.cluster != cluster:
-        return _refuse(Reason.CLUSTER, _describe_other_cluster(other, hello.cluster, terms.me, cluster), claimed)
+        detail = _describe_other_cluster(other, hello.cluster, terms.me, cluster)
+        # Under another spec, the difference may only be in its constants, and the peer will greet this node again.
+        if _name_in(hello.cluster) == _name_in(cluster) and _claims_spec(hello, terms.own) and not hello.runs:
+            return _refuse_rival(terms, hello, Reason.CLUSTER, detail, claimed)
+        return _refuse(Reason.CLUSTER, detail, claimed)
     if not beside and not _runs_spec(hello, terms.own) and not _claims_spec(hello, terms.own):
         return _refuse_other_spec(terms, hello, other, claimed)
     if claimed is None:
-        return _refuse(Reason.STRANGER, f"{_quote(str(sender))} is not a peer of {terms.me}")
+        detail = f"{_quote(str(sender))} is not a peer of {terms.me}"
+        return _refuse_rival(terms, hello, Reason.STRANGER, detail) if terms.sizes else _refuse(Reason.STRANGER, detail)
     if to != terms.me:
         return _refuse(
             Reason.ADDRESSEE, f"the connection was meant for {_quote(str(to))}, but this is {terms.me}", claimed
         )
     if handshake.certified is not None and claimed not in handshake.certified:
         return _refuse(Reason.CERTIFICATE, f"the certificate was not issued for {claimed}", claimed)
+    if hello.sizes and terms.sizes and hello.sizes != terms.sizes:
+        detail = f"{claimed} lists {_format_sizes(hello.sizes)}, but {terms.me} lists {_format_sizes(terms.sizes)}"
+        return _refuse_rival(terms, hello, Reason.MEMBERS, detail, claimed)
     may_rejoin = terms.accepts_rejoining and hello.layers
     if hello.birth is not None and terms.known.get(claimed, hello.birth) != hello.birth and not may_rejoin:
         return _refuse(Reason.STATE, f"{terms.me} knows {claimed} by a different state file", claimed)
@@ -268,6 +306,15 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
     if claimed != handshake.dialled:
         return _refuse(Reason.ADDRESSEE, f"expected {handshake.dialled}, but reached {claimed}", claimed)
     return Turn(_encode(_Ready()), claimed, hello.notes, beside, hello.layers, hello.met)
+
+
+def _name_in(cluster: str) -> str:
+    """Return the configured name in a cluster's identity."""
+    return cluster.partition(FOUNDED_BY)[0].partition(CONFIGURED_WITH)[0]
+
+
+def _format_sizes(sizes: Sizes) -> str:
+    return _quote(", ".join(f"{size} {kind}{'s' * (size != 1)}" for kind, size in sizes))[1:-1]
 
 
 def _describe_other_cluster(other: str, cluster: str, me: Name, own_cluster: str) -> str:
@@ -300,11 +347,19 @@ def _refuse(reason: Reason, detail: str, claimed: Name | None = None) -> Turn:
     return Turn(_encode(_Refuse(WIRE_VERSION, reason.value, detail)), Refusal(reason, detail, claimed=claimed))
 
 
-def _build_peer_refusal(handshake: Handshake, message: _Refuse) -> Refusal:
+def _refuse_rival(terms: Terms, hello: _Hello, reason: Reason, detail: str, claimed: Name | None = None) -> Turn:
+    """Refuse a node with other members, and give both sides what they need to decide which of them stays out."""
+    own = Rival(None if terms.is_empty else terms.birth)
+    other = Rival(hello.birth, hello.met, sum(size for _, size in hello.sizes))
+    refusal = Refusal(reason, detail, claimed=claimed, rival=other)
+    return Turn(_encode(_RefuseRival(WIRE_VERSION, reason.value, detail, own)), refusal)
+
+
+def _build_peer_refusal(handshake: Handshake, message: _Refuse, rival: Rival | None) -> Refusal:
     reason = Reason(message.reason) if message.reason in set(Reason) else Reason.OTHER
     claimed = handshake.dialled or handshake.claimed
     detail = _shorten(message.detail).encode("unicode_escape").decode("ascii")
-    return Refusal(reason, detail, by_peer=True, claimed=claimed, met=handshake.met)
+    return Refusal(reason, detail, by_peer=True, claimed=claimed, met=handshake.met, rival=rival)
 
 
 def _quote(text: str) -> str:

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Protocol
 
 from oneleader.runtime.transport import NOTE
+from oneleader.runtime.transport.handshake import Refusal
 from oneleader.runtime.transport.limits import Limits
 from oneleader.runtime.transport.stats import DropReason, Stats
 
@@ -48,6 +49,8 @@ class Link:
         """Set when the peer has just shown that it is up, so that it should be dialled at once."""
         self.trouble = ""
         """Why there is no connection to the peer, if known."""
+        self.refusal: Refusal | None = None
+        """How the last attempt to connect ended, if that was in a failed handshake."""
         self._queue: deque[tuple[float, bytes]] = deque()
         """The queued payloads, each with the time at which it was queued."""
         self._limits = limits

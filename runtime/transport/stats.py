@@ -32,6 +32,8 @@ class Reason(StrEnum):
     CLUSTER = "cluster"
     PROTOCOL = "protocol"
     SPEC = "spec"
+    MEMBERS = "members"
+    """The two sides list different numbers of members, so their quorums need not intersect."""
     STRANGER = "stranger"
     """The name that the other side claims is not one of this node's peers."""
     ADDRESSEE = "addressee"

@@ -46,7 +46,8 @@ class TcpTransport:
 
     `certificate_names` maps nodes to the DNS names in their certificates, if those differ from `node1.<cluster>` and so
     on. `greetings` returns the notes to send first on each outgoing connection. `established` is called for each new
-    connection, with the peer and whether it has the lease layer. The constructor may raise `TlsFilesError`.
+    connection, with the peer and whether it has the lease layer. `refused` is called for each failed handshake, with
+    the peer if this node dialled it. The constructor may raise `TlsFilesError`.
     """
 
     def __init__(
@@ -64,8 +65,9 @@ class TcpTransport:
         registry: PeerRegistry | None = None,
         greetings: Callable[[], tuple[bytes, ...]] = tuple,
         established: Callable[[Name, bool], None] = lambda _, __: None,
+        refused: Callable[[Name | None, Refusal], None] = lambda _, __: None,
     ) -> None:
-        self._established = established
+        self._established, self._refused = established, refused
         self.cluster = cluster
         self._received = received
         self._broken = broken
@@ -81,6 +83,7 @@ class TcpTransport:
         self._terms = Terms(
             cluster.called or cluster.name, cluster.protocol, cluster.spec, cluster.me, peers, beside=cluster.beside
         )
+        self._terms = replace(self._terms, sizes=cluster.sizes)
         if registry is not None:
             self._terms = replace(self._terms, known=registry.known, accepts_rejoining=registry.accepts_rejoining)
         self._stats = Stats()
@@ -209,6 +212,10 @@ class TcpTransport:
         link = self._links[peer]
         return None if link.outlet is not None else link.trouble or "it has not responded yet"
 
+    def get_refusal(self, peer: Name) -> Refusal | None:
+        """Return the failed handshake in which the last attempt to reach `peer` ended, if it did."""
+        return self._links[peer].refusal if peer in self._links else None
+
     def reload(self) -> None:
         """Reload the TLS files for future connections.
 
@@ -275,7 +282,7 @@ class TcpTransport:
             for greeting in greetings:
                 connection.write(NOTE + greeting)
             link.outlet = connection
-            link.trouble = ""
+            link.trouble, link.refusal = "", None
             link.flush()
 
     def on_payload(self, connection: Connection, payload: bytes) -> None:
@@ -333,7 +340,8 @@ class TcpTransport:
     def _start_handshake(self, dialled: Name | None, certificate: Mapping[str, Any] | None) -> Handshake:
         strangers = self.cluster.strangers()
         birth = None if self._registry is None else self._registry.birth
-        terms = replace(self._terms, peers=self._terms.peers | strangers, birth=birth)
+        is_empty = self._registry is not None and not self._registry.promises.is_stored
+        terms = replace(self._terms, peers=self._terms.peers | strangers, birth=birth, is_empty=is_empty)
         names = None
         if self.own is not None:
             names = find_certified_nodes(
@@ -344,6 +352,7 @@ class TcpTransport:
     def _on_refusal(self, dialled: Name | None, address: str, refusal: Refusal) -> None:
         counters = self._stats.refused_by_peer if refusal.by_peer else self._stats.refused
         counters[refusal.reason] += 1
+        self._refused(dialled, refusal)
         spec_reasons = {Reason.SPEC} if self._terms.beside is None else {Reason.SPEC, Reason.PROTOCOL}
         if self._terms.beside is not None and self._terms.beside.cluster not in ("", self._terms.cluster):
             spec_reasons.add(Reason.CLUSTER)

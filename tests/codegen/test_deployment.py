@@ -197,3 +197,10 @@ def test_systemd_unit_passes_verification(tmp_path: Path) -> None:
     done = subprocess.run(["systemd-analyze", "verify", str(unit)], capture_output=True, text=True, check=False)
     told = [line for line in done.stderr.splitlines() if unit.name in line]
     assert (done.returncode, told) == (0, []), done.stderr
+
+
+@pytest.mark.parametrize(("name", "is_set"), [("production", True), ("production_members", True), ("ring", False)])
+def test_configurations_found_the_cluster_with_all_members_if_nodes_have_state(name: str, is_set: bool) -> None:
+    rendered = files(name)
+    for file in ("node.example.toml", "compose.node.toml", "kubernetes.yaml"):
+        assert bool(re.search(r'(?m)^ *bootstrap = "all"$', rendered[file])) == is_set

@@ -1,16 +1,14 @@
 """Real nodes that lose their state files, or get old copies of them."""
 
 import asyncio
-from dataclasses import replace
 
 import pytest
 
-from oneleader import AsyncElection
-from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.config import ConfigError, load_settings
 from oneleader.runtime.metrics import metrics_of
 from oneleader.runtime.rejoin import rejoiner
 from oneleader.runtime.storage import ForeignStateError
+from tests.runtime.admission_support import ElectionWithoutRejoining
 from tests.runtime.lease.cluster_support import open_cluster, wait_until_confirmed
 from tests.support.waiting import eventually_async
 
@@ -269,10 +267,6 @@ def test_rejoined_node_keeps_the_promises_that_it_has_forgotten(tmp_path):
             assert [node.token() for node in cluster.nodes.values()] == [None, None]
 
     asyncio.run(main())
-
-
-class ElectionWithoutRejoining(AsyncElection):
-    processes = {"node": replace(PROCESS, rejoining=None)}  # noqa: RUF012
 
 
 def test_node_of_a_spec_without_rejoining_stays_out(tmp_path):

@@ -17,6 +17,7 @@ data:
     state = "/var/lib/raft-election/{node}.state"
     listen = "0.0.0.0:7000"
     http = "0.0.0.0:8000"
+    bootstrap = "all"
 
     [members]
     node1 = "raft-election-1.raft-election:7000"
