@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import re
+import socket
 import ssl
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -19,6 +20,7 @@ from oneleader.runtime.transport.connection import Connection
 from oneleader.runtime.transport.handshake import Refusal
 from oneleader.runtime.transport.limits import Limits
 from oneleader.runtime.transport.link import Link
+from oneleader.runtime.transport.sockets import resolve
 from oneleader.runtime.transport.stats import Reason, Stats
 from oneleader.runtime.transport.tls import Contexts
 
@@ -124,33 +126,47 @@ class Dialler:
 
     async def _dial(self) -> Connection | None:
         """Return an established connection, or None if nothing answers or the handshake fails."""
+        try:
+            *others, last = await self._resolve()
+            for host in others:
+                with suppress(OSError):
+                    return await self._connect(host)
+            return await self._connect(last)
+        except (OSError, UnicodeError) as error:  # UnicodeError means an invalid host name
+            self._meeting.stats.failed_dials += 1
+            self._link.trouble = f"cannot connect to {self._address} ({describe_os_error(error)})"
+            self._link.refusal = None
+            return None
+
+    async def _resolve(self) -> list[str]:
+        """Look up the peer's host, within the resolver's own time limit. A shorter one could end every attempt."""
+        self._link.resolving = self._address.host
+        try:
+            return await resolve(self._address)
+        finally:
+            self._link.resolving = None
+
+    async def _connect(self, host: str) -> Connection | None:
+        """Return an established connection, or None if the handshake fails. Raise `OSError` if nothing answers."""
         tls = self._meeting.tls()
         connection = self._meeting.connection(self._peer)
         connecting = asyncio.get_running_loop().create_connection(
             lambda: connection,
-            self._address.host,
+            host,
             self._address.port,
             ssl=None if tls is None else tls.dialling,
             server_hostname=None if tls is None else "",
             ssl_handshake_timeout=None if tls is None else self._meeting.limits.handshake_seconds,
             ssl_shutdown_timeout=None if tls is None else TLS_CLOSING_SECONDS,
         )
-        try:
-            outcome = await await_handshake(self._meeting.limits, connection, connecting)
-        except (OSError, UnicodeError) as error:  # UnicodeError means an invalid host name
-            self._meeting.stats.failed_dials += 1
-            self._link.trouble = f"cannot connect to {self._address} ({describe_os_error(error)})"
-            self._link.refusal = None
-            return None
+        outcome = await await_handshake(self._meeting.limits, connection, connecting)
         if not isinstance(outcome, Refusal):
+            self._link.refusal = None
             return connection
-        self._link.refusal = outcome
         if outcome.reason is Reason.TIMEOUT and not connection.made:
-            self._meeting.stats.failed_dials += 1
-            self._link.trouble = f"cannot connect to {self._address} ({outcome.detail})"
-        else:
-            self._link.trouble = describe_refusal(outcome)
-            self._meeting.refused(self._peer, str(self._address), outcome)
+            raise TimeoutError(outcome.detail)
+        self._link.trouble, self._link.refusal = describe_refusal(outcome), outcome
+        self._meeting.refused(self._peer, str(self._address), outcome)
         return None
 
 
@@ -167,5 +183,7 @@ def describe_refusal(refusal: Refusal) -> str:
 
 def describe_os_error(error: OSError | UnicodeError) -> str:
     """Return the operating system's message for `error`, rather than asyncio's list of every address it tried."""
+    if isinstance(error, socket.gaierror):  # Its numbers are not those of the operating system.
+        return error.strerror or str(error)
     errno_match = re.search(r"\[Errno (\d+)\]", str(error))
     return os.strerror(int(errno_match[1])) if errno_match else getattr(error, "strerror", None) or str(error)

@@ -49,6 +49,8 @@ class Link:
         """Set when the peer has just shown that it is up, so that it should be dialled at once."""
         self.trouble = ""
         """Why there is no connection to the peer, if known."""
+        self.resolving: str | None = None
+        """The host name that is being looked up, if any."""
         self.refusal: Refusal | None = None
         """How the last attempt to connect ended, if that was in a failed handshake."""
         self._queue: deque[tuple[float, bytes]] = deque()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import ipaddress
 import socket
 import sys
 from contextlib import suppress
@@ -51,6 +52,17 @@ async def addresses_of(address: Address, loopback_only: bool) -> dict[tuple[int,
             if not is_loopback(host):
                 raise InsecureAddressError(address, host)
     return hosts
+
+
+async def resolve(address: Address) -> list[str]:
+    """Return the IP addresses at which to try to connect to `address`. May raise `OSError` or `UnicodeError`."""
+    with suppress(ValueError):
+        ipaddress.ip_address(address.host)
+        return [address.host]
+    results = await asyncio.get_running_loop().getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM)
+    # The fourth part of an IPv6 address is its scope, which a link-local address needs.
+    hosts = (f"{host}%{rest[-1]}" if rest and rest[-1] else str(host) for *_, (host, _, *rest) in results)
+    return list(dict.fromkeys(hosts))
 
 
 async def listen(address: Address, loopback_only: bool) -> list[socket.socket]:

@@ -210,7 +210,11 @@ class TcpTransport:
     def trouble(self, peer: Name) -> str | None:
         """Return why there is no connection to `peer`, or None if there is one."""
         link = self._links[peer]
-        return None if link.outlet is not None else link.trouble or "it has not responded yet"
+        if link.outlet is not None:
+            return None
+        if link.resolving is not None and not link.trouble:
+            return f"the lookup of {link.resolving} has not finished yet"
+        return link.trouble or "it has not responded yet"
 
     def get_refusal(self, peer: Name) -> Refusal | None:
         """Return the failed handshake in which the last attempt to reach `peer` ended, if it did."""
@@ -282,7 +286,7 @@ class TcpTransport:
             for greeting in greetings:
                 connection.write(NOTE + greeting)
             link.outlet = connection
-            link.trouble, link.refusal = "", None
+            link.trouble = ""
             link.flush()
 
     def on_payload(self, connection: Connection, payload: bytes) -> None:
