@@ -32,6 +32,7 @@ from oneleader.runtime.member_names import HostName, find_own_name, name_address
 from oneleader.runtime.old_constants import split_old_constants
 from oneleader.runtime.process import ConfiguredEveryone, Name, Process, Timer
 from oneleader.runtime.sole_member import warn_about_sole_member
+from oneleader.runtime.state_location import locate_state
 from oneleader.runtime.storage import CONFIGURED_WITH, FOUNDED_BY
 from oneleader.runtime.transport.addresses import Address, AddressError, parse_address
 
@@ -158,6 +159,8 @@ class Settings(msgspec.Struct, frozen=True):
     """The configured actions that belong to this node's process type."""
     old_given: GivenValues = {}
     """The constants of the spec that this one replaces, as far as the configuration has them."""
+    file: Path | None = None
+    """The absolute path of the configuration file, if there is one."""
 
     @property
     def everyone(self) -> dict[str, frozenset[int]]:
@@ -281,9 +284,12 @@ def read_settings(path: Path, kinds: Mapping[str, Process[Any, Any]], node: str 
     """
     config = read_config(path, node)
     try:
-        return settings_of(config, kinds)
+        settings = settings_of(config, kinds)
     except ConfigError as problem:
         raise ConfigError(f"{path}: {problem}") from None
+    file = Path(path).absolute()
+    state = locate_state(settings.config.state, file, str(settings.me))
+    return msgspec.structs.replace(settings, config=msgspec.structs.replace(settings.config, state=state), file=file)
 
 
 def whom(path: Path, kinds: Mapping[str, Process[Any, Any]], node: str | None = None) -> tuple[str, tuple[Name, ...]]:

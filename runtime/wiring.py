@@ -27,6 +27,7 @@ from oneleader.runtime.rejoin.rejoiner import Rejoiner
 from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.rollback_detection import Ages
 from oneleader.runtime.state_file import can_rejoin
+from oneleader.runtime.state_location import record_location
 from oneleader.runtime.step_down import CannotStepDownError
 from oneleader.runtime.storage import StorageError
 from oneleader.runtime.transport import MalformedPayloadError
@@ -82,6 +83,8 @@ class Wiring:
             known_birth=lambda peer: self.registry.known.get(peer),
         )
         self.registry = PeerRegistry(self.ages, me, settings.peers, process, path, self._send_note, self._stop, rejoin)
+        if self.registry.birth is not None:
+            record_location(path, settings.file, str(me), is_empty=not self.registry.promises.is_stored)
         tuned = replace(process, timers=settings.timers)
         self.transport = self._create_transport(tuned, service)
         self.transport.writes = store

@@ -1,0 +1,68 @@
+"""Find the state file that a relative `state` path refers to, from any working directory.
+
+A relative path starts at the working directory, and existing files have to stay where they are. A node that found no
+file there would start with an empty state, so it looks in two more places first: the directory in which it last ran,
+which it records beside its configuration file, and the directory of that file.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import os
+from pathlib import Path
+
+from oneleader.runtime.storage import journal_path
+
+log = logging.getLogger("oneleader")
+
+
+def locate_state(state: str, config_file: Path, node: str) -> str:
+    """Return the path at which the state file of `node` exists, or else `state` unchanged."""
+    if Path(state).is_absolute() or _exists(Path(state)):
+        return state
+    candidates = (_read_record(state, config_file, node), config_file.parent / state)
+    return next((str(path) for path in candidates if path is not None and _exists(path)), state)
+
+
+def record_location(state: str, config_file: Path | None, node: str, *, is_empty: bool) -> None:
+    """Record where the state file that was just opened is, and warn if a later start might not find it."""
+    if Path(state).is_absolute():
+        return
+    path = Path(state).resolve()
+    advice = f'Set state = "{path}"'
+    if config_file is None:
+        if is_empty:
+            log.warning("`state` is relative, so a start from another directory would not find it. %s", advice)
+        return
+    recorded, beside = _read_record(state, config_file, node), config_file.parent / state
+    others = [other for other in (recorded, beside) if other is not None and other.resolve() != path and _exists(other)]
+    if others:
+        log.warning("`state` is relative, and %s has two state files: it uses %s, and not %s", node, path, others[0])
+    elif not any(other is not None and other.resolve() == path for other in (recorded, beside)):
+        try:
+            _find_record(config_file, node).write_bytes(os.fsencode(Path.cwd()))
+        except OSError as error:
+            log.warning(
+                "`state` is relative, so a start from another directory would not find it, and its location cannot be "
+                "recorded beside %s (%s). %s",
+                config_file,
+                error.strerror,
+                advice,
+            )
+
+
+def _find_record(config_file: Path, node: str) -> Path:
+    return config_file.with_name(f".{config_file.name}.{node}.directory")
+
+
+def _read_record(state: str, config_file: Path, node: str) -> Path | None:
+    with contextlib.suppress(OSError):
+        directory = Path(os.fsdecode(_find_record(config_file, node).read_bytes()))
+        return directory / state if directory.is_absolute() else None
+    return None
+
+
+def _exists(path: Path) -> bool:
+    """Return whether there is a state file at `path`, or the journal of one that was lost."""
+    return os.path.lexists(path) or (bool(path.name) and os.path.lexists(journal_path(path)))
