@@ -14,6 +14,7 @@ from oneleader.runtime.process import Process
 from oneleader.runtime.standby import NodeRunner
 from oneleader.runtime.term import Term
 from oneleader.runtime.threads import Election, check_not_forked
+from oneleader.runtime.work_backoff import WorkBackoff
 
 
 class BaseAsyncElection:
@@ -36,6 +37,7 @@ class BaseAsyncElection:
         self._runner: NodeRunner | None = None
         self._pid: int | None = None
         self._stack = contextlib.AsyncExitStack()
+        self._backoff = WorkBackoff()
 
     async def __aenter__(self) -> Self:
         check_not_forked(self._pid)
@@ -67,11 +69,14 @@ class BaseAsyncElection:
         return None if (node := self.node) is None else node.token()
 
     def leadership(self, ends_process_after: float | None = None) -> AsyncIterator[Term]:
-        """Yield a `Term` each time this process becomes the leader, as `Node.leadership` does."""
+        """Yield a `Term` each time this process becomes the leader, as `Node.leadership` does.
+
+        If the work fails repeatedly, the node pauses for up to five seconds before it campaigns again.
+        """
         check_not_forked(self._pid)
         if self._runner is None:
             raise RuntimeError("this election is not open; use it inside `async with election:`")
-        return self._runner.leadership(ends_process_after)
+        return self._backoff.leadership(self._runner, ends_process_after)
 
 
 class BaseElection(Election):

@@ -27,6 +27,7 @@ from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.process import Process
 from oneleader.runtime.standby import NodeRunner
 from oneleader.runtime.term import Term
+from oneleader.runtime.work_backoff import WorkBackoff
 
 Result = TypeVar("Result")
 
@@ -69,9 +70,9 @@ class Leading:
         self._lost.wait(seconds)
         return self.leads()
 
-    async def _hold(self, runner: NodeRunner) -> None:
+    async def _hold(self, runner: NodeRunner, backoff: WorkBackoff) -> None:
         """Hold a term in the node's thread until the caller's block ends."""
-        async for term in runner.leadership():
+        async for term in backoff.leadership(runner):
             self._term = term
             term.warns = False  # the warning belongs in the caller's thread
             async with term as self.token:
@@ -104,6 +105,7 @@ class Election:
     def __init__(self, settings: Settings, process: Process[Any, Any]) -> None:
         self._settings = settings
         self._runner = NodeRunner(settings, process, stands_by=self._stands_by)
+        self._backoff = WorkBackoff()
         self._pid: int | None = None
         self._settled = threading.Event()
         self._error: BaseException | None = None
@@ -190,7 +192,7 @@ class Election:
     def _lead(self, timeout: float | None) -> Iterator[Leading]:
         loop = self._require_running()
         leading = Leading(self)
-        holding = asyncio.run_coroutine_threadsafe(leading._hold(self._runner), loop)
+        holding = asyncio.run_coroutine_threadsafe(leading._hold(self._runner, self._backoff), loop)
         holding.add_done_callback(lambda _: leading._settled.set())
         self._threads_in_blocks.append(thread := threading.get_ident())
         try:
