@@ -12,8 +12,9 @@ import logging
 import shutil
 import signal
 import sys
-from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import asynccontextmanager
+import threading
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -38,6 +39,7 @@ from oneleader.runtime.members import ask, parse_members
 from oneleader.runtime.membership import lets_members_change
 from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.process import Process
+from oneleader.runtime.process_tree import FORWARDED_SIGNALS, STOP_SIGNALS
 from oneleader.runtime.sqlite_version import UnsupportedSQLiteError
 from oneleader.runtime.storage import ForeignStateError, StorageError
 from oneleader.runtime.transport.sockets import InsecureAddressError
@@ -74,6 +76,33 @@ def main(processes: Mapping[str, Process[Any, Any]], arguments: list[str] | None
         options, command = parse_run(name, argv[1:])
     else:
         options = parse_node(name, next(iter(processes.values())), argv)
+    with _defer_signals(command) as deferred:
+        return _run_node_command(name, processes, options, command, deferred)
+
+
+@contextmanager
+def _defer_signals(command: Command | None) -> Iterator[set[int]]:
+    """Yield a set that collects the signals which must not stop a node, until the running node handles them itself."""
+    handled = (signal.SIGHUP,) if command is None else set(FORWARDED_SIGNALS) - set(STOP_SIGNALS)
+    received: set[int] = set()
+    if threading.current_thread() is not threading.main_thread():
+        yield received
+        return
+    previous = {number: signal.signal(number, lambda number, _: received.add(number)) for number in handled}
+    try:
+        yield received
+    finally:
+        for number, handler in previous.items():
+            signal.signal(number, signal.SIG_DFL if handler is None else handler)
+
+
+def _run_node_command(
+    name: str,
+    processes: Mapping[str, Process[Any, Any]],
+    options: argparse.Namespace,
+    command: Command | None,
+    deferred: set[int],
+) -> int:
     level = logging.DEBUG if options.verbose else logging.INFO
     if not options.verbose:
         logging.getLogger("httpx").setLevel(logging.WARNING)  # or every request to a lock service is logged
@@ -100,7 +129,7 @@ def main(processes: Mapping[str, Process[Any, Any]], arguments: list[str] | None
     if settings.config.http is not None:
         metrics_answer()
     with asyncio.Runner(loop_factory=_loop_factory()) as runner:
-        return runner.run(_run(settings, processes[settings.me.kind], command, read))
+        return runner.run(_run(settings, processes[settings.me.kind], command, read, deferred))
 
 
 def _run_members_command(name: str, processes: Mapping[str, Process[Any, Any]], argv: list[str]) -> int:
@@ -167,7 +196,11 @@ def _loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:
 
 
 async def _run(
-    settings: Settings, process: Process[Any, Any], command: Command | None, read: Callable[[], Settings]
+    settings: Settings,
+    process: Process[Any, Any],
+    command: Command | None,
+    read: Callable[[], Settings],
+    deferred: set[int],
 ) -> int:
     loop = asyncio.get_running_loop()
     stop: asyncio.Future[signal.Signals] = loop.create_future()
@@ -182,6 +215,8 @@ async def _run(
     try:
         async with run_node(settings, process) as node, _reload_handler(node, read) as reload:
             loop.add_signal_handler(signal.SIGHUP, reload)
+            if signal.SIGHUP in deferred:  # The files may have changed after they were read.
+                reload()
             if command is not None:
                 return 128 + stop.result() if stop.done() else await run_while_leading(node, command, reload)
             failed = asyncio.ensure_future(node.failed())

@@ -204,3 +204,7 @@ def test_configurations_found_the_cluster_with_all_members_if_nodes_have_state(n
     rendered = files(name)
     for file in ("node.example.toml", "compose.node.toml", "kubernetes.yaml"):
         assert bool(re.search(r'(?m)^ *bootstrap = "all"$', rendered[file])) == is_set
+
+
+def test_systemd_restarts_a_node_that_a_reload_has_killed() -> None:
+    assert "\nRestart=always\n" in RAFT["raft-election.service"]

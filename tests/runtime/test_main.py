@@ -135,3 +135,29 @@ def test_check_option_rejects_what_startup_rejects(tmp_path: Path, caplog: pytes
 def test_version_option_reports_spec_and_runtime() -> None:
     done = run(sys.executable, "-m", "oneleader.generated.raft", "--version")
     assert done.stdout == f"raft, spec {PROCESS.spec_sha256[:12]}, runtime {__version__}\n"
+
+
+SIGNALLED_WHILE_STARTING = """
+import os, signal, sys
+from oneleader.generated.raft.node import PROCESS
+from oneleader.runtime import main
+
+load = main.load_settings
+main.load_settings = lambda *given: os.kill(os.getpid(), signal.{name}) or load(*given)
+sys.exit(main.main({{"node": PROCESS}}))
+"""
+
+
+@pytest.mark.parametrize(("how", "runs_command"), [(signal.SIGHUP, False), (signal.SIGUSR1, True)])
+def test_signal_during_startup_does_not_stop_the_node(how: signal.Signals, runs_command: bool, tmp_path: Path) -> None:
+    members = "".join(f'node{n} = "127.0.0.{n}:{0 if n == 1 else 1}"\n' for n in (1, 2, 3))
+    path = tmp_path / "node.toml"
+    path.write_text(f'cluster = "test"\nnode = "node1"\nstate = "{tmp_path}/state"\n[members]\n{members}')
+    arguments = ("run", str(path), "--", "true") if runs_command else (str(path),)
+    line = (sys.executable, "-c", SIGNALLED_WHILE_STARTING.format(name=how.name), *arguments)
+    with subprocess.Popen(line, cwd=ROOT, stderr=subprocess.PIPE, text=True) as node:
+        assert node.stderr is not None
+        try:
+            assert any("is listening on" in logged for logged in node.stderr)
+        finally:
+            node.kill()
