@@ -18,7 +18,7 @@ FILES = {block.option("file"): block.text for block in blocks(ROOT / "docs/how-t
 
 
 @pytest.mark.parametrize("program", ["service.py", "threaded.py"])
-def test_program_leads_a_cluster_of_one(program, tmp_path):
+def test_program_leads_a_cluster_of_one_and_closes_it_on_sigterm(program, tmp_path):
     (port,) = free_ports(1)
     (tmp_path / "node.toml").write_text(FILES["node.toml"].partition("node2")[0].replace("7101", str(port)))
     command = [sys.executable, "-u", "-c", FILES[program], "node1"]
@@ -26,6 +26,8 @@ def test_program_leads_a_cluster_of_one(program, tmp_path):
     with subprocess.Popen(command, cwd=tmp_path, env=environment, stdout=subprocess.PIPE, text=True) as process:
         try:
             assert "fencing token" in process.stdout.readline()
+            process.terminate()
+            assert process.wait() == 0
         finally:
             process.kill()
 

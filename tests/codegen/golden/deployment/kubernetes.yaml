@@ -59,10 +59,14 @@ metadata:
   labels: {app.kubernetes.io/name: raft-election, app.kubernetes.io/component: node}
 spec:
   serviceName: raft-election
-  # This must match [members] in the ConfigMap. Scaling does not change the membership of a running cluster.
+  # This must match [members] in the ConfigMap. Scaling does not change the membership of a running cluster. See
+  # "Change the number of nodes" in Oneleader's manual.
   replicas: 3
   ordinals: {start: 1}
-  # All pods start at once, but updates still replace one pod at a time.
+  # All pods must start at once, because none is ready before there is a leader. An update replaces one pod at a time,
+  # but it does not wait for another pod that is down, and it ignores the PodDisruptionBudget. It can then remove the
+  # quorum, so change the template only while all pods are ready:
+  #     kubectl wait --for=jsonpath='{.status.readyReplicas}'=3 statefulset/raft-election
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 5
