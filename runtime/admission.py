@@ -6,16 +6,14 @@ There are two causes: a dispute about the members (see `runtime.disputes`), and 
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import logging
-import time
 from collections.abc import Callable, Iterator
-from random import Random
 from typing import Final
 
 import msgspec
 
+from oneleader.runtime.clock import Call
 from oneleader.runtime.config import Settings
 from oneleader.runtime.disputes import Disputes
 from oneleader.runtime.peer_registry import PeerRegistry, States
@@ -28,12 +26,13 @@ from oneleader.runtime.rejoin.rejoiner import (
     WARNING_INTERVAL_SECONDS,
     Rejoiner,
     RejoinStatus,
+    Surroundings,
 )
 from oneleader.runtime.replica import Replica
-from oneleader.runtime.storage import DurableStore, StorageError
+from oneleader.runtime.rollback_detection import Ages
+from oneleader.runtime.storage import StorageError
 from oneleader.runtime.transport.handshake import Refusal
 from oneleader.runtime.transport.limits import Limits
-from oneleader.runtime.transport.tcp import TcpTransport
 
 log = logging.getLogger("oneleader")
 
@@ -55,19 +54,24 @@ class Admission:
         self,
         settings: Settings,
         replica: Replica,
-        transport: TcpTransport,
         registry: PeerRegistry,
-        store: DurableStore,
-        rejoiner: Rejoiner | None,
-        random: Random,
+        store: Ages,
+        surroundings: Surroundings,
         changed: Callable[[], None],
     ) -> None:
         self.dispute: str | None = None
         """Why a refusal keeps the node out, or None."""
-        self._settings, self._replica, self._transport, self._registry = settings, replica, transport, registry
-        self._store, self._rejoiner, self._random, self._changed = store, rejoiner, random, changed
-        self._loop = asyncio.get_running_loop()
-        self._disputes = Disputes(settings, self._list_voters, registry, store, transport.get_refusal, self._loop.time)
+        self._settings, self._replica, self._registry, self._store = settings, replica, registry, store
+        self._changed, self._read_time = changed, surroundings.read_time
+        self._transport, self._loop, self._random = surroundings.transport, surroundings.loop, surroundings.random
+        self.rejoiner: Rejoiner | None = None
+        """None if the spec does not allow rejoining in a cluster of this size."""
+        variables = replica.process.rejoining
+        if variables is not None and variables.covers(settings.sizes[settings.me.kind]):
+            self.rejoiner = Rejoiner(settings, variables, replica, registry, store, surroundings, self.describe_wait)
+        registry.on_begin = self._begin
+        get_refusal = self._transport.get_refusal
+        self._disputes = Disputes(settings, self._list_voters, registry, store, get_refusal, self._loop.time)
         fields = store.load()
         self._founding = STORED.decode(fields[ROW]) if ROW in fields else None
         self._census = Census(self._draw_nonce())
@@ -75,7 +79,7 @@ class Admission:
         """The peers that have a state in whose founding this node's state took no part."""
         self._has_begun = self._is_closed = False
         self._warn_at = self._loop.time() + FIRST_WARNING_SECONDS
-        self._retry: asyncio.TimerHandle | None = None
+        self._retry: Call | None = None
         # A node that joins a running cluster founds nothing, and a node without a birth has no state to protect.
         self._applies = registry.birth is not None and (
             not settings.founders or settings.me.number in settings.founders
@@ -95,7 +99,7 @@ class Admission:
 
     @property
     def _is_rejoining(self) -> bool:
-        return self._rejoiner is not None and self._rejoiner.is_rejoining
+        return self.rejoiner is not None and self.rejoiner.is_rejoining
 
     def _list_voters(self) -> tuple[Name, ...]:
         """Return the other members with which the cluster is founded."""
@@ -106,7 +110,7 @@ class Admission:
 
     # Events
 
-    def begin(self) -> None:
+    def _begin(self) -> None:
         """Record that the node has started, and admit it if nothing stands in the way."""
         self._has_begun = True
         with self._update():
@@ -133,12 +137,16 @@ class Admission:
             with self._update():
                 self._disputes.record_connection(peer)
             self._ask_peers()
+        if self.rejoiner is not None:
+            self.rejoiner.ask_peers()
 
     def handle_note(self, sender: Name, text: bytes) -> None:
         """Handle a note from `sender`, ignoring notes of other types."""
         try:
             note = NOTES.decode(text)
         except (msgspec.MsgspecError, ValueError):
+            if self.rejoiner is not None and self.dispute is None:  # Rejoining would end the suspension.
+                self.rejoiner.handle_note(sender, text)
             return
         if not self._is_active():
             return
@@ -203,22 +211,21 @@ class Admission:
                 self._admit()
         if self.dispute != before:
             self._changed()
-        if self._is_held and self._retry is None:
-            self._retry = self._loop.call_later(RETRY_SECONDS, self._check_again)
+        self._schedule_check()
 
     def _found_or_rejoin(self) -> None:
         me, birth = self._settings.me, self._registry.birth or 0
         founding = bootstrap.conclude(self._census, self._list_voters(), me, birth, self._read_floor())
         if founding is not None:
             self._found(founding)
-        elif self._keepers and self._rejoiner is not None and self._registry.accepts_rejoining:
-            self._rejoiner.begin(min(self._keepers))
+        elif self._keepers and self.rejoiner is not None and self._registry.accepts_rejoining:
+            self.rejoiner.begin(min(self._keepers))
 
     def _found(self, founding: Founding) -> None:
         """Take part in `founding`. May raise `StorageError`."""
         self._registry.confirm_founders({node: birth for node, birth in founding.births if birth})
-        if self._rejoiner is not None and self._is_rejoining:
-            self._rejoiner.abandon()
+        if self.rejoiner is not None and self._is_rejoining:
+            self.rejoiner.abandon()
         self._store.store({ROW: msgspec.msgpack.encode(founding)})
         self._founding = founding
         floor = self._settings.config.tokens_above
@@ -231,9 +238,9 @@ class Admission:
 
     def _admit(self) -> None:
         is_new = not self._registry.promises.is_stored
-        if self._rejoiner is not None:
+        if self.rejoiner is not None:
             floor = self._read_floor() if self._founding is None else self._founding.floor
-            self._rejoiner.admit(floor if is_new else 0)
+            self.rejoiner.admit(floor if is_new else 0)
         elif self._replica.is_suspended:
             self._replica.resume({})
         if self._applies and is_new and not self._settings.peers:
@@ -241,17 +248,19 @@ class Admission:
 
     def _read_floor(self) -> int:
         """Return the number that `tokens-above = "clock"` stands for now, or 0 without that setting."""
-        return time.time_ns() // 1000 if self._settings.config.tokens_above == "clock" else 0
+        return self._read_time() // 1000 if self._settings.config.tokens_above == "clock" else 0
 
     # Waiting
+
+    def _schedule_check(self) -> None:
+        if self._is_held and self._retry is None:
+            self._retry = self._loop.call_at(self._loop.time() + RETRY_SECONDS, self._check_again)
 
     def _check_again(self) -> None:
         self._retry = None
         if self._replica.failure is not None:
             return
-        if self._replica.away:
-            self._retry = self._loop.call_later(RETRY_SECONDS, self._check_again)
-            return
+        self._schedule_check()
         with self._update():
             self._ask_peers()
         if (status := self.describe_wait()) is not None and self._loop.time() >= self._warn_at:

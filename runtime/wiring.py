@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import time
 from collections.abc import Callable
 from dataclasses import replace
 from random import Random, SystemRandom
@@ -23,7 +24,7 @@ from oneleader.runtime.lease.mode import ExclusiveMode
 from oneleader.runtime.peer_registry import PeerRegistry
 from oneleader.runtime.probe import is_dead
 from oneleader.runtime.process import Everyone, Name, Process
-from oneleader.runtime.rejoin.rejoiner import Rejoiner
+from oneleader.runtime.rejoin.rejoiner import Rejoiner, Surroundings
 from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.rollback_detection import Ages
 from oneleader.runtime.state_file import can_rejoin
@@ -107,7 +108,7 @@ class Wiring:
             to_peers(settings, self.transport, self._receive_own),
             lambda: self.node.look(),
             fail,
-            record,
+            record and (lambda took: record(took if self.rejoiner is None else self.rejoiner.annotate(took))),
             lambda timer: self.node.announcer.leaders.record_timeout(timer),
             get_suspended_seconds,
             self._find_connected_peers,
@@ -119,23 +120,10 @@ class Wiring:
         self.replica = Replica(tuned, me.number, everyone, world)
         self.admission: Admission | None = None
         self.rejoiner: Rejoiner | None = None
-        is_covered = process.rejoining is not None and process.rejoining.covers(settings.sizes[me.kind])
-        if process.rejoining is not None and is_covered and isinstance(self.transport, TcpTransport):
-            self.rejoiner = Rejoiner(
-                settings,
-                process.rejoining,
-                self.replica,
-                self.transport,
-                self.registry,
-                self.ages,
-                random,
-                lambda: None if self.admission is None else self.admission.describe_wait(),
-            )
         if isinstance(self.transport, TcpTransport):
-            self.admission = Admission(
-                settings, self.replica, self.transport, self.registry, self.ages, self.rejoiner, random, self._withdraw
-            )
-            self.registry.on_begin = self.admission.begin
+            surroundings = Surroundings(self.transport, world.loop, random, time.time_ns)
+            self.admission = Admission(settings, self.replica, self.registry, self.ages, surroundings, self._withdraw)
+            self.rejoiner = self.admission.rejoiner
 
     async def close(self) -> None:
         """Stop probing peers, and close the transport."""
@@ -217,8 +205,6 @@ class Wiring:
         self.ages.handle_note(sender, text)
         if self.admission is not None:
             self.admission.handle_note(sender, text)
-        if self.rejoiner is not None and self._get_dispute() is None:
-            self.rejoiner.handle_note(sender, text)
         self._consistency.handle_note(sender, text)
         self.node.announcer.leaders.handle_note(sender, text)
         if self.node.electorate is not None:
@@ -242,15 +228,10 @@ class Wiring:
             self.replica.lease.inquire()  # The peer may be a leader that has restarted.
         if self.admission is not None:
             self.admission.handle_connection(peer)
-        if self.rejoiner is not None:
-            self.rejoiner.ask_peers()
 
     def _handle_refusal(self, dialled: Name | None, refusal: Refusal) -> None:
         if self.admission is not None:
             self.admission.handle_refusal(dialled, refusal)
-
-    def _get_dispute(self) -> str | None:
-        return None if self.admission is None else self.admission.dispute
 
     def _update_mode(self, peer: Name, update: Callable[[ExclusiveMode], None]) -> None:
         """Let the mode learn something about `peer`, and apply the result."""
@@ -268,7 +249,8 @@ class Wiring:
 
     def _withdraw(self) -> None:
         """Report a failure while the node's peers cannot support it, and end the report when they can."""
-        if (reason := self._get_dispute() or self._explain_missing_grants()) is not None:
+        dispute = None if self.admission is None else self.admission.dispute
+        if (reason := dispute or self._explain_missing_grants()) is not None:
             self.node.withdrawal.begin(Cause.NO_GRANTS, reason)
         else:
             self.node.withdrawal.end(Cause.NO_GRANTS)

@@ -147,6 +147,8 @@ class ClusterReplay:
     """The process types played by external services. Their messages are accepted unchecked."""
     lost: list[tuple[Location, int]] = field(default_factory=list)
     """The inferred steps, each as the preceding line and the step's index in `taken`."""
+    assumed: list[tuple[Location, str]] = field(default_factory=list)
+    """The changes of durable variables that the spec has no step for, each as the preceding line and a description."""
 
 
 class StepNotAllowedError(Exception):
@@ -225,7 +227,7 @@ def advance(replay: ClusterReplay, progress: Progress, ready: deque[int]) -> Non
             elif (letter := replay.letters.get((sender, line.letter))) is None:
                 replay.waiting[sender, line.letter] = progress.index
                 return
-            event = _begin_run(progress, line) if at == 0 else parse_event(line, False)
+            event = _begin_run(replay, progress, line) if at == 0 else parse_event(line, False)
             if letter is not None:
                 _check_delivery(replay, progress, line, letter)
             before = progress.state
@@ -243,11 +245,14 @@ def advance(replay: ClusterReplay, progress: Progress, ready: deque[int]) -> Non
         raise InvalidTraceError(place.file, place.line, str(error)) from None
 
 
-def _begin_run(progress: Progress, line: Line) -> Event:
+def _begin_run(replay: ClusterReplay, progress: Progress, line: Line) -> Event:
     """Determine a run's start state and first message number, and return its first event."""
     if line.event != "start" or line.letter is None or line.sender is not None:
         raise StepNotAllowedError(progress.index, "a run must begin with a `start` event")
     progress.next_letter = line.letter
+    if progress.current.is_rejoined:
+        state = progress.local.parse_rejoined_state(line)
+        return _assume_state(replay, progress, state, "rejoins or applies `tokens-above`, and its state is not checked")
     possible = list(progress.local.iter_first_steps(progress.state, progress.has_started))
     if not possible:
         raise StepNotAllowedError(progress.index, "the process restarts, but the spec's faults do not allow that")
@@ -259,8 +264,23 @@ def _begin_run(progress: Progress, line: Line) -> Event:
         expected = progress.local.evaluate_event(beginning.state, beginning.event)
         return isinstance(expected, ExpectedResult) and expected.after == recorded
 
-    progress.restart, progress.state, event = next(filter(fits, possible), possible[0])
+    fitting = next(filter(fits, possible), None)
+    # A node runs with an empty or old state file until a peer recognizes it.
+    if fitting is None and any(run.is_rejoined for run in progress.history.runs[progress.run :]):
+        earlier = {taken.after for taken in replay.taken if taken.process == progress.index}
+        for state in map(progress.local.keep_durable, (progress.local.get_initial_state(), *sorted(earlier))):
+            if fits(FirstStep(None, state, START)):
+                return _assume_state(replay, progress, state, "starts with an empty or old state, and rejoins later")
+    progress.restart, progress.state, event = fitting or possible[0]
     return event
+
+
+def _assume_state(replay: ClusterReplay, progress: Progress, state: int, description: str) -> Event:
+    """Begin a run from a `state` that no step of the spec leads to, and return its first event."""
+    place = Location(progress.history.file, progress.current.header)
+    replay.assumed.append((place, f"{progress.history.process} {description}"))
+    progress.restart, progress.state = StepKind.DISK_LOSS if progress.has_started else None, state
+    return START
 
 
 def _check_delivery(replay: ClusterReplay, progress: Progress, line: Line, letter: SentMessage) -> None:

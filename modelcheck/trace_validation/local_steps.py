@@ -153,14 +153,24 @@ class LocalSteps:
         """Return the number of the state before the process first starts."""
         return self.states.number(process_at_first(self.model, self.name))
 
+    def keep_durable(self, state: int) -> int:
+        """Return the number of the state from which a process starts if `state` is on its disk."""
+        declared, before = self.model.kinds[self.name.kind], self.states.values[state]
+        return self.states.number(crash_process(self.model, declared, before, disk=False, up=True))
+
+    def parse_rejoined_state(self, line: Line) -> int:
+        """Return the number of the state from which a process starts after rejoining. Raises InvalidValueError."""
+        arguments = msgspec.json.decode(bytes(line.arguments) or b"[]")
+        if not isinstance(arguments, list) or len(arguments) != 1:
+            raise InvalidValueError("the argument of a start after rejoining must be the state that it starts from")
+        return self.keep_durable(self.intern_recorded_state(msgspec.json.encode(arguments[0])))
+
     def list_restarts(self, state: int) -> list[tuple[StepKind, int]]:
         """Return each fault that the spec allows at a restart, with the state that it leaves behind."""
         kinds = {fault.kind for fault in self.model.faults}
-        declared, before = self.model.kinds[self.name.kind], self.states.values[state]
         results = []
         if kinds & {FaultKind.RESTART, FaultKind.CRASH}:
-            kept = crash_process(self.model, declared, before, disk=False, up=True)
-            results.append((StepKind.RESTART, self.states.number(kept)))
+            results.append((StepKind.RESTART, self.keep_durable(state)))
         if FaultKind.DISK_LOSS in kinds:
             results.append((StepKind.DISK_LOSS, self.get_initial_state()))
         return results

@@ -98,7 +98,7 @@ def needs_unrecorded_step(replay: ClusterReplay, progress: Progress) -> bool:
 def is_consistent_restart(progress: Progress, state: int, run: int, has_started: bool) -> bool:
     """Return whether the next run's recorded start is consistent with this run ending in `state`."""
     later = run + 1
-    if later == len(progress.history.runs):
+    if later == len(progress.history.runs) or progress.history.runs[later].is_rejoined:
         return True
     steps = progress.history.runs[later].steps
     after = [start.after for _, start in _iter_starts(progress, state, has_started)]

@@ -64,7 +64,8 @@ class Monitor:
     """The monitor's state.
 
     Properties are checked after each step, except those about in-flight messages, because message loss is not
-    recorded.
+    recorded. Once a node has rejoined, only the properties of tokens are checked, because the spec's own properties
+    need not survive that.
     """
 
     replay: ClusterReplay
@@ -153,6 +154,7 @@ class Monitor:
         if (
             key in self.passed
             or not self.properties
+            or self.replay.assumed
             or not all(progress.has_started for progress in self.replay.processes)
         ):
             return after

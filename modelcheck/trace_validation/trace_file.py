@@ -39,6 +39,8 @@ from oneleader.spec.types import (
 
 VERSIONS = (1, 2)
 """The supported header versions. Version 2 adds the spec's semantic identity."""
+REJOIN = "rejoin"
+"""The `name` of a start step for which the runtime has set the durable variables. Its argument is that state."""
 UNLIMITED_CAPACITY = 1 << 62
 """An effectively unlimited channel capacity, because recorded runs are not bounded."""
 
@@ -119,6 +121,11 @@ class Run:
     def line_of(self, at: int) -> int:
         """Return the line number of the step with index `at`."""
         return self.lines[at] if 0 <= at < len(self.lines) else self.header + 1 + at
+
+    @property
+    def is_rejoined(self) -> bool:
+        """Whether the run begins with durable variables that rejoining or `tokens-above` has set."""
+        return bool(self.steps) and self.steps[0].name == REJOIN
 
     @property
     def first_letter(self) -> int | None:

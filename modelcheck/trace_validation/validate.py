@@ -43,7 +43,7 @@ class ValidationResult:
 
     Attributes:
         steps: The number of recorded steps that were accepted.
-        lost: The inferred steps.
+        lost: The inferred steps, followed by those in which a node has lost its state or has rejoined.
         cut: The incomplete lines.
         silent: The processes that have no trace and sent no message.
         refusal: The first rejected step, or None if the traces are a behaviour.
@@ -75,7 +75,10 @@ def validate(protocol: Protocol, traces: Traces, outside: frozenset[str] = froze
         model=model,
         steps=sum(taken.place is not None for taken in replay.taken),
         processes=len(traced),
-        lost=tuple(LostStep(after, describe_step(model, replay.taken[at].expected.step)) for after, at in replay.lost),
+        lost=(
+            *(LostStep(after, describe_step(model, replay.taken[at].expected.step)) for after, at in replay.lost),
+            *(LostStep(after, description) for after, description in replay.assumed),
+        ),
         cut=tuple(
             Location(history.file, run.cut)
             for history in traces.histories

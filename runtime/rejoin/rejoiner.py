@@ -2,26 +2,26 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
 import math
-import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from random import Random
+from typing import Any, Final, Protocol
 
 import msgspec
 
+from oneleader.runtime.clock import Call, Clock
 from oneleader.runtime.config import Settings
 from oneleader.runtime.peer_registry import PEER_WAIT_SECONDS, PeerRegistry
 from oneleader.runtime.process import Name, Rejoining
 from oneleader.runtime.rejoin import machine
 from oneleader.runtime.rejoin.machine import Answer, Peer, Progress, Question
-from oneleader.runtime.replica import Replica
+from oneleader.runtime.replica import Replica, Took
 from oneleader.runtime.rollback_detection import Ages
 from oneleader.runtime.storage import StorageError
 from oneleader.runtime.time_format import format_duration
-from oneleader.runtime.transport.tcp import TcpTransport
+from oneleader.runtime.transport.handshake import Refusal
 
 log = logging.getLogger("oneleader")
 
@@ -30,6 +30,29 @@ RETRY_SECONDS = 0.1
 FIRST_WARNING_SECONDS = 2.0
 WARNING_INTERVAL_SECONDS = 60.0
 NOTES = msgspec.msgpack.Decoder(Question | Answer)
+STEP_NAME: Final = "rejoin"
+"""The name of the start step in a trace for which rejoining or `tokens-above` has set the term and the vote."""
+
+
+class NoteTransport(Protocol):
+    """The part of `TcpTransport` that rejoining and admission use."""
+
+    def send_note(self, to: Name, text: bytes) -> None: ...
+
+    def trouble(self, peer: Name) -> str | None: ...
+
+    def get_refusal(self, peer: Name) -> Refusal | None: ...
+
+
+@dataclass(frozen=True)
+class Surroundings:
+    """The network, clocks and randomness of a real or a simulated node."""
+
+    transport: NoteTransport
+    loop: Clock
+    random: Random
+    read_time: Callable[[], int]
+    """Returns the time of day, in nanoseconds since the Unix epoch."""
 
 
 @dataclass(frozen=True)
@@ -54,22 +77,23 @@ class Rejoiner:
         settings: Settings,
         variables: Rejoining,
         replica: Replica,
-        transport: TcpTransport,
         registry: PeerRegistry,
         ages: Ages,
-        random: Random,
+        surroundings: Surroundings,
         describe_wait: Callable[[], RejoinStatus | None],
     ) -> None:
         self._describe_wait = describe_wait
         self.completed = 0
         """How many times the node has rejoined since it started."""
         self._settings, self._variables, self._replica = settings, variables, replica
-        self._transport, self._registry, self._ages, self._random = transport, registry, ages, random
-        self._loop = asyncio.get_running_loop()
+        self._registry, self._ages, self._read_time = registry, ages, surroundings.read_time
+        self._transport, self._loop, self._random = surroundings.transport, surroundings.loop, surroundings.random
+        self._abstentions: list[tuple[Any, Any]] = []
+        """The states before and after each abstention whose start step has not been recorded."""
         self._peers = {peer.number: peer for peer in settings.peers if peer.kind == settings.me.kind}
         self._state = machine.State(registry.birth or 0, {number: Peer(self._draw_nonce()) for number in self._peers})
         self._began_at = self._warn_at = 0.0
-        self._retry: asyncio.TimerHandle | None = None
+        self._retry: Call | None = None
         self._may_be_backup = registry.promises.is_stored
         self._vouches_from = math.inf
         """When the node starts to answer in round 2. Until then, it may be about to find that its own state is lost."""
@@ -111,7 +135,7 @@ class Rejoiner:
         log.warning("%s is rejoining the cluster, because %s %s", me, path, cause)
         self._began_at = self._loop.time()
         self._warn_at = self._began_at + FIRST_WARNING_SECONDS
-        birth = max(time.time_ns(), self._state.birth + 1, (known_birth or 0) + 1)
+        birth = max(self._read_time(), self._state.birth + 1, (known_birth or 0) + 1)
         self._state = machine.begin(self._state, birth, self._get_term())
         if self._replica.lease is not None:
             self._replica.lease.forget_promise(0.0, self._began_at)
@@ -191,7 +215,15 @@ class Rejoiner:
 
     def _abstain(self, term: int) -> None:
         term = max(term, self._tokens_above)
-        self._replica.resume({self._variables.term: term, self._variables.vote: self._settings.me.number})
+        durable = {self._variables.term: term, self._variables.vote: self._settings.me.number}
+        self._abstentions.append((self._replica.state, msgspec.structs.replace(self._replica.state, **durable)))
+        self._replica.resume(durable)
+
+    def annotate(self, took: Took) -> Took:
+        """Return the record of a step, with the state that it started from if rejoining has changed that."""
+        if took.event == "start" and self._abstentions and took.before is self._abstentions[0][0]:
+            return took._replace(name=STEP_NAME, arguments=(self._abstentions.pop(0)[1],))
+        return took
 
     def ask_peers(self) -> None:
         """Ask the peers whose answers are missing, if the node is rejoining."""
@@ -205,7 +237,7 @@ class Rejoiner:
     def _ask_periodically(self) -> None:
         if self._replica.failure is not None or not self.is_rejoining or (status := self.describe()) is None:
             return
-        self._retry = self._loop.call_later(RETRY_SECONDS, self._ask_periodically)
+        self._retry = self._loop.call_at(self._loop.time() + RETRY_SECONDS, self._ask_periodically)
         self.ask_peers()
         if self._loop.time() >= self._warn_at:
             self._warn_at = self._loop.time() + WARNING_INTERVAL_SECONDS
