@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, partial
 from random import Random
-from typing import Any
+from typing import Any, Literal
 
 from oneleader.runtime.config import FOUNDERS
 from oneleader.runtime.given import GivenValues, bind_given
@@ -18,6 +18,7 @@ from oneleader.runtime.process import ConfiguredEveryone, Everyone, Name, Proces
 from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.simulation.application import Application, BlockLog
 from oneleader.runtime.simulation.application import TwoLeadersError as TwoLeadersError
+from oneleader.runtime.simulation.guard import Guard, has_state
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.operator import Operator
 from oneleader.runtime.simulation.world import Disk, Link, Network, ProcessLoop
@@ -26,6 +27,8 @@ from oneleader.runtime.steps import Impossible
 from oneleader.runtime.transport import NOTE
 
 NOTE_HEADER_BYTES = 2
+MAJORITY_LOSS_PROBABILITY = 0.25
+"""The fraction of runs in which a majority may lose its disks, after which the cluster elects no leader."""
 
 
 class ImpossibleStepError(Exception):
@@ -70,6 +73,9 @@ class Member:
     application: Application | None = None
     timer_factor: float = 1.0
     """The factor by which its configuration multiplies all timers from its next start."""
+    listed: int | None = None
+    """The number of members that its configuration lists from its next start, if that differs from the cluster's."""
+    guard: Guard | None = None
 
     @property
     def elected(self) -> int:
@@ -97,6 +103,8 @@ class Cluster:
     """None if leaders act without grants."""
     actions: tuple[str, ...] = ()
     """The actions that each process that has them runs by itself."""
+    bootstrap: Literal["quorum", "all"] | None = None
+    """The nodes' setting `bootstrap`. With None, they make no handshakes, and do not notice the loss of a disk."""
 
     @cached_property
     def block_log(self) -> BlockLog:
@@ -114,8 +122,14 @@ class Cluster:
         if member.loop.is_paused:
             member.loop.resume()
 
+        everyone = self._list_members(member)
+        guard = member.guard = None if self.bootstrap is None else Guard(self, member, len(everyone[name.kind]))
+
         def send(to: Name, payload: bytes) -> None:
-            self.network.send(name, to, payload, member.disk.wait())
+            if guard is None:
+                self.network.send(name, to, payload, member.disk.wait())
+            else:
+                guard.send(to, payload)
 
         def send_note(to: int, note: bytes, payload: bytes) -> None:
             # A note and its message share a packet, as they share a write on a real connection.
@@ -138,30 +152,70 @@ class Cluster:
         lease = None
         if self.lease is not None and process.confirmation is not None:
             seconds = process.timers[process.confirmation.within].shortest
-            lease = LeaseWorld(LeaseTerms(seconds, self.lease.cleanup, self.lease.drift), member.disk, send_note)
+            terms = LeaseTerms(seconds, self.lease.cleanup, self.lease.drift)
+            lease = LeaseWorld(terms, member.disk, send_note, (lambda: 0) if guard is None else guard.get_birth)
         world = World(
             member.loop,
             Random(f"{self.seed} {name} {member.starts}"),
-            Promises(member.disk, is_stored=False),
+            Promises(member.disk, is_stored=False) if guard is None else guard.registry.promises,
             send,
             changed,
             failed,
-            record=None if seen is None else lambda took: seen(name, took),
+            record=None if seen is None else lambda took: seen(name, took if guard is None else guard.annotate(took)),
             lease=lease,
             actions=tuple(action for action in self.actions if action in process.actions),
         )
-        replica = member.replica = Replica(process, name.number, self.everyone, world)
+        replica = member.replica = Replica(process, name.number, everyone, world)
         if self.lease is not None and self.lease.runs_blocks and process.confirmation is not None:
             random = Random(f"blocks {self.seed} {name} {member.starts}")
             member.application = Application(name, replica, member.loop, random, self.lease.cleanup, self.block_log)
 
+        deliver = partial(_deliver, replica) if guard is None else guard.attach(replica, partial(_deliver, replica))
+
         def received(sender: Name, payload: bytes) -> None:
             if member.replica is replica:
-                member.loop.happens(lambda: _deliver(replica, sender, payload) if member.replica is replica else None)
+                member.loop.happens(lambda: deliver(sender, payload) if member.replica is replica else None)
 
         self.network.receivers[name] = received
         member.loop.died = lambda: self.kill(name)
-        member.loop.happens(replica.start)
+        member.loop.happens(replica.start if guard is None else guard.start)
+
+    def _list_members(self, member: Member) -> Everyone:
+        if member.listed is None:
+            return self.everyone
+        listed = {member.name.kind: frozenset(range(member.listed))}
+        return (
+            ConfiguredEveryone(listed, self.everyone.given) if isinstance(self.everyone, ConfiguredEveryone) else listed
+        )
+
+    def wipe(self, name: Name) -> bool:
+        """Kill a process and empty its disk. Return whether the disk was emptied.
+
+        If the nodes notice lost disks, the last state is kept, because nothing could keep the tokens rising without it.
+        In most runs, so are the states of a majority.
+        """
+        self.kill(name)
+        disk = self.members[name].disk
+        if self.bootstrap is not None and has_state(disk):
+            others = sum(has_state(member.disk) for member in self.members.values()) - 1
+            may_lose_majority = Random(f"losses {self.seed}").random() < MAJORITY_LOSS_PROBABILITY
+            if not others or (2 * others <= len(self.members) and not may_lose_majority):
+                return False
+        disk.fields = {}
+        return True
+
+    def change_list(self, name: Name) -> None:
+        """Kill a process, and give it an empty disk and another member list, unless a process has one already."""
+        if all(member.listed is None for member in self.members.values()) and self.wipe(name):
+            shortest = max(2, name.number + 1)
+            self.members[name].listed = shortest if shortest < len(self.members) else len(self.members) + 2
+
+    def restore_list(self, name: Name) -> None:
+        """Undo `change_list`. The disk is emptied again, because a state file is tied to the number of members."""
+        member = self.members[name]
+        if member.listed is not None:
+            self.kill(name)
+            member.listed, member.disk.fields = None, {}
 
     def start_all(self) -> None:
         for name in self.members:
@@ -181,7 +235,9 @@ class Cluster:
             member.replica.lease.close()
         if member.application is not None:
             member.application.kill()
-        member.replica = member.application = None
+        if member.guard is not None:
+            member.guard.close()
+        member.replica = member.application = member.guard = None
         member.disk.busy_until = 0.0
         del self.network.receivers[name]
         if seen:
@@ -278,6 +334,7 @@ def cluster_of(
     lease: LeaseSettings | None = None,
     given: GivenValues | None = None,
     actions: tuple[str, ...] = (),
+    bootstrap: Literal["quorum", "all"] | None = None,
 ) -> Cluster:
     """Build a simulated cluster.
 
@@ -297,7 +354,13 @@ def cluster_of(
         lease: The settings of the lease layer. By default, leaders act without it.
         given: The values of the spec's `given` constants, and those of the other spec.
         actions: The actions that the processes run whenever their guards are true.
+        bootstrap: The nodes' setting `bootstrap`. With it, they compare member lists and rejoin as real nodes do.
+
+    Raises:
+        ValueError: `bootstrap` is given for a spec with several process types or with membership changes.
     """
+    if bootstrap is not None and (len(processes) > 1 or any(process.founders for process in processes.values())):
+        raise ValueError("bootstrap: the simulator supports this only for one process type with fixed members")
     random = Random(seed)
     loop = VirtualLoop()
     network = Network(loop, Random(random.getrandbits(64)), link)
@@ -322,7 +385,9 @@ def cluster_of(
             disk = Disk(loop.time, lambda own=own: latency(own), lies=lies)  # type: ignore[misc]
             other = None if others is None else configure(others[kind], name)
             members[name] = Member(name, configure(process, name), disk, ProcessLoop(loop, rates(own)), other=other)
-    cluster = Cluster(seed, loop, network, members, everyone, seen=seen, lease=lease, actions=actions)
+    cluster = Cluster(
+        seed, loop, network, members, everyone, seen=seen, lease=lease, actions=actions, bootstrap=bootstrap
+    )
     if started:
         cluster.start_all()
     return cluster

@@ -36,6 +36,10 @@ class Fault(Enum):
     FORGET = "cut the power and forget the last store of"
     """The same as `KILL`, unless disks lie about their writes."""
     WIPE = "kill and wipe the disk of"
+    START_LATE = "delay the first start of"
+    """Only at the start of a run."""
+    CHANGE_LIST = "kill, wipe the disk and change the member list of"
+    RESTORE_LIST = "restore the member list of"
     CHANGE_MEMBER = "add or remove"
     REPLACE = "lose the disk of, and replace"
     CHANGE_SPEC = "kill and change the spec of"
@@ -82,6 +86,8 @@ SLOW_SYNC_SECONDS = 0.15
 RECOVERY_EVENTS = {
     **dict.fromkeys(DEADLY, (Fault.START,)),
     Fault.CHANGE_SPEC: (Fault.START,),
+    Fault.START_LATE: (Fault.START,),
+    Fault.CHANGE_LIST: (Fault.START,),
     Fault.CHANGE_MEMBER: (),
     Fault.REPLACE: (),
     Fault.REFUSE: (),
@@ -121,6 +127,11 @@ def generate_faults(
     events: list[FaultEvent] = []
     if len(names) < 2:
         faults = [fault for fault in faults if fault not in (Fault.CUT, Fault.SEPARATE)]
+    if Fault.START_LATE in faults:
+        faults = [fault for fault in faults if fault is not Fault.START_LATE]
+        for name in random.sample(list(names), random.randint(1, len(names))):
+            events.append(FaultEvent(0.0, Fault.START_LATE, (name,)))
+            events.append(FaultEvent(random.uniform(0, seconds / 2), Fault.START, (name,)))
     at = random.expovariate(1 / each)
     while at < seconds:
         injected = [event.fault for event in events]
@@ -144,6 +155,8 @@ def generate_faults(
             for event in RECOVERY_EVENTS[fault]
             if repair_at < seconds
         ]
+        if fault is Fault.CHANGE_LIST and (restore_at := repair_at + random.expovariate(1 / lasting)) < seconds:
+            events += [FaultEvent(restore_at, event, chosen) for event in (Fault.RESTORE_LIST, Fault.START)]
         at += random.expovariate(1 / each)
     return tuple(sorted(events, key=lambda event: event.at))
 
@@ -177,14 +190,17 @@ def play(cluster: Cluster, schedule: Schedule, seconds: float) -> TwoLeadersErro
 def inject_fault(cluster: Cluster, one: FaultEvent) -> None:
     """Inject one fault into `cluster`."""
     match one.fault, one.names:
-        case Fault.KILL, (name,):
+        case Fault.KILL | Fault.START_LATE, (name,):
             cluster.kill(name)
         case Fault.FORGET, (name,):
             cluster.kill(name)
             cluster.members[name].disk.forget()
         case Fault.WIPE, (name,):
-            cluster.kill(name)
-            cluster.members[name].disk.fields = {}
+            cluster.wipe(name)
+        case Fault.CHANGE_LIST, (name,):
+            cluster.change_list(name)
+        case Fault.RESTORE_LIST, (name,):
+            cluster.restore_list(name)
         case Fault.CHANGE_SPEC, (name,):
             cluster.change(name)
         case Fault.CHANGE_TIMERS, (name,):

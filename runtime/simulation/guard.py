@@ -1,0 +1,224 @@
+"""Run a real node's handshakes, peer registry, rejoining and admission for a simulated process.
+
+A handshake takes no time, and succeeds if both processes are running and the link works in both directions. Everything
+else crosses the simulated network, and counts only on the connection on which it was sent. Backups are not simulated.
+"""
+
+from __future__ import annotations
+
+import struct
+from random import Random
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from oneleader.runtime import admission, peer_registry
+from oneleader.runtime.admission import Admission
+from oneleader.runtime.config import Config, Settings
+from oneleader.runtime.peer_registry import PeerRegistry, States, is_promise
+from oneleader.runtime.process import Name
+from oneleader.runtime.rejoin.rejoiner import Surroundings
+from oneleader.runtime.replica import Replica, Took
+from oneleader.runtime.rollback_detection import Ages
+from oneleader.runtime.simulation.world import Disk
+from oneleader.runtime.state_file import can_rejoin
+from oneleader.runtime.transport import Received
+from oneleader.runtime.transport.addresses import Address
+from oneleader.runtime.transport.handshake import Handshake, Refusal, Terms, advance_handshake, opening
+from oneleader.runtime.transport.stats import Reason
+
+if TYPE_CHECKING:
+    from oneleader.runtime.simulation.cluster import Cluster, Member
+
+HEADER = struct.Struct("!III?")
+"""The runs of the sender and the receiver, the packet's number, and whether it is a note of the guard."""
+DIAL_INTERVAL_SECONDS = 0.05
+FIRST_DIAL_SECONDS = 0.001
+
+
+def has_state(disk: Disk) -> bool:
+    """Return whether the process with this disk has stored a promise, or has founded the cluster."""
+    return admission.ROW in disk.fields or any(map(is_promise, disk.fields))
+
+
+class Guard:
+    """One run of a process that lists `size` members. Call `attach`, and then `start`."""
+
+    def __init__(self, cluster: Cluster, member: Member, size: int) -> None:
+        assert cluster.bootstrap is not None
+        self._cluster, self._member, self._run = cluster, member, member.starts
+        me, nowhere = member.name, Address("simulated", 0)
+        config = Config("simulated", str(me), "its simulated disk", bootstrap=cluster.bootstrap)
+        addresses = {Name(me.kind, number): nowhere for number in range(size)}
+        self._settings = Settings(config, me, addresses, nowhere, {me.kind: size}, {}, ())
+        if peer_registry.ROW not in member.disk.fields:
+            member.disk.fields = {peer_registry.ROW: msgspec.msgpack.encode(States(self._read_time()))}
+        rejoin = self._rejoin if can_rejoin(self._settings, member.process) else None
+        self._ages: Ages = Ages(
+            member.disk, me, config.state, self._run, lambda: self.registry.birth, lambda _: None, self._stop, rejoin
+        )
+        self.registry = PeerRegistry(
+            self._ages, me, self._settings.peers, member.process, config.state, self._tell, self._stop, rejoin
+        )
+        self._outgoing: dict[Name, Guard] = {}
+        self._incoming: dict[Name, tuple[int, int]] = {}
+        """The run of each connected peer, and the number of its last note. TCP would deliver nothing older."""
+        self._refusals: dict[Name, Refusal] = {}
+        self._sent = 0
+        self._has_begun = self._is_closed = False
+
+    def attach(self, replica: Replica, deliver: Received) -> Received:
+        """Guard `replica`, whose packets `deliver` handles. Return the function that receives from the network."""
+        self._replica, self._take = replica, self.registry.first(deliver)
+        terms = None if replica.lease is None else replica.lease.terms
+        settings = msgspec.structs.replace(self._settings, lease_terms=terms)
+        random = Random(f"guard {self._cluster.seed} {self._member.name} {self._run}")
+        surroundings = Surroundings(self, self._member.loop, random, self._read_time)
+        self.admission = Admission(settings, replica, self.registry, self._ages, surroundings, lambda: None)
+        return self._receive
+
+    def start(self) -> None:
+        """Start the process, in the order of `open_node`."""
+        self._ages.begin()
+        if self._run == 1:  # A fault at time 0 can still delay the first start.
+            self._member.loop.call_at(self._member.loop.time() + FIRST_DIAL_SECONDS, self._dial_peers)
+        else:
+            self._dial_peers()
+
+    def close(self) -> None:
+        self._is_closed = True
+        self.admission.close()
+
+    def get_birth(self) -> int:
+        return self.registry.birth or 0
+
+    def annotate(self, took: Took) -> Took:
+        return took if self.admission.rejoiner is None else self.admission.rejoiner.annotate(took)
+
+    def _read_time(self) -> int:
+        """Return a time of day that differs between two runs, even if they start at the same instant."""
+        return round(self._cluster.loop.time() * 1e9) + self._run
+
+    def _rejoin(self, witness: Name, known_birth: int | None = None) -> None:
+        if self.admission.rejoiner is not None:
+            self.admission.rejoiner.begin(witness, known_birth)
+
+    def _stop(self, reason: Exception) -> None:
+        self._replica.stop(reason)
+
+    # The transport
+
+    def send(self, to: Name, payload: bytes, *, is_note: bool = False) -> None:
+        """Send a packet, which is lost unless there is a connection."""
+        if to == self._member.name:
+            self._cluster.network.send(to, to, HEADER.pack(self._run, self._run, 0, False) + payload)
+        elif (peer := self._outgoing.get(to)) is not None:
+            self._sent += 1
+            header = HEADER.pack(self._run, peer._run, self._sent, is_note)
+            self._cluster.network.send(self._member.name, to, header + payload, self._member.disk.wait())
+
+    def send_note(self, to: Name, text: bytes) -> None:
+        self.send(to, text, is_note=True)
+
+    def trouble(self, peer: Name) -> str | None:
+        return None if peer in self._outgoing else "it is not connected"
+
+    def get_refusal(self, peer: Name) -> Refusal | None:
+        return self._refusals.get(peer)
+
+    def _tell(self, note: bytes) -> None:
+        for peer in self._outgoing:
+            self.send_note(peer, note)
+
+    def _receive(self, sender: Name, packet: bytes) -> None:
+        run, own_run, number, is_note = HEADER.unpack_from(packet)
+        body = packet[HEADER.size :]
+        if own_run != self._run:
+            return
+        if sender == self._member.name:
+            self._replica.received(sender, body)
+            return
+        connected_run, last_note = self._incoming.get(sender, (None, 0))
+        if run != connected_run or number <= last_note:
+            return
+        if is_note:
+            self._incoming[sender] = run, number
+            self._handle_note(sender, body)
+        else:
+            self._take(sender, body)
+
+    def _handle_note(self, sender: Name, text: bytes) -> None:
+        self.registry.handle_note(sender, text)
+        self.admission.handle_note(sender, text)
+
+    # Handshakes
+
+    def _dial_peers(self) -> None:
+        if self._is_closed:
+            return
+        self._member.loop.call_at(self._member.loop.time() + DIAL_INTERVAL_SECONDS, self._dial_peers)
+        for name in self._settings.peers:
+            if name not in self._outgoing or self._outgoing[name]._is_closed:
+                self._outgoing.pop(name, None)
+                self._refusals.pop(name, None)
+                if (peer := self._reach(name)) is not None:
+                    self._shake_hands(name, peer)
+        if not self._has_begun:
+            self._has_begun = True
+            self._replica.start()
+            if self.admission.rejoiner is not None:
+                self.admission.rejoiner.start()
+            self.registry.begin()
+
+    def _reach(self, name: Name) -> Guard | None:
+        me, member = self._member.name, self._cluster.members.get(name)
+        if member is None or member.guard is None or not member.guard._has_begun or member.loop.is_paused:
+            return None
+        return member.guard if self._cluster.network.cut.isdisjoint({(me, name), (name, me)}) else None
+
+    def _begin_handshake(self, dialled: Name | None) -> Handshake:
+        settings, registry = self._settings, self.registry
+        terms = Terms(
+            settings.cluster,
+            "simulated",
+            ("simulated",),
+            settings.me,
+            frozenset(settings.peers),
+            registry.birth,
+            registry.known,
+            accepts_rejoining=registry.accepts_rejoining,
+            sizes=tuple(settings.sizes.items()),
+            is_empty=not registry.promises.is_stored,
+        )
+        return Handshake(terms, dialled, None)
+
+    def _shake_hands(self, name: Name, peer: Guard) -> None:
+        me, own = self._member.name, self._begin_handshake(name)
+        answer = advance_handshake(peer._begin_handshake(None), opening(own) or b"")
+        turn = advance_handshake(own, answer.say or b"")
+        last = advance_handshake(answer.then, turn.say or b"") if isinstance(answer.then, Handshake) else answer
+        if isinstance(turn.then, Refusal):
+            self._refusals[name] = turn.then
+            self._handle_refusal(name, turn.then)
+            if isinstance(refusal := last.then, Refusal):
+                peer._member.loop.happens(lambda: peer._handle_refusal(None, refusal))
+            return
+        self._outgoing[name], peer._incoming[me] = peer, (self._run, self._sent)
+        greeting = self.registry.greeting()
+
+        def accept() -> None:
+            peer._handle_connection(me, last.met)
+            peer._handle_note(me, greeting)
+
+        peer._member.loop.happens(accept)
+        self._handle_connection(name, turn.met)
+
+    def _handle_refusal(self, dialled: Name | None, refusal: Refusal) -> None:
+        self.admission.handle_refusal(dialled, refusal)
+        if (peer := dialled or refusal.claimed) is not None and refusal.by_peer and refusal.reason is Reason.STATE:
+            self.registry.handle_refusal(peer, refusal.met)
+
+    def _handle_connection(self, peer: Name, met: int | None) -> None:
+        if met not in (None, self.registry.birth):
+            self.registry.handle_refusal(peer, met)
+        self.admission.handle_connection(peer)
