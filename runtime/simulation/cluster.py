@@ -268,7 +268,8 @@ class Cluster:
         """Invoke an input or action of a process, as its application would."""
         member = self.members[name]
         replica = member.replica
-        if replica is not None and (member.other is None or replica.may_be_asked(what, arguments)):
+        is_as_configured = member.other is None and member.listed is None
+        if replica is not None and (is_as_configured or replica.may_be_asked(what, arguments)):
             member.loop.happens(lambda: member.replica is replica and replica.ask(what, *arguments))
 
     def _report_death(self, member: Member, replica: Replica, died: Name) -> None:

@@ -40,6 +40,14 @@ def test_emptied_node_rejoins_and_votes():
     elect(cluster)
 
 
+def test_request_that_names_an_unlisted_member_is_dropped():
+    cluster = create(3)
+    cluster.change_list(NAMES[0])
+    cluster.start(NAMES[0])
+    cluster.ask(NAMES[0], "transfer", 2)
+    assert not cluster.members[NAMES[0]].replica.requested
+
+
 def test_last_state_is_never_wiped():
     for seed in range(8):
         cluster = create(3, seed)
