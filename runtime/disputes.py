@@ -65,6 +65,7 @@ class Disputes:
     ) -> None:
         self._settings, self._voters, self._registry, self._store = settings, voters, registry, store
         self._get_refusal, self._clock = get_refusal, clock
+        self._size = len(settings.founders) or sum(settings.sizes.values())
         fields = store.load()
         self._refusals = dict(STORED.decode(fields[ROW])) if ROW in fields else {}
         self._strangers: dict[Name, Name] = {}
@@ -86,11 +87,13 @@ class Disputes:
             self._persist()
 
     def _must_yield(self, peer: Name, refusal: Refusal) -> bool:
-        if refusal.reason not in ABOUT_MEMBERS:
+        rival = refusal.rival
+        # A node with equally many members knows every name but its own. An old DNS record has led this node to itself.
+        is_itself = refusal.reason is Reason.STRANGER and rival is not None and rival.size == self._size
+        if refusal.reason not in ABOUT_MEMBERS or is_itself:
             return False
         if self._is_empty:
             return True
-        rival = refusal.rival
         if rival is None and refusal.reason is Reason.STRANGER and not self._settings.founders:
             rival = Rival(UNRECORDED_BIRTH)  # An earlier release says nothing about its state, and never yields.
         if rival is None or rival.birth is None:
@@ -98,8 +101,7 @@ class Disputes:
         return peer not in self._registry.known or rival.birth < (self._registry.birth or UNRECORDED_BIRTH)
 
     def _has_replaced_member(self, caller: Rival) -> bool:
-        size = len(self._settings.founders) or sum(self._settings.sizes.values())
-        can_elect_alone = 2 * size < caller.size if caller.size else not self._settings.peers
+        can_elect_alone = 2 * self._size < caller.size if caller.size else not self._settings.peers
         return can_elect_alone and caller.met not in (None, self._registry.birth)
 
     def record_connection(self, peer: Name) -> None:

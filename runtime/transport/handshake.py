@@ -349,7 +349,7 @@ def _refuse(reason: Reason, detail: str, claimed: Name | None = None) -> Turn:
 
 def _refuse_rival(terms: Terms, hello: _Hello, reason: Reason, detail: str, claimed: Name | None = None) -> Turn:
     """Refuse a node with other members, and give both sides what they need to decide which of them stays out."""
-    own = Rival(None if terms.is_empty else terms.birth)
+    own = Rival(None if terms.is_empty else terms.birth, size=sum(size for _, size in terms.sizes))
     other = Rival(hello.birth, hello.met, sum(size for _, size in hello.sizes))
     refusal = Refusal(reason, detail, claimed=claimed, rival=other)
     return Turn(_encode(_RefuseRival(WIRE_VERSION, reason.value, detail, own)), refusal)

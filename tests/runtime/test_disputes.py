@@ -197,3 +197,17 @@ def test_empty_nodes_stay_out_only_while_a_member_with_another_spec_is_running(t
             await cluster.wait_for_leader()
 
     asyncio.run(main())
+
+
+def test_node_that_reaches_itself_at_a_members_address_takes_part(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            members = cluster.config["members"]
+            stale = {**members, "node3": members["node1"].replace("127.0.0.1", "localhost")}
+            node = (await cluster.start("node1", members=stale)).node
+            await eventually_async(lambda: node.transport.stats.refused_by_peer[Reason.STRANGER])
+            assert node.status().failure is None
+            await cluster.start("node2")
+            await cluster.wait_for_leader()
+
+    asyncio.run(main())
