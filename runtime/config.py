@@ -32,7 +32,7 @@ from oneleader.runtime.member_names import HostName, find_own_name, name_address
 from oneleader.runtime.old_constants import split_old_constants
 from oneleader.runtime.process import ConfiguredEveryone, Name, Process, Timer
 from oneleader.runtime.sole_member import warn_about_sole_member
-from oneleader.runtime.state_location import locate_state
+from oneleader.runtime.state_location import Origin, locate_state
 from oneleader.runtime.storage import CONFIGURED_WITH, FOUNDED_BY
 from oneleader.runtime.transport.addresses import Address, AddressError, parse_address
 
@@ -159,8 +159,7 @@ class Settings(msgspec.Struct, frozen=True):
     """The configured actions that belong to this node's process type."""
     old_given: GivenValues = {}
     """The constants of the spec that this one replaces, as far as the configuration has them."""
-    file: Path | None = None
-    """The absolute path of the configuration file, if there is one."""
+    origin: Origin = Origin()
 
     @property
     def everyone(self) -> dict[str, frozenset[int]]:
@@ -289,7 +288,8 @@ def read_settings(path: Path, kinds: Mapping[str, Process[Any, Any]], node: str 
         raise ConfigError(f"{path}: {problem}") from None
     file = Path(path).absolute()
     state = locate_state(settings.config.state, file, str(settings.me))
-    return msgspec.structs.replace(settings, config=msgspec.structs.replace(settings.config, state=state), file=file)
+    config = msgspec.structs.replace(settings.config, state=state)
+    return msgspec.structs.replace(settings, config=config, origin=Origin(file))
 
 
 def whom(path: Path, kinds: Mapping[str, Process[Any, Any]], node: str | None = None) -> tuple[str, tuple[Name, ...]]:

@@ -10,11 +10,20 @@ from __future__ import annotations
 import contextlib
 import logging
 import os
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from oneleader.runtime.storage import journal_path
 
 log = logging.getLogger("oneleader")
+
+
+@dataclass(frozen=True)
+class Origin:
+    """Where settings were read from. Equal settings stay equal whatever their origins."""
+
+    file: Path | None = field(default=None, compare=False)
+    """The absolute path of the configuration file, if there is one."""
 
 
 def locate_state(state: str, config_file: Path, node: str) -> str:

@@ -85,7 +85,7 @@ class Wiring:
         )
         self.registry = PeerRegistry(self.ages, me, settings.peers, process, path, self._send_note, self._stop, rejoin)
         if self.registry.birth is not None:
-            record_location(path, settings.file, str(me), is_empty=not self.registry.promises.is_stored)
+            record_location(path, settings.origin.file, str(me), is_empty=not self.registry.promises.is_stored)
         tuned = replace(process, timers=settings.timers)
         self.transport = self._create_transport(tuned, service)
         self.transport.writes = store
