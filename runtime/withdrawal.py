@@ -25,7 +25,7 @@ class Cause(Enum):
     EXCEPTION = auto()
     """The application's work ended with an exception."""
     NO_GRANTS = auto()
-    """Too few of the connected peers have the lease layer."""
+    """Too few of the connected peers have the lease layer, or a member refuses the node (see `runtime.disputes`)."""
 
 
 class Withdrawal:

@@ -32,7 +32,14 @@ from oneleader.tools.simulate.as_json import (
     sum_statistics,
 )
 from oneleader.tools.simulate.campaign import CampaignResult, run_campaign
-from oneleader.tools.simulate.world import FAULTS, OldVersion, World, explain_unsupported_fault, possible_faults
+from oneleader.tools.simulate.world import (
+    FAULTS,
+    OldVersion,
+    World,
+    explain_unsupported_fault,
+    list_operations,
+    possible_faults,
+)
 
 EXIT_VIOLATED = 1
 PACKAGE, RUNTIME = "simulated", "oneleader.runtime"
@@ -221,6 +228,10 @@ def _format_summary(protocol: Protocol, result: CampaignResult) -> str:
         lines.append(f"  all {total.steps:,} steps conform to the spec, and no checked property was violated")
         if total.blocks:
             lines.append(f"  none of {total.blocks:,} leadership blocks overlapped another, except during a pause")
+        if list_operations(protocol, world.faults):
+            lines.append(
+                '  nodes ran with `bootstrap = "all"`; after a rejoin, only the standard properties were checked'
+            )
         if skipped := list_skipped_properties(protocol, world):
             reason = "they concern time or messages in flight, or exclude some faults"
             reason = reason if world.before is None else "they describe one spec, and this cluster runs two"

@@ -36,6 +36,12 @@ VALIDATOR = Draft202012Validator(SCHEMAS["simulate.schema.json"], registry=REGIS
 run = partial(run_cli, "simulate", cwd=ROOT)
 
 
+def test_simulate_lets_production_nodes_rejoin() -> None:
+    done = run("production", "--runs", "4", "--faults", "wipe,late,list,partition", "--every", "1 s", "--json")
+    assert done.returncode == 0
+    VALIDATOR.validate(json.loads(done.stdout))
+
+
 def test_simulate_passes_correct_spec() -> None:
     done = run(RAFT, "--runs", "8", "--within", "5 nodes", "--seconds", "4", "--drift", "0.01")
     assert (done.returncode, done.stderr) == (0, "")
@@ -101,7 +107,7 @@ def test_simulate_json_matches_schema(arguments: tuple[str, ...]) -> None:
     ("arguments", "said"),
     [
         ((RAFT, "--faults", "kil"), "--faults: unknown fault `kil`; expected any of kill, "),
-        ((RAFT, "--faults", "wipe"), "--faults: cannot inject `wipe`: the spec does not declare the `disk loss` fault"),
+        (("production_members", "--faults", "wipe"), "--faults: cannot inject `wipe`: it needs one process type with"),
         (("spec/protocols/ring.elect", "--faults", "kill"), "declares neither the `restart` nor the `crash` fault"),
         (("spec/protocols/ring.elect", "--loss", "0.1"), "--loss: the spec's network does not allow loss"),
         ((RAFT, "--loss", "1.5"), "--loss: expected a number from 0 to 1"),

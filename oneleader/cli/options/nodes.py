@@ -294,8 +294,8 @@ class SimulateOptions:
         Option(
             "Inject these faults: kill, power (power failure), full (full disk), wipe (empty disk), pause, cut "
             "(one-way link failure), partition, refuse (connections to a live node are refused), timers (a node "
-            "restarts with other timers), members (membership change), upgrade, lie (a disk loses an acknowledged "
-            "write), or none.",
+            "restarts with other timers), late (late first starts), list (an emptied node has another member list), "
+            "members (membership change), upgrade, lie (a disk loses an acknowledged write), or none.",
             metavar="LIST",
             shown="the faults that the spec allows",
         ),

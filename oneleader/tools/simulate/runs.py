@@ -34,7 +34,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from oneleader.spec.upgrade import parse_initializers
 from oneleader.tools.given import convert_for_nodes
-from oneleader.tools.simulate.world import World, schedule_of
+from oneleader.tools.simulate.world import World, list_operations, schedule_of
 
 SHRINK_SLACK_SECONDS = 1.0
 """How many seconds later than the original a shrunk run may fail."""
@@ -220,6 +220,7 @@ def _build_cluster(
         others=None if changing is None else processes,
         lease=LeaseSettings(world.cleanup, world.drift, runs_blocks=is_guaranteed),
         given=convert_for_nodes(world.given),
+        bootstrap="all" if list_operations(protocol, world.faults) else None,
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from itertools import product
 from typing import Any
 
@@ -33,6 +33,8 @@ FAULTS = {
     "partition": (Fault.SEPARATE,),
     "refuse": (Fault.REFUSE,),
     "timers": (Fault.CHANGE_TIMERS,),
+    "late": (Fault.START_LATE,),
+    "list": (Fault.CHANGE_LIST,),
     "members": (Fault.CHANGE_MEMBER, Fault.REPLACE),
     "upgrade": (Fault.CHANGE_SPEC,),
 }
@@ -83,6 +85,12 @@ class World:
     given: Beginning = ()
 
 
+def list_operations(protocol: Protocol, words: Iterable[str]) -> list[str]:
+    """Return the faults among `words` that the runtime handles instead of the spec, with `bootstrap = "all"`."""
+    declares_loss = any(fault.kind is FaultKind.DISK_LOSS for fault in protocol.faults)
+    return [word for word in words if word in {"late", "list"} or (word == "wipe" and not declares_loss)]
+
+
 def explain_unsupported_fault(
     word: str, protocol: Protocol, sizes: tuple[int, ...], *, upgrades: bool = False
 ) -> str | None:
@@ -101,15 +109,27 @@ def explain_unsupported_fault(
     if word in {"refuse", "timers"} and (protocol.timed or not is_confirmed):
         return "it needs a spec that has `confirmed by` and does not model time"
     kinds = {fault.kind for fault in protocol.faults}
-    if word in RESTARTING and not kinds & {FaultKind.RESTART, FaultKind.CRASH}:
+    is_operation = bool(list_operations(protocol, (word,)))
+    if (word in RESTARTING or is_operation) and not kinds & {FaultKind.RESTART, FaultKind.CRASH}:
         return "the spec declares neither the `restart` nor the `crash` fault"
-    if word == "wipe" and FaultKind.DISK_LOSS not in kinds:
-        return "the spec does not declare the `disk loss` fault"
-    if word in RESTARTING | {"wipe", "cut", "partition", "members", "upgrade"} and not protocol.network.loss:
+    if is_operation and (upgrades or FaultKind.DISK_LOSS in kinds or not _has_fixed_members_with_state(protocol)):
+        return (
+            "it needs one process type with fixed members and durable variables, and neither --upgrades nor the "
+            "`disk loss` fault"
+        )
+    if (
+        word in RESTARTING | {"wipe", "late", "list", "cut", "partition", "members", "upgrade"}
+        and not protocol.network.loss
+    ):
         return "this fault drops messages in flight, but the spec's network does not allow message loss"
     if word in {"cut", "partition", "refuse"} and sum(sizes) < 2:
         return "a single process has no links to cut"
     return None
+
+
+def _has_fixed_members_with_state(protocol: Protocol) -> bool:
+    kind, *others = protocol.kinds
+    return not others and not find_founder_variables(protocol) and any(item.durable for item in kind.variables)
 
 
 def _has_dynamic_membership(protocol: Protocol) -> bool:
@@ -125,8 +145,8 @@ def _has_dynamic_membership(protocol: Protocol) -> bool:
 
 
 def possible_faults(protocol: Protocol, sizes: tuple[int, ...], *, upgrades: bool = False) -> tuple[str, ...]:
-    """Return the faults that the spec allows at these sizes, except those in `NOT_BY_DEFAULT`."""
-    words = (word for word in FAULTS if word not in NOT_BY_DEFAULT)
+    """Return the faults that the spec allows at these sizes, except those that it does not model."""
+    words = (word for word in FAULTS if word not in {*NOT_BY_DEFAULT, *list_operations(protocol, FAULTS)})
     return tuple(word for word in words if explain_unsupported_fault(word, protocol, sizes, upgrades=upgrades) is None)
 
 
