@@ -33,6 +33,8 @@ def assess_readiness(replica: Replica, rejoiner: Rejoiner | None, announcer: Lea
         return Readiness(False, "the disk is not responding")
     if rejoiner is not None and (rejoining := rejoiner.describe()) is not None:
         return Readiness(False, rejoining.reason)
+    if replica.is_suspended:
+        return Readiness(False, "the node stays out of elections until its peers accept it; its log says why")
     if replica.lease is not None and (seconds := replica.lease.measure_grant_delay()):
         seconds = math.ceil(seconds * 1000) / 1000
         reason = (

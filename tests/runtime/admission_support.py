@@ -39,6 +39,7 @@ async def wait_until_all_follow(cluster, above=0):
 async def wait_for_failure(node, text):
     await eventually_async(lambda: text in (node.status().failure or ""), f"a failure with {text!r}")
     assert node.replica.is_suspended
+    assert not node.status().readiness.ready
 
 
 async def wait_for_dials(node, count=3):
