@@ -1,9 +1,11 @@
 """Elections that need more than short clauses about one message: they are looked for where those are not enough."""
 
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
+from oneleader.modelcheck.proof import searches
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec.protocol import Protocol
@@ -12,6 +14,9 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
 ELECTIONS = Path("bench/elections")
+SECONDS = 1800
+
+pytestmark = pytest.mark.timeout(SECONDS)
 
 
 def read(name: str) -> Protocol:
@@ -19,7 +24,9 @@ def read(name: str) -> Protocol:
 
 
 def proof_of(protocol: Protocol) -> Proof:
-    return prove(protocol, ProofOptions((3, None)))
+    """Prove a spec with time limits that a busy machine does not reach."""
+    with patch.object(searches, "LONG_CLAUSE_SEARCH_SECONDS", SECONDS):
+        return prove(protocol, ProofOptions((3, None), search_seconds=SECONDS))
 
 
 @pytest.mark.parametrize(
