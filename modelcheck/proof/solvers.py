@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import field
-from functools import cache, partial
+from functools import cache
 from typing import Any, TypeVar
 
 from oneleader import format_install_command
@@ -107,11 +107,13 @@ class _Z3Thread(threading.local):
 
     Attributes:
         running: The Z3 contexts in which a query is running. All threads of a pool share this list.
+        stopped: Set before the pool interrupts its queries. None outside a pool.
         idle: The context that the next script may reuse.
     """
 
     def __init__(self) -> None:
         self.running: list[Any] = []
+        self.stopped: threading.Event | None = None
         self.idle: Any = None
 
 
@@ -143,9 +145,10 @@ def open_z3_pool(run: RunContext = DEFAULT_RUN) -> Iterator[Z3Pool]:
     _retain_freed_memory()
     running: list[Any] = []
     threads: list[threading.Thread] = []
+    stopped = threading.Event()
 
     def register() -> None:
-        _thread.running = running
+        _thread.running, _thread.stopped = running, stopped
         threads.append(threading.current_thread())
 
     executor = ThreadPoolExecutor(run.jobs, initializer=register)
@@ -153,6 +156,7 @@ def open_z3_pool(run: RunContext = DEFAULT_RUN) -> Iterator[Z3Pool]:
     try:
         yield Z3Pool(executor, run)
     except BaseException:
+        stopped.set()
         executor.shutdown(wait=False, cancel_futures=True)
         while any(thread.is_alive() for thread in threads):  # Each query of a script must be interrupted.
             for context in tuple(running):
@@ -231,8 +235,20 @@ def _run_z3_with_cpu_limit(text: str, seconds: float, reuses_context: bool = Fal
 
 
 def _solve(text: str, seconds: float, reuses_context: bool = False) -> str:
-    """Return the output that an earlier command got for a script, or else run it."""
-    return recall_or_solve(z3_version(), text, partial(_run_z3_with_cpu_limit, text, seconds, reuses_context))
+    """Return the output that an earlier command got for a script, or else run it.
+
+    A query that is interrupted or times out at the wrong moment can print `sat` although it has no model. Outside a
+    pool, Z3 handles Ctrl-C itself, so an interruption cannot be ruled out there.
+    """
+
+    def solve() -> tuple[str, bool]:
+        started = time.monotonic()
+        output = _run_z3_with_cpu_limit(text, seconds, reuses_context)
+        if _thread.stopped is not None and _thread.stopped.is_set():
+            return "unknown\n", False
+        return output, _thread.stopped is not None and time.monotonic() - started < seconds
+
+    return recall_or_solve(z3_version(), text, solve)
 
 
 def z3_values(text: str, seconds: float, run: RunContext = DEFAULT_RUN) -> tuple[str, list[str]]:

@@ -46,7 +46,7 @@ def test_liveness_check_is_repeated_only_if_it_had_part_of_a_core(core_share, is
     limits = []
     run_check = checks.run_check
 
-    def run_slow_check(protocol, check, options):
+    def run_slow_check(protocol, check, options, **_):
         """Simulate a check that runs out of time unless it gets more than 5 s."""
         limits.append(options.limits.seconds)
         verdict = run_check(protocol, check, options)
