@@ -29,7 +29,8 @@ SIZES = (1, 2, 3, 4, 5)
 MAX_SIZE = 15
 MAX_NAMED_SIZES = 4
 QUORUM_SIZE = 8
-"""A further size for the definition of a quorum alone, which is cheap and depends on the size more than other code."""
+"""A further size for quorums and assumptions alone, which are cheap and depend on the size more than other code."""
+ASSUMPTION_STATES = 400
 
 
 def compare_with_text(
@@ -65,11 +66,21 @@ def compare_with_text(
             compare = partial(_compare_state, subject, {key: both[:count] for key, both in forms.items()}, form_name)
             searches.append(Search(subject, samplers, compare, rng))
             searches[-1].run()
-            if isinstance(subject, subjects.Quorum):
+            if isinstance(subject, subjects.Assumption):
+                # A layout of zones or weights shows a difference only if several counts are right at once.
+                crowded = [sampler for sampler in samplers if _count_largest(sampler.cluster) >= SIZES[-1]]
+                Search(subject, crowded, compare, rng).walk_true_states(ASSUMPTION_STATES)
+            if isinstance(subject, subjects.Quorum | subjects.Assumption):
                 compare = partial(_compare_state, subject, {large: (Form(timed, large),)}, form_name)
-                Search(subject, [Sampler(large, faults, leader_kind, rng)], compare, rng).run(factor=8)
+                search = Search(subject, [Sampler(large, faults, leader_kind, rng)], compare, rng)
+                search.run(factor=8)
+                search.walk_true_states(ASSUMPTION_STATES if isinstance(subject, subjects.Assumption) else 0)
     explore_paths(searches, is_whole_spec=lines is None)
     return _summarize(searches)
+
+
+def _count_largest(cluster: Cluster) -> int:
+    return max(map(len, cluster.processes.values()))
 
 
 def _compare_state(

@@ -289,6 +289,8 @@ class Search:
         self._work_limit = 0
         self._paths: set[frozenset[object]] = set()
         self._corpus: list[_Witness] = []
+        self._was_true = False
+        self._last_reads: Sequence[_Read] = ()
         self.decisions: Decisions = {}
         self.cost = 0
         self.states = 0
@@ -303,6 +305,20 @@ class Search:
                     break
         self._work_limit = self._work + SUBJECT_WORK
         self._pursue_goals()
+
+    def walk_true_states(self, count: int) -> None:
+        """Compare up to `count` states of each size, most of them next to one in which the text is true."""
+        for sampler in self._samplers.values():
+            limit, true_sample, true_reads = self._work + SUBJECT_WORK, None, self._last_reads
+            for _ in range(count):
+                if true_sample is None or self._rng.random() < 0.1:
+                    sample = self._subject.draw(sampler)
+                else:
+                    sample = self._change(true_sample, self._pick_read(true_reads, true_sample), 0, ())
+                if self._work > limit or not self._try(sample):
+                    break
+                if self._was_true:
+                    true_sample, true_reads = sample, self._last_reads
 
     def _pursue_goals(self) -> None:
         """Aim at each decision that has been reached, until it has had all its outcomes or all its tries."""
@@ -375,6 +391,7 @@ class Search:
             self._work += observer.work + 1
             self.cost += len(observer.reads) + STATE_COST
         self._compare(sample, meaning)
+        self._was_true, self._last_reads = meaning is True, observer.reads
         for decision, outcome in observer.exposed:
             if outcome in decision.masked:
                 decision.masked.remove(outcome)
