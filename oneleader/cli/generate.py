@@ -18,7 +18,7 @@ from oneleader.cli.upgrade_options import VerifiedUpgrade, print_upgrade_advice,
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
 from oneleader.modelcheck.proof.layers.claims import describe_unmet
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import Check, Protocol
 
 EXIT_UNKNOWN = 3
 
@@ -60,9 +60,11 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
     """Return the warnings about a spec and its verified upgrade, or exit. The quick checks come first."""
     with exit_on_error():
         startup = [f"{request.spec}: {warning}" for warning in require_buildable(protocol)]
-    safety = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe)
+    held: list[Check] = []
+    safety = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe, on_holds=held.append)
     predecessor = verify_upgrade(request, protocol)
-    requests = warn_about_requests(protocol, request.spec, next(map(shrink_check, protocol.checks), None))
+    brief = next(map(shrink_check, protocol.checks), None)
+    requests = warn_about_requests(protocol, request.spec, brief, is_safe=brief in map(shrink_check, held))
     return [*startup, *requests, *safety], predecessor
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -35,11 +35,18 @@ def print_warnings(warnings: Iterable[str]) -> None:
         print(f"oneleader: warning: {warning}", file=sys.stderr)
 
 
-def list_warnings(protocol: Protocol, spec: Path | str, *, refuse_unsafe: bool = False) -> list[str]:
+def list_warnings(
+    protocol: Protocol,
+    spec: Path | str,
+    *,
+    refuse_unsafe: bool = False,
+    on_holds: Callable[[Check], None] = lambda _: None,
+) -> list[str]:
     """Return the warnings about a protocol, with a safety violation last.
 
     `spec` is the argument that named it on the command line. A violation does not stop generation by default, because a
     user may want to run a broken spec. With `refuse_unsafe`, all checks run, and a violation ends the command.
+    `on_holds` receives each check in which the safety properties hold.
     """
     warnings = list(_warn_about_leadership(protocol, spec))
     checks = protocol.checks if refuse_unsafe else tuple(map(shrink_check, protocol.checks[:1]))
@@ -59,7 +66,9 @@ def list_warnings(protocol: Protocol, spec: Path | str, *, refuse_unsafe: bool =
                 print(f"oneleader: nothing was written, because {problem}", file=sys.stderr)
                 raise Exit(EXIT_VIOLATED)
             return [*warnings, problem]
-        if refuse_unsafe and any(result.answer is Answer.UNKNOWN for result in explorations):
+        if all(result.answer is Answer.HOLDS for result in explorations):
+            on_holds(check)
+        elif refuse_unsafe:
             warnings.append(
                 f"the check `{check.name}` of {spec} did not finish in time, so it may have missed a violation; "
                 f"run `oneleader check {spec} --check {check.name}`"

@@ -33,16 +33,19 @@ LEADER_INPUTS = frozenset({TRANSFER, GIVE_UP, ADD, REMOVE})
 """The inputs that the runtime itself calls on a leader. Only a leader takes them, so no election waits for them."""
 
 
-def warn_about_requests(protocol: Protocol, spec: Path | str, check: Check | None) -> list[str]:
+def warn_about_requests(
+    protocol: Protocol, spec: Path | str, check: Check | None, *, is_safe: bool = False
+) -> list[str]:
     """Return a warning for each group of actions and inputs of which a recovery in `check` needs at least one.
 
     If the search cannot tell, one warning names all actions, and another says that inputs may be needed.
+    `is_safe` tells that the safety properties hold in `check`, so that a proof may assume them.
     """
     actions, inputs = _list_requests(protocol, OnAction), _list_requests(protocol, OnInput)
     if not actions and LEADER_INPUTS.issuperset(inputs):
         return []
     claims = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.RECOVERS and not claim.within)
-    needs = _find_needs(protocol, claims, check) if claims and check is not None else None
+    needs = _find_needs(protocol, claims, check, is_safe) if claims and check is not None else None
     if needs is None:
         warnings = [f"{spec}: a node does not run {_describe_actions(actions)}"] if actions else []
         if claims and check is not None and (others := [name for name in inputs if name not in LEADER_INPUTS]):
@@ -59,7 +62,9 @@ def _list_requests(protocol: Protocol, sort: type[OnAction | OnInput]) -> list[s
     return list(dict.fromkeys(event.name for event in events if isinstance(event, sort)))
 
 
-def _find_needs(protocol: Protocol, claims: tuple[Property, ...], check: Check) -> tuple[Need, ...] | None:
+def _find_needs(
+    protocol: Protocol, claims: tuple[Property, ...], check: Check, is_safe: bool
+) -> tuple[Need, ...] | None:
     """Return what the `recovers` properties need if actions are requests like inputs, or None if that is unknown."""
     handlers = tuple(
         replace(handler, event=OnInput(handler.event.name, ())) if isinstance(handler.event, OnAction) else handler
@@ -67,7 +72,7 @@ def _find_needs(protocol: Protocol, claims: tuple[Property, ...], check: Check) 
     )
     unattended = replace(protocol, handlers=handlers, fairness=None)
     try:
-        if _is_recovery_proved(unattended, claims, check):
+        if is_safe and _is_recovery_proved(unattended, claims, check):
             return ()
         options = Options(limits=Limits(seconds=SECONDS))
         unattended = replace(unattended, properties=claims)

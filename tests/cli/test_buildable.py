@@ -24,6 +24,16 @@ leader if leads with token 1
 recovers somebody_leads: exists n in node: n.leads
 check quick: 1 node
 """
+SPOILED = """protocol spoiled
+process node:
+    ready: bool = true
+input spoil(): ready := false
+input mend(): ready := true
+leader if ready and node == {self} with token 1
+invariant lemma: ready
+recovers comes_back: forall n in node: n.ready
+check quick: 1 node
+"""
 
 
 def edit_production(old, new):
@@ -97,7 +107,13 @@ def test_recovery_that_is_proved_without_inputs_needs_no_search(monkeypatch):
     monkeypatch.setattr(unattended, "PROOF_SECONDS", None)
     monkeypatch.delattr(unattended, "run_check")
     spec = api.parse(api.load("production").source.text + "\ninput forget():\n    content := false\n")
-    assert unattended.warn_about_requests(spec, "my.elect", shrink_check(spec.checks[0])) == []
+    assert unattended.warn_about_requests(spec, "my.elect", shrink_check(spec.checks[0]), is_safe=True) == []
+
+
+def test_false_invariant_does_not_hide_a_needed_input(tmp_path):
+    (tmp_path / "my.elect").write_text(SPOILED)
+    done = run_cli("generate", "my.elect", "--out", "elector", cwd=tmp_path)
+    assert "`mend`" in done.stderr
 
 
 def test_warning_names_all_actions_without_a_check():
