@@ -133,7 +133,7 @@ class Admission:
 
     def handle_connection(self, peer: Name) -> None:
         """Handle a successful handshake with `peer`."""
-        if self._applies and self._is_active():
+        if self._applies and not self._is_closed and self._replica.failure is None:  # Even if the disk hangs.
             with self._update():
                 self._disputes.record_connection(peer)
             self._ask_peers()

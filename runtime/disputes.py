@@ -1,13 +1,13 @@
 """Decide whether a failed handshake shows that this node might form a second cluster beside an existing one.
 
 Nodes that refuse each other cannot tell each other who leads, and quorums of different member lists need not intersect.
-One side therefore has to stay out of elections, and that is the side with less to lose:
+One side therefore has to stay out of elections, and that is the younger one:
 
 - A node with an empty state stays out if a listed member refuses it, because that member may hold the cluster's state.
-- A node that has state stays out if a listed member has other members and a state that is older than its own, or that
-  it has never met. This happens if it founded a cluster while that member was unreachable.
-- Any node stays out while it is dialled by a node that remembers another state at its address, if that node's other
-  members can be a majority. A node that has replaced a cluster with a much smaller one dials none of those members.
+- A node that has state stays out if a listed member that it has never met has other members and an older state.
+  This happens if it founded a cluster while that member was unreachable.
+- Any node stays out while it is dialled by a node that remembers another state at its address, or that is older and
+  has never met it, if that node's other members can be a majority. A node with a much shorter list dials none of them.
 
 A refusal that concerns the members is stored, and counts until that member is connected. The member would otherwise
 only have to be down for a moment, as in a rolling restart, for the others to start again at token 1.
@@ -96,13 +96,16 @@ class Disputes:
             return True
         if rival is None and refusal.reason is Reason.STRANGER and not self._settings.founders:
             rival = Rival(UNRECORDED_BIRTH)  # An earlier release says nothing about its state, and never yields.
-        if rival is None or rival.birth is None:
-            return False
-        return peer not in self._registry.known or rival.birth < (self._registry.birth or UNRECORDED_BIRTH)
+        # A state cannot change its members, so a foreign node is answering at the address of a peer that is known.
+        return rival is not None and peer not in self._registry.known and self._is_older(rival)
+
+    def _is_older(self, rival: Rival) -> bool:
+        return rival.birth is not None and rival.birth <= (self._registry.birth or UNRECORDED_BIRTH)
 
     def _has_replaced_member(self, caller: Rival) -> bool:
         can_elect_alone = 2 * self._size < caller.size if caller.size else not self._settings.peers
-        return can_elect_alone and caller.met not in (None, self._registry.birth)
+        has_precedence = self._is_older(caller) if caller.met is None else caller.met != self._registry.birth
+        return can_elect_alone and has_precedence
 
     def record_connection(self, peer: Name) -> None:
         """Record that a handshake with `peer` has succeeded."""
@@ -141,7 +144,7 @@ class Disputes:
                 )
         if self._caller is not None and self._clock() < self._caller[0]:
             return (
-                f"a node of a larger cluster remembers another state at this address ({self._caller[1]}). {fix}. If "
-                "you have done so, stop the nodes that are no longer members"
+                "a node of a larger cluster is older, or remembers another state at this address "
+                f"({self._caller[1]}). {fix}. If you have done so, stop the nodes that are no longer members"
             )
         return None

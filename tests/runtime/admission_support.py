@@ -1,9 +1,11 @@
 """Helpers for the tests of nodes that have to stay out of elections."""
 
 from dataclasses import replace
+from http import HTTPStatus
 
 from oneleader import AsyncElection
 from oneleader.generated.production.node import PROCESS
+from oneleader.runtime.http import _check_health
 from tests.support.waiting import eventually_async
 
 
@@ -40,6 +42,7 @@ async def wait_for_failure(node, text):
     await eventually_async(lambda: text in (node.status().failure or ""), f"a failure with {text!r}")
     assert node.replica.is_suspended
     assert not node.status().readiness.ready
+    assert _check_health(node)[0] == HTTPStatus.OK
 
 
 async def wait_for_dials(node, count=3):

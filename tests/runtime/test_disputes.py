@@ -211,3 +211,56 @@ def test_node_that_reaches_itself_at_a_members_address_takes_part(tmp_path):
             await cluster.wait_for_leader()
 
     asyncio.run(main())
+
+
+def test_running_cluster_does_not_yield_to_a_newer_node_that_lists_only_itself(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            use_host_names(cluster)
+            late, *founders = cluster.names
+            await asyncio.gather(*map(cluster.start, founders))
+            await wait_until_all_follow(cluster)
+            node = (await cluster.start(late, members=list_first(cluster, 1))).node
+            await wait_for_failure(node, "a node of a larger cluster")
+            for name in founders:
+                await wait_for_dials(cluster.nodes[name])
+                assert cluster.nodes[name].status().failure is None
+
+    asyncio.run(main())
+
+
+def test_foreign_node_at_the_address_of_a_known_member_stops_nobody(tmp_path):
+    async def main():
+        (tmp_path / "other").mkdir()
+        async with open_cluster(tmp_path / "other", 1) as other, open_cluster(tmp_path, bootstrap="all") as cluster:
+            use_host_names(cluster)
+            await other.start("other-0", members={"other-0": other.config["members"]["node1"]})
+            await other.wait_for_leader()
+            await other.stop("other-0")
+            await cluster.start_all()
+            await wait_until_all_follow(cluster)
+            await cluster.stop("web-2")
+            await other.start("other-0", members={"other-0": cluster.config["members"]["web-2"]})
+            for node in cluster.nodes.values():
+                await eventually_async(lambda node=node: node.transport.stats.refused_by_peer[Reason.CLUSTER] > 1)
+                assert node.status().failure is None
+            await cluster.wait_for_leader()
+
+    asyncio.run(main())
+
+
+def test_dispute_ends_even_if_the_member_connects_while_the_disk_hangs(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await cluster.start("node3", cluster="tset")
+            node = (await cluster.start("node1")).node
+            await wait_for_failure(node, "'tset'")
+            await wipe(cluster, tmp_path, "node3")
+            node.disk_hangs(True)
+            peer = (await cluster.start("node3")).node
+            await eventually_async(lambda: node.status().connected["node3"] and peer.status().connected["node1"])
+            await eventually_async(lambda: not node.replica.is_writing)
+            node.disk_hangs(False)
+            await eventually_async(lambda: node.status().failure is None)
+
+    asyncio.run(main())
