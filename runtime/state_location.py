@@ -1,8 +1,9 @@
 """Find the state file that a relative `state` path refers to, from any working directory.
 
 A relative path starts at the working directory, and existing files have to stay where they are. A node that found no
-file there would start with an empty state, so it looks in two more places first: the directory in which it last ran,
-which it records beside its configuration file, and the directory of that file.
+file there would start with an empty state, so it first looks in the directory in which it last ran, which it
+records beside its configuration file. Without a record, that is the directory of the configuration file. It looks
+nowhere else, because an older copy of the state is worse than none.
 """
 
 from __future__ import annotations
@@ -30,8 +31,8 @@ def locate_state(state: str, config_file: Path, node: str) -> str:
     """Return the path at which the state file of `node` exists, or else `state` unchanged."""
     if Path(state).is_absolute() or _exists(Path(state)):
         return state
-    candidates = (_read_record(state, config_file, node), config_file.parent / state)
-    return next((str(path) for path in candidates if path is not None and _exists(path)), state)
+    last = _read_record(state, config_file, node) or config_file.parent / state
+    return str(last) if _exists(last) else state
 
 
 def record_location(state: str, config_file: Path | None, node: str, *, is_empty: bool) -> None:
@@ -48,7 +49,7 @@ def record_location(state: str, config_file: Path | None, node: str, *, is_empty
     others = [other for other in (recorded, beside) if other is not None and other.resolve() != path and _exists(other)]
     if others:
         log.warning("`state` is relative, and %s has two state files: it uses %s, and not %s", node, path, others[0])
-    elif not any(other is not None and other.resolve() == path for other in (recorded, beside)):
+    if (recorded or beside).resolve() != path:
         try:
             _find_record(config_file, node).write_bytes(os.fsencode(Path.cwd()))
         except OSError as error:

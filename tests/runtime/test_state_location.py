@@ -2,6 +2,7 @@
 
 import asyncio
 import errno
+import shutil
 from pathlib import Path
 
 import pytest
@@ -68,3 +69,13 @@ def test_node_warns_if_it_cannot_record_the_location(lead_from, monkeypatch, cap
     monkeypatch.setattr(Path, "write_bytes", refuse)
     lead_from("data")
     assert "cannot be recorded" in caplog.text
+
+
+def test_copy_that_the_node_has_left_behind_is_never_used_again(lead_from, tmp_path):
+    lead_from("config")
+    shutil.copy(tmp_path / "config" / "node1.state", tmp_path / "data")
+    token = max(lead_from("data") for _ in range(2))
+    assert lead_from("elsewhere") > token
+    for path in (tmp_path / "data").iterdir():
+        path.unlink()
+    assert lead_from("data") == 1
