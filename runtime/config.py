@@ -15,6 +15,7 @@ from oneleader.runtime.actions import select_actions
 from oneleader.runtime.config_error import ConfigError as ConfigError
 from oneleader.runtime.config_sources import ConfigSource, copy_mapping, read_environment, read_toml
 from oneleader.runtime.coordination import SERVICE
+from oneleader.runtime.coordination.hosted_table import MAX_TERM
 from oneleader.runtime.coordination.urls import CoordinationUrlError, find_ambiguities, parse_lock_url
 from oneleader.runtime.durations import (
     LEASE,
@@ -386,6 +387,11 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
             raise ConfigError(f"members: {other} and {member} have the same address, {address}")
     listen = addresses[me] if config.listen is None else _parse_address(config.listen, "listen")
     if config.locks is not None:
+        if config.tokens_above == "clock" or config.tokens_above > MAX_TERM // 2:
+            raise ConfigError(
+                f"tokens-above: a node that grants `locks` needs terms below {MAX_TERM + 1}, because their tokens "
+                f"contain the term; use a number of at most {MAX_TERM // 2}"
+            )
         if _parse_address(config.locks, "locks") in (listen, *addresses.values()):
             raise ConfigError(
                 f"locks: {config.locks} is already used for connections between members; choose another address"

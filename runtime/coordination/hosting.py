@@ -28,7 +28,7 @@ from weakref import WeakKeyDictionary
 
 import msgspec
 
-from oneleader.runtime.coordination.hosted_table import Table
+from oneleader.runtime.coordination.hosted_table import MAX_TERM, Table
 from oneleader.runtime.coordination.hosted_wire import MAX_LINE_BYTES, Answer, Request
 from oneleader.runtime.node import Node
 from oneleader.runtime.transport.addresses import Address
@@ -110,6 +110,14 @@ class Host:
             count = previous.count if previous is not None and previous.term == token else 0
             self._table = Table(token, self._loop.time() + self._history.longest, count=count)
             self._history.table = self._table
+            if token > MAX_TERM:
+                log.error(
+                    "%s cannot grant locks, because its term %d exceeds %d. Use a cluster without a high "
+                    "`tokens-above`",
+                    self._node.settings.me,
+                    token,
+                    MAX_TERM,
+                )
             log.info(
                 "%s will start granting locks in %g s, when any earlier leases have expired",
                 self._node.settings.me,

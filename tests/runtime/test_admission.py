@@ -183,6 +183,7 @@ def test_rejoining_does_not_move_the_term_to_the_clock(tmp_path):
         ({"bootstrap": 3}, 'expected "quorum" or "all"'),
         ({"bootstrap": "every"}, 'expected "quorum" or "all"'),
         ({"tokens-above": "now"}, 'or "clock"'),
+        ({**CLOCK, "locks": "127.0.0.1:9"}, "a node that grants `locks`"),
         ({"bootstrap": "all", "coordination": "etcd://127.0.0.1:2379/a"}, "^bootstrap: "),
     ],
 )
