@@ -35,6 +35,7 @@ MIN_MEMBERS = 2
 """The fewest members that a removal may leave, because it needs a quorum without the leaving member."""
 STATUS_REPORT_SECONDS = 3.0
 """Seconds after which the requester receives a report of what the change is waiting for."""
+WRITE_POLL_SECONDS = 0.005
 FAREWELL_SECONDS = 1.0
 """Seconds for which a removed member still receives messages."""
 
@@ -223,6 +224,7 @@ class MembershipManager:
             elif owner != member:
                 raise MembershipChangeError(f"{where} is the address of {owner}: remove or replace that member first")
             self._set_address(member, str(where))
+            await self._wait_until_written()
         elif member not in self._settings.addresses:
             raise MembershipChangeError(f"the address of {member} is unknown: pass it as HOST:PORT")
         notify(_describe_plan(f"adding {member}", {*self.members(), member}))
@@ -262,7 +264,13 @@ class MembershipManager:
         if self._is_reachable(member):  # it learns of its removal last, and never once its address is forgotten
             await asyncio.sleep(FAREWELL_SECONDS)
         self._set_address(member, None)
-        self._check_not_failed()  # that write may have failed
+        await self._wait_until_written()
+
+    async def _wait_until_written(self) -> None:
+        """Wait until the addresses are on disk. Raise `MembershipChangeError` if that write has failed."""
+        while self._replica.is_writing and self._replica.failure is None:
+            await asyncio.sleep(WRITE_POLL_SECONDS)
+        self._check_not_failed()
 
     def _is_reachable(self, member: Name) -> bool:
         return member in self._settings.peers and self._transport.trouble(member) is None

@@ -318,8 +318,14 @@ class Node:
     def disk_hangs(self, hangs: bool) -> None:
         """Record that the state file's disk has stopped responding, or has recovered.
 
-        While the disk hangs, the node does not participate, because its writes would only pile up.
+        While the disk hangs, the node does not participate, because its writes would only pile up. A follower
+        goes on unless its spec is an election that tolerates lost messages and late timers.
         """
+        process = self.replica.process
+        if not self.replica.away and self.replica.token is None and (process.timed or process.confirmation is None):
+            if hangs:
+                log.error("%s: the disk of %s is not responding", self.settings.me, self.settings.config.state)
+            return
         if hangs and not self.replica.away:
             log.error(
                 "%s has stopped participating: the disk of %s is not responding",
@@ -545,6 +551,7 @@ async def open_node(
         if wiring.mode is not None and not has_services:  # `run_node` logs this after the address
             wiring.mode.log_startup()
         wiring.ages.begin()
+        await disk.flush()  # The time in which peers may recognize a lost or old state must not be spent on this write.
         await transport.start()
         disk_watcher = loop.create_task(_watch_disk(node))
         try:

@@ -312,6 +312,11 @@ class Replica:
         restarted_state = self.process.restarted(self.everyone, state)
         self._take_step("start", "", self._now(), lambda: self.process.start(self.me, self.everyone, restarted_state))
 
+    @property
+    def is_writing(self) -> bool:
+        """Whether some of the node's state is not on disk yet."""
+        return self._world.writes.is_writing
+
     def rest(self, seconds: float) -> None:
         """Keep the currently armed timers from expiring for `seconds`.
 

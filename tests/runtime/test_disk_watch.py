@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -15,6 +16,7 @@ from oneleader.runtime.disk_watch import watch_disk
 from oneleader.runtime.node import Node
 from oneleader.runtime.process import Name
 from oneleader.runtime.storage import Identity, Storage, StorageError
+from tests.runtime.lease.cluster_support import open_cluster
 from tests.runtime.node_support import SECONDS, cluster_of_three
 from tests.support.waiting import eventually_async
 
@@ -128,5 +130,17 @@ def test_leader_with_hung_disk_steps_down(tmp_path: Path, ports: list[int]) -> N
             node.disk_hangs(False)
             while node.replica.state.term < max(one.replica.state.term for one in cluster.nodes.values()):
                 await asyncio.sleep(0.005)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("is_timed", [False, True])
+def test_follower_with_a_hung_disk_drops_messages_only_if_its_spec_allows_that(tmp_path: Path, is_timed: bool) -> None:
+    async def main() -> None:
+        async with open_cluster(tmp_path) as cluster:
+            node = (await cluster.start("node1")).node
+            node.replica.process = replace(node.replica.process, timed=is_timed)
+            node.disk_hangs(True)
+            assert node.replica.away is not is_timed
 
     asyncio.run(main())
