@@ -79,15 +79,16 @@ class NodeFailedError(Exception):
 class Node:
     """A running node. Create it with `open_node`, and use it only from the event loop that opened it."""
 
+    disk: NodeDisk
+    """The open state file, which `open_node` sets."""
+
     def __init__(
         self,
         settings: Settings,
         replica: Replica,
         transport: TcpTransport | CoordinationTransport,
         failed: asyncio.Future[None],
-        disk: NodeDisk,
     ) -> None:
-        self.disk = disk
         self.settings = settings
         self.replica = replica
         self.transport = transport
@@ -119,7 +120,7 @@ class Node:
         self.on_renewal: Callable[[int, float], None] = lambda _, __: None
         """Receives the token and the end of confirmed leadership, whenever that may have moved."""
         self._failed = failed
-        self.announcer = LeaderAnnouncer(settings, replica, transport, self._loop, disk.monitor.describe_slowness)
+        self.announcer = LeaderAnnouncer(settings, replica, transport, self._loop, self._describe_slow_writes)
         self.electorate: MembershipManager | None = None
         """Manages membership changes. None if membership is fixed."""
 
@@ -242,6 +243,9 @@ class Node:
         peers = sorted(self.settings.peers)
         ring_order = [peer for peer in peers if peer > me] + [peer for peer in peers if peer < me]
         return sorted(ring_order, key=self.transport.connected, reverse=True)
+
+    def _describe_slow_writes(self) -> str | None:
+        return self.disk.monitor.describe_slowness()
 
     def _longest_timeout(self) -> float:
         """Return the longest duration of the timers that may time an election."""
@@ -541,7 +545,8 @@ async def open_node(
         everyone = settings.everyone
         wiring = Wiring(settings, process, everyone, store, service, record, fail)
         replica, transport = wiring.replica, wiring.transport
-        wiring.node = node = Node(settings, replica, transport, failed, disk)
+        wiring.node = node = Node(settings, replica, transport, failed)
+        node.disk = disk
         disk.writes.on_failure = replica.stop
         node.mode, node.rejoiner = wiring.mode, wiring.rejoiner
         if isinstance(transport, TcpTransport) and lets_members_change(process):
