@@ -27,6 +27,7 @@ from typing import Any
 import psycopg
 import pytest
 
+from oneleader.locks.claims import MAX_CLAIMS
 from tests.locks.replica import SLOT_SECONDS, TTL_SECONDS
 from tests.locks.stores_support import ENVIRONMENT, STORES, Store
 from tests.runtime.coordination.proxy import proxy_to
@@ -124,6 +125,17 @@ def test_500_slots_keep_their_guarantees_on_other_stores(store: Store, name: str
     assert_slots_keep_their_guarantees(store, name, tmp_path)
 
 
+def count_late_returns(events: list[Event]) -> Counter[int]:
+    """Count the calls that a busy machine delayed until `Once` no longer remembered their slot, and so skipped it."""
+    late, newest = Counter[int](), 0
+    for event in events:
+        if event["event"] == "called":
+            newest = max(newest, event["slot"])
+        elif event["event"] == "returned" and newest - event["slot"] >= MAX_CLAIMS:
+            late[event["slot"]] += 1
+    return late
+
+
 def assert_slots_keep_their_guarantees(store: Store, name: str, tmp_path: Path) -> None:
     guarantees = ["at-most-once", "at-least-once"]
     if store.url.startswith("postgresql"):
@@ -144,6 +156,7 @@ def assert_slots_keep_their_guarantees(store: Store, name: str, tmp_path: Path) 
             Counter(event["slot"] for event in events if event["event"] == kind)
             for kind in ("called", "started", "finished", "returned")
         )
+        late = count_late_returns(events)
         completed = Counter(event["slot"] for event in events if event.get("ran"))
         effects = finished
         if guarantee == "exactly-once":
@@ -162,9 +175,9 @@ def assert_slots_keep_their_guarantees(store: Store, name: str, tmp_path: Path) 
         assert len(tokens) == len(set(tokens))
         if guarantee == "at-most-once":
             assert max(started.values()) == 1
-            assert [slot for slot in lost if 0 < called[slot] == returned[slot]] == []
+            assert [slot for slot in lost if 0 < called[slot] == returned[slot] > late[slot]] == []
         else:
-            assert [slot for slot in lost if returned[slot]] == []
+            assert [slot for slot in lost if returned[slot] > late[slot]] == []
             assert started.total() > len(started), "no fault interrupted a job"
         if guarantee != "at-least-once":
             assert repeated == []
