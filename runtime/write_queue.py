@@ -1,6 +1,6 @@
 """Write a node's state in the background, and hold back everything that depends on it until it is on disk.
 
-The node goes on from a new state at once, but nothing that follows from that state may leave the process before it has
+The node uses a new state at once, but nothing that follows from that state may leave the process before it has
 been written. Writes reach the disk in order. A crash therefore looks to everyone else as if it had happened just before
 the first unwritten change, and as if the messages that the node received after that had been lost.
 """

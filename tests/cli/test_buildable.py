@@ -28,7 +28,7 @@ SPOILED = """protocol spoiled
 process node:
     ready: bool = true
 input spoil(): ready := false
-input mend(): ready := true
+input repair(): ready := true
 leader if ready and node == {self} with token 1
 invariant lemma: ready
 recovers comes_back: forall n in node: n.ready
@@ -113,7 +113,7 @@ def test_recovery_that_is_proved_without_inputs_needs_no_search(monkeypatch):
 def test_false_invariant_does_not_hide_a_needed_input(tmp_path):
     (tmp_path / "my.elect").write_text(SPOILED)
     done = run_cli("generate", "my.elect", "--out", "elector", cwd=tmp_path)
-    assert "`mend`" in done.stderr
+    assert "`repair`" in done.stderr
 
 
 def test_warning_names_all_actions_without_a_check():
