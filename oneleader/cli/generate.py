@@ -64,7 +64,8 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
     safety = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe, on_holds=held.append)
     predecessor = verify_upgrade(request, protocol)
     brief = next(map(shrink_check, protocol.checks), None)
-    requests = warn_about_requests(protocol, request.spec, brief, is_safe=brief in map(shrink_check, held))
+    is_safe = any(shrink_check(check) == brief for check in held)
+    requests = warn_about_requests(protocol, request.spec, brief, is_safe=is_safe)
     return [*startup, *requests, *safety], predecessor
 
 
