@@ -247,7 +247,7 @@ class Admission:
             self._replica.rest(SOLE_MEMBER_WAIT_SECONDS)
 
     def _read_floor(self) -> int:
-        """Return the number that `tokens-above = "clock"` stands for now, or 0 without that setting."""
+        """Return the time in microseconds if `tokens-above` is `"clock"`, and otherwise 0."""
         return self._read_time() // 1000 if self._settings.config.tokens_above == "clock" else 0
 
     # Waiting

@@ -322,8 +322,8 @@ class Node:
     def disk_hangs(self, hangs: bool) -> None:
         """Record that the state file's disk has stopped responding, or has recovered.
 
-        While the disk hangs, the node does not participate, because its writes would only pile up. A follower
-        goes on unless its spec is an election that tolerates lost messages and late timers.
+        While the disk hangs, the node does not participate, because its writes would only pile up. In a timed
+        spec, or one without `confirmed by`, a follower only logs the problem, because it may not drop messages.
         """
         process = self.replica.process
         if not self.replica.away and self.replica.token is None and (process.timed or process.confirmation is None):

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from http import HTTPStatus
+from typing import ClassVar
 
 from oneleader import AsyncElection
 from oneleader.generated.production.node import PROCESS
@@ -10,7 +11,7 @@ from tests.support.waiting import eventually_async
 
 
 class ElectionWithoutRejoining(AsyncElection):
-    processes = {"node": replace(PROCESS, rejoining=None)}  # noqa: RUF012
+    processes: ClassVar = {"node": replace(PROCESS, rejoining=None)}
 
 
 def use_host_names(cluster):

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import threading
 from dataclasses import replace
+from typing import ClassVar
 
 import msgspec
 import pytest
@@ -54,7 +55,9 @@ def forget_vote(me, everyone, state):
 
 
 class EditedElection(AsyncElection):
-    processes = {"node": replace(PROCESS, inputs={**PROCESS.inputs, "give_up": abdicate, "write": forget_vote})}  # noqa: RUF012
+    processes: ClassVar = {
+        "node": replace(PROCESS, inputs={**PROCESS.inputs, "give_up": abdicate, "write": forget_vote})
+    }
 
 
 def test_block_ends_and_successor_acts_while_the_old_leader_is_writing(tmp_path):
