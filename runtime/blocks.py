@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 
@@ -53,6 +54,13 @@ class RunningBlocks:
             self._none_running.clear()
             stack.callback(self._end, block)
             yield
+
+    def find_cleanup_start(self) -> float | None:
+        """Return the loop time from which a block needs the event loop in order to end, or None if none will."""
+        if any(block.token != self._replica.token for block in self._blocks):
+            return self._loop.time()
+        until = self._replica.leads_until()
+        return until if self._blocks and until != math.inf else None
 
     def start_cleanup(self, token: int | None, lost_at: float) -> None:
         """Start the cleanup time, at `lost_at`, of the blocks that run with another token than the node's `token`."""

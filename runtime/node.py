@@ -168,7 +168,7 @@ class Node:
         """Invoke one of the protocol's inputs or actions.
 
         If the step changes a durable variable, this blocks until the change is on disk, because the caller may rely on
-        it. A step that cancels a leadership block is written in the background instead, so that the block can end.
+        it. It returns sooner if a leadership block has to end, and the write then goes on in the background.
 
         Args:
             name: Name of the input or action in the spec.
@@ -181,12 +181,11 @@ class Node:
             ValueError: The protocol does not accept these arguments.
         """
         replica = self.replica
-        token, store_count = replica.token, replica.store_count
+        store_count = replica.store_count
         if not replica.ask(name, *arguments):
             return False
-        has_cancelled_block = replica.token != token and len(self.blocks) > 0
-        if replica.store_count != store_count and not has_cancelled_block:
-            self.disk.writes.block_until_written()
+        if replica.store_count != store_count:
+            self.disk.writes.block_until_written(self.blocks.find_cleanup_start())
         return replica.failure is None
 
     def resign(self) -> bool:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from dataclasses import dataclass, field
 from typing import Final, Protocol
 
@@ -134,11 +134,12 @@ class WriteQueue:
             else:
                 self._batches.popleft()
 
-    def block_until_written(self) -> None:
-        """Block the event loop until all queued writes have ended."""
+    def block_until_written(self, deadline: float | None) -> None:
+        """Block the event loop until all queued writes have ended, or until the loop time `deadline`."""
         self.advance()
         while self._batches and (write := self._batches[0].write) is not None:
-            write.exception()
+            if not wait([write], None if deadline is None else max(0.0, deadline - self._loop.time())).done:
+                return
             self.advance()
 
     def close(self) -> None:

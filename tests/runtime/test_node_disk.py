@@ -107,9 +107,8 @@ def test_no_vote_or_greeting_leaves_a_node_before_its_write(tmp_path):
 def test_ask_returns_once_its_change_is_on_disk(tmp_path):
     async def main():
         async with open_cluster(tmp_path, 1, election_class=EditedElection) as cluster:
-            await cluster.start_all()
+            node = (await cluster.start("node1", works=False)).node
             await cluster.wait_for_leader()
-            node = cluster.nodes["node1"]
             assert node.ask("write")
             assert node.disk.storage.load()["voted_for"] == msgspec.msgpack.encode(None)
 
@@ -124,6 +123,20 @@ def test_ask_that_cancels_a_block_does_not_wait_for_the_disk(tmp_path):
             await eventually_async(lambda: node.token() and cluster.events[-1:] == [("enter", node.token())])
             with hold_writes(node):
                 assert node.ask("give_up")
+                await eventually_async(lambda: cluster.events[-1][0] == "exit")
+
+    asyncio.run(main())
+
+
+def test_ask_stops_waiting_for_the_disk_when_the_lease_ends(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, 1, election_class=EditedElection) as cluster:
+            await cluster.start_all()
+            node = cluster.nodes["node1"]
+            await eventually_async(lambda: node.token() and cluster.events[-1:] == [("enter", node.token())])
+            with hold_writes(node):
+                assert node.ask("write")
+                assert node.token() is None
                 await eventually_async(lambda: cluster.events[-1][0] == "exit")
 
     asyncio.run(main())
