@@ -130,12 +130,12 @@ def check_leases(kinds: Mapping[str, Process[Any, Any]], timers: Timers) -> None
             _require_shorter(
                 timers[process.kind][name], lease, "a client can accept a reply after its lease has expired"
             )
-        renewal = _find_fastest_renewal(process, timers[process.kind], process.until, *process.counts_from)
+        renewal = find_fastest_renewal(process, timers[process.kind], process.until, *process.counts_from)
         if renewal is not None and process.counts_from:
             _require_shorter(renewal, until, "a client gives up the lock before it tries to renew it")
 
 
-def _find_fastest_renewal(process: Process[Any, Any], timers: Mapping[str, Timer], *measuring: str) -> Timer | None:
+def find_fastest_renewal(process: Process[Any, Any], timers: Mapping[str, Timer], *measuring: str) -> Timer | None:
     """Return the shortest timer that renews the lease, which the timers in `measuring` do not."""
     renewing = (timer for name, timer in timers.items() if name not in (*measuring, *process.other_timers))
     return min(renewing, key=lambda timer: timer.longest, default=None)
@@ -165,7 +165,7 @@ def find_timer_warnings(process: Process[Any, Any], timers: Mapping[str, Timer])
     if process.confirmation is None:
         return
     election = timers[process.confirmation.within]
-    if (timer := _find_fastest_renewal(process, timers, election.name)) is not None:
+    if (timer := find_fastest_renewal(process, timers, election.name)) is not None:
         _require_shorter(timer, election, "every leader is replaced before its heartbeat arrives")
         if timer.longest >= election.shortest / 2:
             yield (

@@ -43,13 +43,7 @@ from oneleader.runtime.shutdown import leave_cluster
 from oneleader.runtime.stall_warning import StallWarning
 from oneleader.runtime.state_display import display_state
 from oneleader.runtime.status import Status as Status
-from oneleader.runtime.step_down import (
-    TRANSFER_RETRY_SECONDS,
-    CannotStepDownError,
-    can_choose_successor,
-    hand_over,
-    resign,
-)
+from oneleader.runtime.step_down import CannotStepDownError, can_choose_successor, hand_over_soon, resign
 from oneleader.runtime.storage import StorageError
 from oneleader.runtime.term import OVERDUE_SECONDS
 from oneleader.runtime.term import Term as Term
@@ -224,11 +218,9 @@ class Node:
         peers = {str(name): name for name in self.settings.peers if name.kind == process.kind}
         if to is not None and to not in peers:
             raise ValueError(f"cannot transfer leadership to {to}: the peers are {', '.join(peers) or 'none'}")
-        deadline = self._loop.time() + self._longest_timeout()
-        while (successor := hand_over(self.replica, self.likely() if to is None else [peers[to]])) is None:
-            if self.replica.token is None or self._loop.time() > deadline:
-                return False
-            await asyncio.sleep(TRANSFER_RETRY_SECONDS)
+        list_successors = self.likely if to is None else lambda: [peers[to]]
+        if (successor := await hand_over_soon(self.replica, list_successors, self._longest_timeout())) is None:
+            return False
         log.info("%s asked %s to take over leadership", self.settings.me, successor)
         self._delay_campaign()
         return True

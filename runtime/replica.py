@@ -23,6 +23,7 @@ from oneleader.runtime.actions import ActionRunner, is_enabled
 from oneleader.runtime.clock import CLOCK_TOLERANCE_SECONDS
 from oneleader.runtime.confirmation import NEVER, AcknowledgementLog
 from oneleader.runtime.counters import Counts
+from oneleader.runtime.durations import find_fastest_renewal
 from oneleader.runtime.environment import Took as Took
 from oneleader.runtime.environment import World as World
 from oneleader.runtime.fast_failover import STAGGER_FRACTION, FastFailover
@@ -325,6 +326,13 @@ class Replica:
         """
         if not self.process.timed:
             self._timers.put_off(self._now() + seconds)
+
+    def hasten_heartbeat(self) -> None:
+        """Let the timer that renews the leader's lease expire now. This is sound for the same reason as `rest`."""
+        if (election := self._find_election_timer()) is None:
+            return
+        if (timer := find_fastest_renewal(self.process, self.process.timers, election)) is not None:
+            self._timers.hasten(timer.name, self._now())
 
     def close(self) -> None:
         """Stop permanently, so that no further step is taken. The store and the lease layer stay open."""

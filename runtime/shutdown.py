@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import TYPE_CHECKING
 
-from oneleader.runtime.step_down import TRANSFER_RETRY_SECONDS, can_choose_successor, hand_over
+from oneleader.runtime.process import Name
+from oneleader.runtime.step_down import can_choose_successor, hand_over, hand_over_soon
 
 if TYPE_CHECKING:
     from oneleader.runtime.node import Node
@@ -32,17 +32,11 @@ async def leave_cluster(node: Node, transfer_seconds: float) -> None:
 
 
 async def _transfer_leadership(node: Node, seconds: float) -> None:
-    """Ask a connected peer to take over, as soon as the spec allows it.
+    """Ask a connected peer to take over as soon as the spec allows it, or else any other peer."""
+    replica = node.replica
 
-    A spec may allow only peers that have answered recently, and a leader may just have reset its list of those.
-    """
-    replica, loop = node.replica, asyncio.get_running_loop()
-    deadline = loop.time() + seconds
-    while replica.token is not None and can_choose_successor(replica.process) and loop.time() < deadline:
-        peers = [peer for peer in node.likely() if peer.kind == replica.process.kind and node.transport.connected(peer)]
-        if not peers:
-            break
-        if hand_over(replica, peers) is not None:
-            return
-        await asyncio.sleep(TRANSFER_RETRY_SECONDS)
-    hand_over(replica, node.likely())
+    def list_connected() -> list[Name]:
+        return [peer for peer in node.likely() if peer.kind == replica.process.kind and node.transport.connected(peer)]
+
+    if can_choose_successor(replica.process) and await hand_over_soon(replica, list_connected, seconds) is None:
+        hand_over(replica, node.likely())

@@ -7,14 +7,15 @@ whose faults include `restart` or `crash`.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import asyncio
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.replica import Replica
 
 TRANSFER, GIVE_UP = "transfer", "give_up"
-TRANSFER_RETRY_SECONDS = 0.005
+TRANSFER_RETRY_SECONDS = 0.002
 """Seconds between attempts at a leadership transfer that the spec does not allow yet."""
 
 
@@ -57,6 +58,25 @@ def hand_over(replica: Replica, likely: Iterable[Name]) -> Name | None:
         return None
     peers = (peer for peer in likely if peer.kind == process.kind)
     return next((peer for peer in peers if replica.ask(TRANSFER, peer.number)), None)
+
+
+async def hand_over_soon(replica: Replica, list_successors: Callable[[], list[Name]], seconds: float) -> Name | None:
+    """Retry `hand_over` for up to `seconds`, or until there is no possible successor.
+
+    A spec may allow only peers that have answered recently, and a leader may just have reset its list of those. The
+    leader therefore sends its next heartbeat at once if the first attempt fails.
+    """
+    loop = asyncio.get_running_loop()
+    deadline = loop.time() + seconds
+    is_first_attempt = True
+    while (successor := hand_over(replica, peers := list_successors())) is None:
+        if not peers or not _is_leader(replica) or loop.time() > deadline:
+            return None
+        if is_first_attempt:
+            replica.hasten_heartbeat()
+            is_first_attempt = False
+        await asyncio.sleep(TRANSFER_RETRY_SECONDS)
+    return successor
 
 
 def can_choose_successor(process: Process[Any, Any]) -> bool:

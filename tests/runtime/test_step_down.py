@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterator
 
 import pytest
@@ -14,7 +15,7 @@ from oneleader.runtime.process import Name
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.simulation.cluster import Cluster, cluster_of
 from oneleader.runtime.simulation.record import Recorder
-from oneleader.runtime.step_down import CannotStepDownError, hand_over, resign
+from oneleader.runtime.step_down import CannotStepDownError, hand_over, hand_over_soon, resign
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -94,6 +95,26 @@ def test_hand_over_transfers_leadership() -> None:
     assert resign(replica, scene.others(former))
     assert scene.cluster.loop.time() - began < PROCESS.timers["election"].shortest
     assert scene.led()[0] != former
+    assert scene.is_accepted()
+
+
+def test_leader_asks_its_peers_at_once_if_it_cannot_transfer_yet():
+    scene = Scene(RAFT + HAND_OVER)
+    former, replica = scene.led()
+    loop = scene.cluster.loop
+    assert scene.cluster.run(10.0, lambda: replica.state.answered <= {former.number})
+    began, heartbeat_count = loop.time(), replica.counts.timeouts["heartbeat"]
+
+    async def main():
+        peers = list(scene.others(former))
+        transfer = asyncio.create_task(hand_over_soon(replica, lambda: peers, 60.0))
+        await asyncio.sleep(0)
+        scene.cluster.run(1.0, lambda: replica.counts.timeouts["heartbeat"] > heartbeat_count)
+        assert loop.time() == began
+        scene.cluster.run(1.0, lambda: len(replica.state.answered - {former.number}) > 0)
+        return await transfer
+
+    assert asyncio.run(main()) == scene.led()[0]
     assert scene.is_accepted()
 
 
