@@ -32,6 +32,7 @@ from tests.chaos.faults import Disks, Network
 from tests.chaos.judgement import Figures, judged
 from tests.chaos.leftovers import remove_leftovers, run_name
 from tests.chaos.losing import Losing
+from tests.chaos.member_lists import Misconfigured
 from tests.chaos.namespaces import NamespaceError, Namespaces
 from tests.chaos.proxy import Proxies
 from tests.chaos.world import APPLICATION, World
@@ -54,14 +55,19 @@ class Request:
     members: bool = False
     """Whether they change, and their spec, with three at first; `nodes` says on how many hosts."""
     loses_disks: bool = False
+    """Whether nodes lose their disks, and are started with other member lists."""
+
+    @property
+    def hosts(self) -> int:
+        return self.nodes + 1 if self.loses_disks else self.nodes
 
 
 @contextlib.asynccontextmanager
 async def network_of(request: Request, random: Random) -> AsyncIterator[Network]:
     """Raises NamespaceError, if these and no others are wanted."""
-    network: Network = Namespaces(request.nodes, random, run_name())
+    network: Network = Namespaces(request.hosts, random, run_name())
     if request.network == "proxy":
-        network = Proxies(request.nodes, random)
+        network = Proxies(request.hosts, random)
     try:
         try:
             await network.open()
@@ -69,7 +75,7 @@ async def network_of(request: Request, random: Random) -> AsyncIterator[Network]
             if request.network != "auto":
                 raise
             print(f"no namespaces: {problem}", flush=True)
-            network = Proxies(request.nodes, random)
+            network = Proxies(request.hosts, random)
             await network.open()
         yield network
     finally:
@@ -115,7 +121,7 @@ async def suffer(request: Request) -> World:
     with disks_of(request, random) as disks:
         async with network_of(request, random) as network:
             print(f"network: {'; '.join(network.told)}\ndisks: {'; '.join(disks.told)}", flush=True)
-            kind = Changing if request.members else Losing if request.loses_disks else World
+            kind = Changing if request.members else Misconfigured if request.loses_disks else World
             world = kind(request.folder, request.nodes, random, network, disks, request.application)
             try:
                 await world.open()
@@ -136,6 +142,10 @@ def report(request: Request, world: World, found: Figures) -> str:
         changes = [f"members: {len(world.ever)} nodes, in {found.electorates} different sets; {done}"]
     if isinstance(world, Losing) and (seconds := world.list_rejoin_seconds()):
         changes = [f"rejoined: {len(seconds)} times, median {median(seconds):.3f} s, longest {seconds[-1]:.3f} s"]
+    if seconds := world.settling_seconds:
+        changes += [
+            f"elected again: {len(seconds)} times, median {median(seconds):.3f} s, longest {max(seconds):.3f} s"
+        ]
     return "\n".join(
         (
             f"seed {request.seed}, {request.nodes} nodes, {world.seconds:.0f} s",
@@ -158,7 +168,7 @@ def main() -> int:
         "--members", action="store_true", help="change members and spec; best with --nodes 5, the hosts"
     )
     parser.add_argument(
-        "--lose-disks", action="store_true", help="lose disks and restore backups, so that nodes rejoin"
+        "--lose-disks", action="store_true", help="lose disks, restore backups, and start nodes with other member lists"
     )
     parser.add_argument("--seed", type=int, default=int(time.time()))
     parser.add_argument("--network", choices=NETWORKS, default="auto")

@@ -57,6 +57,7 @@ class Changing(World):
     changes: Counter[str] = field(default_factory=Counter)
     _ending: bool = False
     _command: subprocess.Popen[bytes] | None = None
+    settles_often = False
 
     @property
     def specs(self) -> Sequence[str]:
@@ -114,6 +115,9 @@ class Changing(World):
 
     async def start(self, node: int) -> bool:
         return node in self.names and await super().start(node)
+
+    async def delay_start(self) -> bool:
+        return False  # The operator's steps start the nodes that they need, and wait for them.
 
     def more_faults(self) -> list[Fault]:
         return [Fault("node restarted with the other spec", 2, self._upgrade)]

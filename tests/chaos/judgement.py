@@ -55,8 +55,7 @@ def judged(world: World) -> Figures:
     _judge_writes(world, found, owners)
     _judge_leaders(world, found, owners)
     _judge_blocks(world, found)
-    if world.validates_traces:
-        _judge_traces(world, found)
+    _judge_traces(world, found)
     return found
 
 

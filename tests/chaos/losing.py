@@ -22,7 +22,7 @@ MIN_BACKUP_AGE_SECONDS = 10.0
 class Losing(World):
     """No more nodes lack their state at once than the others can take back."""
 
-    validates_traces = False
+    bootstrap = "all"
     backups: dict[int, tuple[float, bytes, bytes]] = field(default_factory=dict)
     recovering: dict[int, int] = field(default_factory=dict)
     """The nodes that have not rejoined yet, each with the length of its log when it lost its state."""
@@ -40,6 +40,7 @@ class Losing(World):
 
     async def open(self) -> None:
         await super().open()
+        await asyncio.sleep(max(self.late.values()) - time.monotonic())
         await self.settle()  # Until its nodes have met, a cluster is indistinguishable from a new one.
 
     async def meanwhile(self) -> None:
@@ -55,10 +56,16 @@ class Losing(World):
         while self.recovering and time.monotonic() < deadline:
             await asyncio.sleep(0.05)
             await self.meanwhile()
+            await self.look()
+            for node in range(self.count):
+                await self.start(node)
         self.problems += [f"{self.name(node)} has not rejoined" for node in self.recovering]
 
+    def may_lose_state(self, node: int) -> bool:
+        return len({node, *self.recovering}) <= (self.count - 1) // 2 and not self.disks.failing(node)
+
     async def _stop_for_loss(self, node: int) -> bool:
-        if len({node, *self.recovering}) > (self.count - 1) // 2 or self.disks.failing(node):
+        if not self.may_lose_state(node):
             return False
         await self.kill(node)
         self.recovering[node] = self.log(node).stat().st_size

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
+import os
 import signal
 import subprocess
 import sys
@@ -18,12 +19,16 @@ from typing import IO
 
 from tests.chaos.application import STORE_FAILED, made, written
 from tests.chaos.faults import Disks, Fault, Network
+from tests.chaos.syncs import Syncs
 from tests.paths import ROOT
 
 SPEC = ROOT / "spec" / "protocols" / "production.elect"
 APPLICATION = ("tests.chaos.application",)
 FAULTS_A_SECOND = 4.0
 SETTLING_SECONDS = 30.0
+SECONDS_BETWEEN_SETTLINGS = 60.0
+"""How often everything is repaired for long enough to see that the cluster elects again."""
+MAX_LATE_SECONDS = 5.0
 TOLD_LINES = 20
 TIMERS = (("150 ms .. 300 ms", "50 ms"), ("80 ms .. 160 ms", "20 ms"), ("400 ms .. 600 ms", "50 ms"))
 """The election timeouts and heartbeat intervals that a node may have. It starts with the first."""
@@ -50,8 +55,16 @@ class World:
     seconds: float = 0.0
     problems: list[str] = field(default_factory=list)
     timers: dict[int, tuple[str, str]] = field(default_factory=dict)
-    validates_traces = True
-    """False if nodes rejoin, which changes their durable state in a way that the spec does not describe."""
+    late: dict[int, float] = field(default_factory=dict)
+    """The nodes that start late, each with the time before which not even a repair starts it."""
+    settling_seconds: list[float] = field(default_factory=list)
+    """The time from each complete repair until a leader wrote, including the start of the nodes that were down."""
+    syncs: Syncs = field(init=False)
+    bootstrap = "quorum"
+    settles_often = True
+
+    def __post_init__(self) -> None:
+        self.syncs = Syncs(self.folder, self.count, self.random)
 
     @property
     def writes(self) -> Path:
@@ -71,18 +84,23 @@ class World:
     def log(self, node: int) -> Path:
         return self.folder / f"{self.name(node)}.log"
 
+    def state(self, node: int) -> Path:
+        return self.disks.state(node)
+
     def module(self, node: int) -> Sequence[str]:
         return self.application
 
     async def open(self) -> None:
-        """Start all nodes. The network and the disks must be open already."""
+        """Start the nodes, of which one is late. The network and the disks must be open already."""
         made(self.writes)
+        self.faults["node started late"] += await self.delay_start()
         for node in range(self.count):
             await self.start(node)
 
     async def start(self, node: int) -> bool:
-        if node in self.running:
+        if node in self.running or time.monotonic() < self.late.get(node, 0.0):
             return False
+        self.late.pop(node, None)
         await self.network.started(node)
         self.disks.prepare(node)
         command = [*self.network.command(node), sys.executable, "-m", *self.module(node)]
@@ -96,6 +114,7 @@ class World:
             self.running[node] = subprocess.Popen(
                 command,
                 cwd=ROOT,
+                env=os.environ | self.syncs.prepare(node),
                 stdin=subprocess.DEVNULL,
                 stdout=out,
                 stderr=error,
@@ -106,16 +125,23 @@ class World:
         return True
 
     def configuration(self, node: int) -> Path:
-        return self.configure(node, {self.name(n): where for n, where in enumerate(self.network.addresses(node))})
+        return self.configure(node, self.list_members(node, self.count), bootstrap=self.bootstrap)
 
-    def configure(self, node: int, members: Mapping[str, str], founders: Sequence[str] = ()) -> Path:
+    def list_members(self, node: int, size: int) -> dict[str, str]:
+        """Return the names of the first `size` nodes, with the addresses at which `node` reaches them."""
+        return {self.name(other): address for other, address in enumerate(self.network.addresses(node)[:size])}
+
+    def configure(
+        self, node: int, members: Mapping[str, str], founders: Sequence[str] = (), bootstrap: str = "quorum"
+    ) -> Path:
         path = self.folder / f"{self.name(node)}.toml"
         trace = "" if self.disks.pipes else f'trace = "{self.trace(node)}"\n'
         founded = f"founders = {json.dumps(founders)}\n" if founders else ""
         listed = "".join(f'{name} = "{where}"\n' for name, where in members.items())
         election, heartbeat = self.timers.get(node, TIMERS[0])
         path.write_text(
-            f'cluster = "chaos"\nnode = "{self.name(node)}"\nstate = "{self.disks.state(node)}"\ninsecure = true\n'
+            f'cluster = "chaos"\nnode = "{self.name(node)}"\nstate = "{self.state(node)}"\ninsecure = true\n'
+            f'bootstrap = "{bootstrap}"\n'
             f'{trace}{founded}[members]\n{listed}[timers]\nelection = "{election}"\nheartbeat = "{heartbeat}"\n',
             encoding="utf-8",
         )
@@ -133,6 +159,15 @@ class World:
     def _report(self, node: int, event: str) -> None:
         with self.log(node).open("a", encoding="utf-8") as log:
             log.write(f"\n{event} {time.monotonic():.6f}\n")
+
+    async def delay_start(self) -> bool:
+        """Keep a node down for several seconds, unless another one is late already."""
+        if any(time.monotonic() < until for until in self.late.values()):
+            return False
+        node = self.random.randrange(self.count)
+        await self.kill(node)
+        self.late[node] = time.monotonic() + self.random.uniform(0.0, MAX_LATE_SECONDS)
+        return True
 
     async def change_timers(self) -> bool:
         node = self.random.randrange(self.count)
@@ -161,7 +196,7 @@ class World:
             status = process.poll()
             if status is None:
                 continue
-            if status == STORE_FAILED and self.disks.failing(node):
+            if status == STORE_FAILED and (self.disks.failing(node) or node in self.syncs.failed):
                 self.stores_failed += 1
             else:
                 said = self.log(node).read_text(encoding="utf-8", errors="replace").splitlines()[-TOLD_LINES:]
@@ -188,6 +223,7 @@ class World:
         self.repairs += 1
         await self.network.repair()
         self.disks.repair()
+        self.syncs.repair()
         for node in range(self.count):
             if self.disks.lost(node):
                 await self.kill(node)
@@ -196,13 +232,15 @@ class World:
 
     async def suffer(self, seconds: float, stop: asyncio.Event) -> None:
         """Inject faults for `seconds` or until `stop` is set, and then let the nodes settle."""
-        began = time.monotonic()
+        began = settled_at = time.monotonic()
         faults = [
             Fault("node killed", 3, lambda: self.kill(self.random.randrange(self.count))),
             Fault("node paused", 2, self.pause),
             Fault("timers changed", 1, self.change_timers),
+            Fault("node started late", 1, self.delay_start),
             *self.network.faults(),
             *self.disks.faults(),
+            *self.syncs.list_faults(),
             *self.more_faults(),
         ]
         weights = [fault.weight for fault in faults]
@@ -211,6 +249,9 @@ class World:
             await asyncio.sleep(self.random.expovariate(FAULTS_A_SECOND))
             await self.look()
             await self.meanwhile()
+            if self.settles_often and time.monotonic() > settled_at + SECONDS_BETWEEN_SETTLINGS:
+                await self.settle()
+                settled_at = time.monotonic()
             match self.random.choices(
                 ("fault", "repair", "start"), (repair_weight, 0.3 * repair_weight, 0.9 * repair_weight)
             )[0]:
@@ -233,18 +274,20 @@ class World:
         """What is done between two faults."""
 
     async def settle(self) -> None:
+        """Repair everything, and wait until a leader writes."""
         await self.look()
+        self.late.clear()
         await self.repair()
-        before = written(self.writes)
-        limit = time.monotonic() + SETTLING_SECONDS
+        before, repaired_at = written(self.writes), time.monotonic()
         while written(self.writes) <= before:
-            if time.monotonic() > limit:
+            if time.monotonic() > repaired_at + SETTLING_SECONDS:
                 self.problems.append(f"nobody leads {SETTLING_SECONDS:g} s after everything was repaired")
                 return
             await asyncio.sleep(0.05)
             await self.look()
             for node in range(self.count):
                 await self.start(node)
+        self.settling_seconds.append(time.monotonic() - repaired_at)
 
     async def close(self) -> None:
         """Ends all nodes. Network and disks are left open."""
