@@ -64,8 +64,8 @@ spec:
   replicas: 3
   ordinals: {start: 1}
   # All pods must start at once, because none is ready before there is a leader. An update replaces one pod at a time,
-  # but it does not wait for another pod that is down, and it ignores the PodDisruptionBudget. It can then remove the
-  # quorum, so change the template only while all pods are ready:
+  # and ignores the PodDisruptionBudget. Without the feature gate MaxUnavailableStatefulSet, it does not wait for another
+  # pod that is down. It can then remove the quorum, so change the template only while all pods are ready:
   #     kubectl wait --for=jsonpath='{.status.readyReplicas}'=3 statefulset/raft-election
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
