@@ -42,6 +42,13 @@ def test_simulate_lets_production_nodes_rejoin() -> None:
     VALIDATOR.validate(json.loads(done.stdout))
 
 
+def test_simulate_injects_slow_and_failing_syncs():
+    done = run("production", "--runs", "2", "--faults", "slow,sync", "--every", "1 s", "--json")
+    assert done.returncode == 0
+    VALIDATOR.validate(json.loads(done.stdout))
+    assert run("lease", "--faults", "slow").returncode == 2
+
+
 def test_simulate_passes_correct_spec() -> None:
     done = run(RAFT, "--runs", "8", "--within", "5 nodes", "--seconds", "4", "--drift", "0.01")
     assert (done.returncode, done.stderr) == (0, "")

@@ -26,6 +26,8 @@ FAULTS = {
     "kill": (Fault.KILL,),
     "power": (Fault.BEFORE_STORE, Fault.AFTER_STORE),
     "full": (Fault.FILL,),
+    "slow": (Fault.SLOW_SYNCS,),
+    "sync": (Fault.FAIL_SYNCS, Fault.FAIL_SYNCS_LATE),
     "wipe": (Fault.WIPE,),
     "lie": (Fault.FORGET,),
     "pause": (Fault.PAUSE,),
@@ -39,9 +41,9 @@ FAULTS = {
     "upgrade": (Fault.CHANGE_SPEC,),
 }
 """The faults by their names on the command line."""
-NOT_BY_DEFAULT = {"lie"}
-"""Faults that no spec models. They show how a protocol behaves if disks lose acknowledged writes."""
-RESTARTING = {"kill", "power", "full", "lie", "timers"}
+NOT_BY_DEFAULT = {"lie", "slow", "sync"}
+"""No spec survives `lie`. The others are left out so that a seed gives the same run as in earlier releases."""
+RESTARTING = {"kill", "power", "full", "sync", "lie", "timers"}
 
 
 @immutable
@@ -108,6 +110,8 @@ def explain_unsupported_fault(
     is_confirmed = protocol.leader is not None and protocol.leader.confirmed_by is not None
     if word in {"refuse", "timers"} and (protocol.timed or not is_confirmed):
         return "it needs a spec that has `confirmed by` and does not model time"
+    if word == "slow" and protocol.timed:
+        return "it needs a spec that does not model time; use --store for writes within the spec's bounds"
     kinds = {fault.kind for fault in protocol.faults}
     is_operation = bool(list_operations(protocol, (word,)))
     if (word in RESTARTING or is_operation) and not kinds & {FaultKind.RESTART, FaultKind.CRASH}:
@@ -166,9 +170,10 @@ def schedule_of(protocol: Protocol, world: World, seed: int, both: MixedCluster 
     faults = tuple(fault for word in world.faults for fault in FAULTS[word])
     restarts = [fault.up_to for fault in protocol.faults if fault.kind in (FaultKind.RESTART, FaultKind.CRASH)]
     wipes = [fault.up_to for fault in protocol.faults if fault.kind is FaultKind.DISK_LOSS]
+    restarting = DEADLY - {Fault.WIPE} | {*FAULTS["full"], *FAULTS["sync"]}
     budgets = [
         (kinds, sum(limit for limit in limits if limit is not None))
-        for kinds, limits in ((DEADLY - {Fault.WIPE} | {Fault.FILL}, restarts), (frozenset({Fault.WIPE}), wipes))
+        for kinds, limits in ((restarting, restarts), (frozenset({Fault.WIPE}), wipes))
         if limits and None not in limits
     ]
     fault_events = generate_faults(seed, names, world.seconds, world.every, faults, world.lasting, budgets)
