@@ -79,7 +79,6 @@ if not TYPE_CHECKING:  # A visible `__getattr__` would make type checkers accept
         return sorted({*globals(), *_EXPORTS})
 
 
-def format_install_command(extra: str | None = None) -> str:
-    """Return the command that installs an extra, or the plain package, from a clone. The package is on no index."""
-    what = f"'.[{extra}]'" if extra is not None else "."
-    return f"pip install {what} (in a clone of Oneleader)"
+def format_install_command(requirement: str) -> str:
+    """Return the command that installs a missing dependency, which works however Oneleader itself was installed."""
+    return f"pip install '{requirement}'" if "[" in requirement else f"pip install {requirement}"

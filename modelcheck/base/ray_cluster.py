@@ -112,7 +112,7 @@ def connect_to_cluster(address: str, cores: int | None = None) -> Iterator[None]
     from unittest.mock import patch
 
     if find_spec("ray") is None:
-        raise ClusterError(f"Ray is not installed: {format_install_command('cluster')}")
+        raise ClusterError(f"Ray is not installed: {format_install_command('ray[client]')}")
     with ExitStack() as stack:
         options: dict[str, Any] = {}
         stack.enter_context(patch.dict(os.environ, RAY_USAGE_STATS_ENABLED="0"))

@@ -18,9 +18,6 @@ from oneleader.spec.immutable import immutable
 
 T = TypeVar("T")
 
-EXTRAS = {"cvc5": "recheck"}
-"""The optional packages, each with the extra that installs it."""
-
 
 class MissingSolverError(Exception):
     """A solver is not installed."""
@@ -29,7 +26,7 @@ class MissingSolverError(Exception):
         super().__init__(package)  # Keep the argument unchanged, so that the exception can be unpickled.
 
     def __str__(self) -> str:
-        return f"{self.args[0]} is not installed, but is required: {format_install_command(EXTRAS.get(self.args[0]))}"
+        return f"{self.args[0]} is not installed, but is required: {format_install_command(self.args[0])}"
 
 
 def require_solvers() -> None:

@@ -44,7 +44,7 @@ def diagnose_compiler() -> str | None:
 
 
 def _suggest_fix(problem: CompilerNotFoundError | CompilationError) -> str:
-    fix = f"install gcc or clang, or ziglang: {format_install_command('compiler')}"
+    fix = f"install gcc or clang, or ziglang: {format_install_command('ziglang')}"
     if isinstance(problem, CompilationError) and problem.is_disk_full:
         fix = "free some disk space, or set ONELEADER_CACHE to a directory on another disk"
     elif requested := get_requested_compiler():

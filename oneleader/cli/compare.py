@@ -111,5 +111,5 @@ def _validate_outputs(request: CompareOptions) -> None:
     if request.plot.suffix.lower() not in FORMS:
         fail(f"--plot: {request.plot}: the file name must end in {' or '.join(FORMS)}")
     if importlib.util.find_spec("matplotlib") is None:
-        print(f"oneleader: --plot needs matplotlib: {format_install_command('figures')}", file=sys.stderr)
+        print(f"oneleader: --plot needs matplotlib: {format_install_command('matplotlib')}", file=sys.stderr)
         raise Exit(EXIT_UNKNOWN)

@@ -20,7 +20,7 @@ from typing import Any, cast
 
 import click
 
-from oneleader import __version__, format_install_command
+from oneleader import __version__
 from oneleader.cli.options.builder import build_command
 from oneleader.cli.status_line import show_status_when_slow
 from oneleader.cli.terminal import filter_standard_streams
@@ -105,9 +105,9 @@ SECTIONS = {
     "Generate and deploy a node": ("generate", "bundle", "run", "demo", "upgrade", "fence"),
     "Compare cluster sizes and timeouts": ("compare", "tune"),
     "Cite a proof in a design review": ("prove", "report", "recheck"),
-    "Test an election that you already run": ("lease", "try"),
+    "Test an election that you already run": ("lease", "try", "validate-trace"),
     "Advanced": (
-        *("simulate", "validate-trace", "mutate", "bmc", "diff", "refines", "replay", "graph", "export"),
+        *("simulate", "mutate", "bmc", "diff", "refines", "replay", "graph", "export"),
         *("show", "lsp", "completion"),
     ),
 }
@@ -183,7 +183,7 @@ def main() -> None:
         if missing in ("", "oneleader"):
             traceback.print_exc()
             sys.exit(3)
-        click.echo(f"oneleader: {missing} is not installed. To install it, run: {format_install_command()}", err=True)
+        click.echo(f"oneleader: {missing} is not installed. Install Oneleader again, with its dependencies.", err=True)
         sys.exit(3)
     except Exception:
         # Python would exit with status 1, which means a violation. An internal error is not a verdict.

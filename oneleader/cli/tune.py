@@ -113,7 +113,7 @@ def _validate_plot_format(plot: Path | None) -> Literal["svg", "png"] | None:
     if form is None:
         fail(f"--plot: {plot}: the file name must end in {' or '.join(FORMS)}")
     if importlib.util.find_spec("matplotlib") is None:
-        print(f"oneleader: --plot needs matplotlib: {format_install_command('figures')}", file=sys.stderr)
+        print(f"oneleader: --plot needs matplotlib: {format_install_command('matplotlib')}", file=sys.stderr)
         raise Exit(EXIT_UNKNOWN)
     return form
 

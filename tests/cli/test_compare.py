@@ -124,7 +124,7 @@ def test_plot_without_matplotlib_prints_install_hint(tmp_path: Path, monkeypatch
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: None if name == "matplotlib" else found(name))
     done = run_cli("compare", RAFT, "--plot", str(tmp_path / "sizes.svg"))
     assert done.returncode == 3
-    assert "pip install '.[figures]'" in done.stderr
+    assert "pip install matplotlib" in done.stderr
 
 
 @pytest.mark.parametrize(

@@ -222,7 +222,7 @@ def test_generate_without_jinja2_prints_install_hint(command: str, tmp_path: Pat
     done = subprocess.run(line, capture_output=True, text=True, timeout=60, cwd=ROOT, env=environment, check=False)
     assert done.returncode == 3
     assert done.stdout == ""
-    assert done.stderr.startswith("oneleader: jinja2 is not installed. To install it, run: pip install .")
+    assert done.stderr.startswith("oneleader: jinja2 is not installed. Install Oneleader again")
     assert not (tmp_path / "made").exists()
 
 

@@ -54,7 +54,7 @@ def test_missing_ray_prints_install_hint(tmp_path: Path) -> None:
     (tmp_path / "sitecustomize.py").write_text("import sys\nsys.modules['ray'] = None\n", encoding="utf-8")
     done = run(RAFT, "--on", "local", env={"PYTHONPATH": f"{tmp_path}{os.pathsep}{PYTHONPATH}"})
     assert done.returncode == BAD_INPUT
-    assert "--on: Ray is not installed: pip install '.[cluster]'" in done.stderr
+    assert "--on: Ray is not installed: pip install 'ray[client]'" in done.stderr
 
 
 @pytest.mark.external("ray")

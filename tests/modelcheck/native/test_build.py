@@ -200,7 +200,7 @@ def run(cache: Path, *arguments: str, zig: bool = False, **changes: str) -> subp
 def test_missing_compiler_falls_back_to_python_engine(tmp_path: Path) -> None:
     done = run(tmp_path / "cache", "--json", PATH=str(tmp_path))
     assert done.stderr.startswith("oneleader: using the slower Python engine: no C compiler was found. ")
-    assert done.stderr.endswith("pip install '.[compiler]' (in a clone of Oneleader)\n")
+    assert done.stderr.endswith("pip install ziglang\n")
     found = json.loads(done.stdout)["explorations"][0]
     assert found["engine"] == "python"
     if shutil.which("cc") is not None:

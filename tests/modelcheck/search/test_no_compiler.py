@@ -90,7 +90,7 @@ def test_limits_and_compiler_hint_are_announced_before_search():
     def stop(remark):
         raise LookupError(remark)
 
-    with pytest.raises(LookupError, match=r"skips sizes .* liveness .* pip install '\.\[compiler\]'"):
+    with pytest.raises(LookupError, match=r"skips sizes .* liveness .* pip install ziglang"):
         run(on_remark=stop)
 
 

@@ -78,4 +78,4 @@ def test_plot_without_matplotlib_prints_install_hint(
     with pytest.raises(Exit) as ended:
         run(TuneOptions(Path(RAFT), plot=tmp_path / "all.svg"))
     assert ended.value.exit_code == 3
-    assert capsys.readouterr().err.startswith("oneleader: --plot needs matplotlib: pip install '.[figures]'")
+    assert capsys.readouterr().err.startswith("oneleader: --plot needs matplotlib: pip install matplotlib")
