@@ -259,7 +259,8 @@ def shown(results: Results) -> str:
 
 def headline(results: Results) -> str:
     """Return the table that compares one thread of each checker on the largest instance."""
-    rows = [row for row in _format_rows(results) if row[0] == GOAL_ROW and "2 threads" not in row[1]]
+    rows = [row for row in _format_rows(results) if row[0] == GOAL_ROW]
+    rows = [row for row in rows if "2 threads" not in row[1] and "symmetry on" not in row[1]]
     titles = ("engine", "states", "CPU s", "bytes per state", "relative CPU time")
     table = markdown_table(titles, [(row[1], *row[3:5], *row[7:]) for row in rows])
     return f"{results.machine}.\n\n{table}"

@@ -46,7 +46,7 @@ ROWS = {
     "production_members": ("production_members", "5 nodes, term <= 1, version <= 0"),
     "zookeeper_election": ("zookeeper_election", "5 servers, round <= 1, accepted_epoch <= 1"),
 }
-HEADLINE_ROWS = ("raft", "raft-terms", "raft-nodes", "prevote", "production")
+HEADLINE_ROWS = ("raft", "raft-nodes", "prevote", "production")
 HASH_COMPACTION_ROW = "raft"
 
 

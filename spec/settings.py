@@ -43,12 +43,12 @@ def read_network(words: tuple[syntax.Word, ...], names: Names) -> Network:
     """
     for word in words:
         if word.text not in NETWORK_WORDS:
-            raise names.report_undeclared("E0503", "network behaviour", word, NETWORK_WORDS)
+            raise names.report_undeclared("E0503", "network behavior", word, NETWORK_WORDS)
     behaviours = {word.text for word in words}
     if "reliable" in behaviours and len(behaviours) > 1:
         raise names.report(
             "E0503",
-            "`reliable` cannot be combined with other network behaviours",
+            "`reliable` cannot be combined with other network behaviors",
             words[0].span,
             "use `reliable` alone, or remove it",
         )

@@ -48,7 +48,8 @@ def _list_rows(command: click.Command) -> Iterator[Row]:
 def _render_options(rows: list[Row]) -> Iterator[str]:
     for spelling, description, default in rows:
         is_obvious = default in ("", "off", "none", "no limit", "not saved")
-        yield f"- {spelling}: {description}" + ("" if is_obvious else f" Default: {default}.")
+        note = " This option is required." if default == "required" else f" Default: {default}."
+        yield f"- {spelling}: {description}" + ("" if is_obvious else note)
 
 
 def _name_option(spelling: str) -> str:
