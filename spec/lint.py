@@ -90,7 +90,10 @@ def _check_messages(protocol: Protocol) -> Iterator[Diagnostic]:
         p.message for body in protocol.routines for p in walk_nodes(body.body) if isinstance(p, ir.Send | ir.Broadcast)
     }
     handled = {h.event.message for h in protocol.handlers if isinstance(h.event, ir.OnMessage)}
+    confirmation = protocol.leader and protocol.leader.confirmed_by
     for message in protocol.messages:
+        if confirmation and message.name == confirmation.message and message.name in sent:
+            continue  # A node counts this message, even if no handler does.
         if message.name in handled and message.name not in sent:
             yield Diagnostic(
                 "W0601", f"`{message.name}` is never sent, so its handler can never run", message.span, "never sent"
