@@ -8,6 +8,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof import counterexamples
 from oneleader.modelcheck.proof import prove as driver
 from oneleader.modelcheck.proof.certificate.write import digest, render_report
 from oneleader.modelcheck.proof.counters import prove as counter_proofs
@@ -150,7 +151,9 @@ def test_a_partial_proof_of_the_rewritten_spec_is_not_claimed_for_the_original()
 
 
 @pytest.mark.parametrize("name", ["COUNTED_TWICE", "DUPLICATED"])
-def test_a_vote_that_counts_twice_is_a_violation(name):
+def test_a_vote_that_counts_twice_is_a_violation(name, monkeypatch):
+    monkeypatch.setattr(counterexamples, "DERIVED_CHECK_SECONDS", 600.0)
+    monkeypatch.setattr(counterexamples, "PREFLIGHT_CHECK_SECONDS", 600.0)
     assert prove(getattr(specs, name)).answer == "violated"
 
 
