@@ -16,6 +16,7 @@ from threading import Thread, main_thread
 
 import pytest
 
+from oneleader.cli.status_line import LOGGED_STATUS
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions
 from oneleader.modelcheck.liveness.model_preparation import prepare_election_model
@@ -194,6 +195,7 @@ def run(cache: Path, *arguments: str, zig: bool = False, **changes: str) -> subp
         check=False,
     )
     assert "Traceback" not in done.stderr
+    done.stderr = LOGGED_STATUS.sub("", done.stderr)
     return done
 
 
@@ -327,7 +329,7 @@ def test_concurrent_builds_of_same_model_succeed(tmp_path: Path) -> None:
         ]
         verdicts = [json.loads(process.communicate(timeout=120)[0]) for process in running]
         errors.seek(0)
-        assert errors.read() == b""
+        assert LOGGED_STATUS.sub("", errors.read().decode()) == ""
     assert {one["explorations"][0]["engine"] for one in verdicts} == {"native"}
     assert len({one["explorations"][0]["search"]["states"] for one in verdicts}) == 1
     assert {path.suffix for path in tmp_path.iterdir()} == {".o", ".so", ".tables"}
