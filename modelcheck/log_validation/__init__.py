@@ -12,4 +12,7 @@ The two verdicts rest on separate arguments:
 - *Not explained.* `refute` checks one window under the most generous assumptions about everything outside it.
 
 If neither succeeds, the answer is unknown.
+
+Before the search, `facts` reads who stood, voted and won from single lines. `account` turns these facts into a table of
+the elections, and `contradictions` passes the pairs of lines that look wrong to `refute`.
 """

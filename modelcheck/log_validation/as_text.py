@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from oneleader.modelcheck.log_validation.account_text import describe_elections
 from oneleader.modelcheck.log_validation.validate import Outcome
-from oneleader.modelcheck.log_validation.verdict import Explanation, LogLine, LogVerdict, Rejection
+from oneleader.modelcheck.log_validation.verdict import Explanation, LaterLines, LogLine, LogVerdict, Rejection
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.control_characters import to_single_line
 
@@ -15,10 +16,30 @@ MAX_PATTERN_CHARACTERS = 70
 
 def describe_outcome(outcome: Outcome) -> Iterator[str | Trace]:
     """Yield the lines of the report, and the trace to draw among them. Control characters are made visible."""
-    if outcome.trace is not None and outcome.trace.steps:
+    verdict = outcome.verdict
+    if outcome.trace is not None and outcome.trace.steps and verdict.rejection is not None:
         yield outcome.trace
+        yield from map(to_single_line, _describe_sources(verdict.rejection.run_lines))
         yield ""
-    yield from map(to_single_line, _describe_verdict(outcome.verdict))
+    yield from map(to_single_line, _describe_verdict(verdict))
+
+
+def _describe_sources(lines: list[LogLine | None]) -> Iterator[str]:
+    """Say which steps of the chart the logs show, and which the search has assumed."""
+    numbered = list(enumerate(lines, 1))
+    if logged := [f"step {number} at {line.file}:{line.line}" for number, line in numbered if line is not None]:
+        yield f"  logged: {', '.join(logged)}"
+    if assumed := [str(number) for number, line in numbered if line is None]:
+        yield f"  assumed without a line: step{'s' if len(assumed) > 1 else ''} {', '.join(assumed)}"
+
+
+def _describe_later_lines(later: LaterLines, counter: str) -> Iterator[str]:
+    for rejection in later.rejections:
+        yield f"  also unexplained: {rejection.line.file}:{rejection.line.line}: {rejection.rule}"
+    if later.explained_from is not None:
+        yield f"  a run explains the lines from {counter} {later.explained_from} on"
+    if later.undecided_from is not None:
+        yield f"  not checked in full: the lines from {counter} {later.undecided_from} on"
 
 
 def _count(number: int, noun: str) -> str:
@@ -47,16 +68,24 @@ def _describe_verdict(verdict: LogVerdict) -> Iterator[str]:
     elif verdict.rejection is not None and verdict.reason is None:
         line = verdict.rejection.line
         place = f"{line.file}:{line.line} in {verdict.counter} {verdict.rejection.counter}"
-        yield f"{verdict.protocol}: no run of {nodes} explains {place} ({progress})"
+        yield f"{verdict.protocol}: no run of {nodes} explains {place}" + (
+            f" ({progress})" if verdict.explained_events else ""
+        )
+        yield f"  {verdict.rejection.rule}"
+        if verdict.later is not None:
+            yield from _describe_later_lines(verdict.later, verdict.counter)
     else:
         yield f"{verdict.protocol}: unknown: {verdict.reason}" + (f" ({progress})" if verdict.events else "")
     for node in verdict.nodes:
         identity = f" ({node.identity})" if node.identity else ""
         yield f"  {node.name}{identity}: {_abridge(node.files) or 'no log, so nothing is checked about this node'}"
-    if verdict.explanation is not None:
-        yield from _describe_explanation(verdict, verdict.explanation)
     yield from (f"  note: {note}" for note in verdict.notes)
     yield from (f"  to decide: {advice}" for advice in verdict.advice)
+    rejections = [verdict.rejection, *(verdict.later.rejections if verdict.later else ())]
+    marked = {rejection.counter for rejection in rejections if rejection is not None}
+    yield from describe_elections(verdict.elections, verdict.counter, marked)
+    if verdict.explanation is not None:
+        yield from _describe_explanation(verdict, verdict.explanation)
 
 
 def _describe_assumptions(run: Explanation) -> str:
@@ -70,7 +99,7 @@ def _describe_rejection(rejection: Rejection, counter: str) -> Iterator[str]:
     yield from (f"  {_quote(line)}" for line in rejection.preceding)
     yield f"> {_quote(rejection.line)}"
     for heading, lines in (
-        ("It contradicts:", rejection.contradicts),
+        ("It contradicts:", [line for line in rejection.contradicts if line not in rejection.preceding]),
         (f"The other logs, up to {counter} {rejection.counter}, end with:", rejection.other_nodes),
         ("Also unexplained:", rejection.also_unexplained),
     ):
@@ -85,10 +114,10 @@ def _describe_explanation(verdict: LogVerdict, run: Explanation) -> Iterator[str
     for rule in verdict.rules:
         is_long = len(rule.match) > MAX_PATTERN_CHARACTERS
         yield f"  {rule.lines:>7,}  {rule.match[: MAX_PATTERN_CHARACTERS - 3] + '...' if is_long else rule.match}"
-    yield (
-        f"The run has {_count(run.steps, 'step')} and {_count(run.leaderships, 'leadership')}, "
-        "and was replayed with the reference semantics."
-    )
+    yield f"The run has {_count(run.steps, 'step')}, and was replayed with the reference semantics."
+    yield f"  shown by the logs: {_count(run.leaderships, 'leadership')}"
+    if run.assumed_leaderships:
+        yield f"  assumed without a line: {_count(run.assumed_leaderships, 'leadership')}"
     yield f"  required to have a line: {', '.join(verdict.always_logged) or 'nothing, so any step may be hidden'}"
     in_gaps = f", including {missing:,} in gaps" if (missing := sum(gap.steps for gap in run.gaps)) else ""
     yield f"  assumed without a line: {_count(sum(run.hidden_steps.values()), 'step')}{in_gaps}"

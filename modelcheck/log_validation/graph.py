@@ -16,7 +16,8 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.log_validation.direct_moves import find_direct_moves
 from oneleader.modelcheck.log_validation.errors import LimitReachedError
 from oneleader.modelcheck.log_validation.moves import Move, MoveTable
-from oneleader.modelcheck.log_validation.timeline import Event, Timeline
+from oneleader.modelcheck.log_validation.receipts import Receipt, ReceiptFinder
+from oneleader.modelcheck.log_validation.timeline import Event, Timeline, describes, is_logged_by
 
 MAX_EDGES = 600_000
 """The size at which a graph is abandoned. It keeps the memory below 1 GB."""
@@ -35,11 +36,19 @@ class Vertex(NamedTuple):
 
 
 class Excuse(NamedTuple):
-    """The reason why a step has no line: a gap at a position, or a crash there that undid the events before it."""
+    """The reason why a step has no line: a gap at a position, or a crash there that undid the events before it.
+
+    `needs` has, for undone events, the messages of which one must be sent at some time, because the event received it.
+    """
 
     node: int
     position: int
     undoes: bool
+    needs: tuple[frozenset[int], ...] = ()
+
+
+def list_needs(excuse: Excuse | None) -> tuple[frozenset[int], ...]:
+    return () if excuse is None else excuse.needs
 
 
 class Edge(NamedTuple):
@@ -94,29 +103,15 @@ class Cluster:
     def direct_moves(self) -> dict[int, set[Move]]:
         return find_direct_moves(self.table, self.context)
 
-    def describes(self, event: Event, shape: int, counter: int) -> bool:
-        """Return whether an event is true of a state."""
-        view = self.table.views[shape]
-        for slot, value in event.claim.state:
-            if view[slot] != value:
-                return False
-        return event.counter is None or event.counter == counter
+    @cached_property
+    def receipt_finder(self) -> ReceiptFinder:
+        return ReceiptFinder(self.table, self.context)
 
-    def is_logged_by(self, event: Event, move: Move, counter: int) -> bool:
-        """Return whether a move from a counter value can have written an event that is not a restart."""
-        claim = event.claim
-        if claim.restart or not self.describes(event, move.target, counter + move.rise):
-            return False
-        count = self.table.form_count
-        if claim.receives is not None:
-            if move.received is None or move.received % count not in claim.receives:
-                return False
-            if event.received_counter not in (None, counter + move.received // count):
-                return False
-        return claim.sends is None or any(
-            message % count in claim.sends and event.sent_counter in (None, counter + message // count)
-            for message in move.sent
-        )
+    @cached_property
+    def receipts(self) -> list[Receipt]:
+        """The receipts of the events that a crash has certainly undone, in the order of their counter values."""
+        by_node = (self.receipt_finder.list_receipts(n, timeline.undone) for n, timeline in enumerate(self.timelines))
+        return sorted((receipt for receipts in by_node for receipt in receipts), key=lambda receipt: receipt.counter)
 
 
 class Graph:
@@ -134,6 +129,7 @@ class Graph:
         self._ready: list[tuple[int, Move, bool]] = []
         self._undoable: dict[tuple[int, int], list[int]] = defaultdict(list)
         self._reached_breaks: set[tuple[int, int]] = set()
+        self._undo_excuses: dict[tuple[int, int, int], Excuse] = {}
         self.roots = [self._number(*root) for root in window.roots]
         expanded = 0
         while self._ready or expanded < len(self.vertices):
@@ -166,11 +162,13 @@ class Graph:
             claim = event.claim
             if claim.restart:
                 self._restart(source, position, None)
-            elif claim.receives is None and claim.sends is None and self.cluster.describes(event, shape, counter):
+            elif (
+                claim.receives is None and claim.sends is None and describes(self.cluster.table, event, shape, counter)
+            ):
                 self.edges.append(Edge(source, self._number(node, position + 1, shape, counter), None, (), None, None))
         if (crash := timeline.crashes.get(position)) is not None:
             if (node, crash) in self._reached_breaks:
-                self._restart(source, crash, Excuse(node, crash, undoes=True))
+                self._undo(source, crash)
             else:
                 self._undoable[node, crash].append(source)
         base = counter * self.cluster.table.form_count
@@ -199,7 +197,18 @@ class Graph:
         """Let a crash undo the events before a position, now that the node can have written them."""
         self._reached_breaks.add((node, position))
         for source in self._undoable.pop((node, position), ()):
-            self._restart(source, position, Excuse(node, position, undoes=True))
+            self._undo(source, position)
+
+    def _undo(self, source: int, crash: int) -> None:
+        """Add the restart that undoes the events from a vertex to the position `crash`."""
+        node, position, *_ = self.vertices[source]
+        key = node, position, crash
+        if key not in self._undo_excuses:
+            undone = self.cluster.timelines[node].events[position:crash]
+            receipts = self.cluster.receipt_finder.list_receipts(node, undone)
+            needs = tuple(dict.fromkeys(receipt.messages for receipt in receipts))
+            self._undo_excuses[key] = Excuse(node, crash, undoes=True, needs=needs)
+        self._restart(source, crash, self._undo_excuses[key])
 
     def _restart(self, source: int, position: int, excuse: Excuse | None) -> None:
         """Add the restart that the event at a position reports, or that is hidden in the gap there."""
@@ -208,19 +217,12 @@ class Graph:
         move = self.cluster.table.restart(shape)
         if move is None:
             return
-        first_edge = len(self.edges)
         if excuse is not None and position in timeline.gaps:
             self._add_edge(source, position, move, excuse)
-        elif position < self.ends[node] and self.cluster.describes(
-            timeline.events[position], move.target, counter + move.rise
+        elif position < self.ends[node] and describes(
+            self.cluster.table, timeline.events[position], move.target, counter + move.rise
         ):
             self._add_edge(source, position + 1, move, excuse)
-        # A crash undoes a step of this node, but the message that the step received must still have been sent.
-        undone = timeline.events[self.vertices[source].position : position]
-        receipts = [event for event in undone if event.claim.receives and event.received_counter is not None]
-        if receipts and len(self.edges) > first_edge:
-            edge = self.edges.pop()
-            self.edges += (edge._replace(received=message) for message in self._list_received(receipts[-1]))
 
     def _list_received(self, event: Event) -> list[int | None]:
         """Return the messages of which an event received one, or only None if it does not identify any."""
@@ -276,7 +278,7 @@ class Graph:
             logged = [
                 move
                 for move in (*moves, *self._list_deliveries(shape, extra))
-                if move.must_log >= 0 and self.cluster.is_logged_by(event, move, counter)
+                if move.must_log >= 0 and is_logged_by(self.cluster.table, event, move, counter)
                 if move.rise <= headroom or window.can_leave
             ]
         if len(self.cluster.choices) > MAX_CACHED_CHOICES:
@@ -310,9 +312,14 @@ class Graph:
             is_needed = claim.receives or claim.sends or unreported or (move.rise and position == start)
             unreported &= ~claim.covers
             position += 1
+            # A message arrives before it has an effect, so its line cannot be missing after a line about the effect.
+            lacks_receipt = gap is None and unreported & self.cluster.table.receive_bits
             if position in timeline.gaps:
                 gap = position
-            if not unreported:
+            if lacks_receipt:
+                if timeline.is_break(position):
+                    self._reach_break(node, position)
+            elif not unreported:
                 if is_needed:
                     self._add_edge(source, position, move, None)
             elif gap is not None:
@@ -321,7 +328,9 @@ class Graph:
                 self._reach_break(node, position)
                 if not claim.before_sync:
                     self._add_edge(source, position, move, Excuse(node, position, undoes=False))
-            if position == self.ends[node] or not self.cluster.is_logged_by(timeline.events[position], move, counter):
+            if position == self.ends[node] or not is_logged_by(
+                self.cluster.table, timeline.events[position], move, counter
+            ):
                 return
 
     def _add_edge(self, source: int, position: int, move: Move, excuse: Excuse | None) -> None:

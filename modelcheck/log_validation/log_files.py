@@ -7,7 +7,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import product
+from itertools import pairwise, product
 from pathlib import Path
 from typing import NamedTuple
 
@@ -64,6 +64,7 @@ class LogSet:
 
     Attributes:
         identities: Every node that the logs mention.
+        member_counts: For each file, the length of its longest list of members.
         matches: The number of lines that each rule matched.
         notes: What was skipped.
         doubts: The reasons why a correct system might not follow the spec in these logs.
@@ -71,6 +72,7 @@ class LogSet:
 
     sources: list[Source]
     identities: list[str]
+    member_counts: list[int]
     matches: list[int]
     notes: list[str]
     doubts: list[str]
@@ -83,13 +85,14 @@ def read_logs(log_map: LogMap, files: Sequence[tuple[str | None, str]], context:
         LogInputError: A file cannot be read, or nothing matches in the files of a node.
         LimitReachedError: The time is up while the lines are matched.
     """
-    logs = LogSet(sources=[], identities=[], matches=[0] * len(log_map.rules), notes=[], doubts=[])
+    logs = LogSet(sources=[], identities=[], member_counts=[], matches=[0] * len(log_map.rules), notes=[], doubts=[])
     parts: list[Source] = []
     scanned_files = _scan(log_map, [path for _, path in files], context)
     for (identity, path), scanned in zip(files, scanned_files, strict=True):
         context.check()
         if scanned["error"] is not None:
             raise LogInputError(f"{path}: {scanned['error']}")
+        logs.member_counts.append(scanned["member_count"])
         for writer, lines in _split_by_writer(path, identity, scanned).items():
             segment = _make_segment(log_map, path, lines, scanned, logs)
             parts.append(Source(writer, [segment], set(scanned["peers"])))
@@ -121,6 +124,7 @@ def _scan(log_map: LogMap, paths: list[str], context: RunContext) -> Iterator[sc
         rules=[rule.pattern for rule in log_map.rules],
         identity=list(log_map.identity),
         peers=list(log_map.peers),
+        members=list(log_map.members),
         seconds=min(max(context.seconds_left, 0.0), MAX_SCAN_SECONDS),
     )
     command = [sys.executable, "-I", "-S", scan.__file__, json.dumps(request)]
@@ -206,7 +210,15 @@ def _make_segment(log_map: LogMap, path: str, lines: list[Line], scanned: scan.S
             segment.counters.extend(() if counter is None else (counter,))
     if torn is not None and (note := f"{path}:{torn} is incomplete and was skipped") not in logs.notes:
         logs.notes.append(note)
+    if _is_newest_first(segment.counters):
+        logs.notes.append(f"{path} seems to be sorted with the newest line first; reverse it with `tac`")
     return segment
+
+
+def _is_newest_first(counters: list[int]) -> bool:
+    """Return whether the counter falls repeatedly, and more often than it rises."""
+    falls = sum(later < earlier for earlier, later in pairwise(counters))
+    return falls > max(1, sum(later > earlier for earlier, later in pairwise(counters)))
 
 
 def read_counter(log_map: LogMap, rule: Rule, line: Line) -> int | None:
@@ -252,15 +264,16 @@ def list_sizes(logs: LogSet, nodes: int | None) -> list[int]:
     """Return the cluster sizes to try. A node that no log mentions is suspected if the others are too few or even."""
     named = sum(source.identity is not None for source in logs.sources)
     mentioned = max(len(logs.identities), named, 1)
-    least = max(mentioned, len(logs.sources))
+    least = max(mentioned, len(logs.sources), *logs.member_counts)
     if max(least, nodes or 0) > MAX_NODES:
         raise LogInputError(f"{max(least, nodes or 0)} nodes are too many (at most {MAX_NODES}); check `identity`")
     if nodes is not None and nodes < mentioned:
         raise LogInputError(f"the logs mention {mentioned} nodes ({', '.join(logs.identities)}), not {nodes}")
     if nodes is not None:
         return [nodes]
+    listed = max(mentioned, *logs.member_counts)
     # Logs that name no node may be parts of one node's log, so they do not show that the cluster is larger.
-    sizes = [least, max(least | 1, 3), *([mentioned] if 1 < mentioned < least else [])]
+    sizes = [least, max(least | 1, 3), *([listed] if 1 < listed < least else [])]
     return list(dict.fromkeys(sizes))
 
 

@@ -19,7 +19,7 @@ LEADS = "leads"
 """A pseudo-variable that is true while the spec's `leader` condition holds."""
 ANY = "_"
 SELF = "self"
-MAP_KEYS = ("identity", "peers", "counter", "always_logged", "crash_loses_lines", "line")
+MAP_KEYS = ("identity", "peers", "members", "counter", "always_logged", "crash_loses_lines", "line")
 MEANINGS = ("state", "sends", "receives", "restart", "gap", "ignore", "outside_spec")
 MESSAGE = re.compile(r"\s*(\w+)\((.*)\)(?:\s+from\s+(\S+))?(?:\s+to\s+(\S+))?\s*")
 PROCESS = types.ProcessType("")
@@ -96,6 +96,7 @@ class LogMap:
     name: str
     identity: tuple[str, ...]
     peers: tuple[str, ...]
+    members: tuple[str, ...]
     counter: str
     always_logged: tuple[Obligation, ...]
     crash_loses_lines: bool
@@ -152,6 +153,7 @@ def parse_map(name: str, text: str, protocol: Protocol) -> LogMap:
         name=name,
         identity=top.parse_patterns("identity"),
         peers=top.parse_patterns("peers"),
+        members=top.parse_patterns("members"),
         counter=counter,
         always_logged=tuple(top.parse_obligation(entry, rules) for entry in top.get_strings("always_logged")),
         crash_loses_lines=top.get("crash_loses_lines", bool, False),

@@ -104,6 +104,7 @@ class MoveTable:
 
     Attributes:
         reach: The largest amount that one handler adds to counters. Greater differences are all alike.
+        receive_bits: The bits of the entries of `always_logged` that require a line for a received message.
         views: The values that a rule can describe, by shape: the variables, then whether the node leads.
     """
 
@@ -116,6 +117,8 @@ class MoveTable:
         self.counter_slot = self.slots[log_map.counter]
         self.initial_counter: int = self.kind.variables[self.counter_slot].initial
         self.reach = max(sum_offsets(replace(protocol, handlers=(h,), properties=())) for h in protocol.handlers)
+        entries = enumerate(log_map.always_logged)
+        self.receive_bits = sum(1 << bit for bit, entry in entries if entry.action == "receive")
         self.logs_restarts = any(rule.restart for rule in log_map.rules)
         self.counter_positions = {
             message.name: next(index for index, (_, of) in enumerate(message.parameters) if _is_unbounded(of))
@@ -138,7 +141,7 @@ class MoveTable:
         self._local_moves: dict[int, list[Move]] = {}
         self._restarts: dict[int, Move | None] = {}
         self._deliveries: dict[tuple[int, int], list[Move]] = {}
-        self._closure: tuple[list[int], dict[int, set[int]]] | None = None
+        self._closures: dict[int, tuple[dict[int, None], dict[int, set[int]]]] = {}
 
     def get_state(self, shape: int, counter: int) -> ProcessState:
         return self._with_counter(self.shapes[shape][1], counter)
@@ -200,17 +203,24 @@ class MoveTable:
             self._deliveries[shape, distance] = moves
         return self._deliveries[shape, distance]
 
-    def find_closure(self, context: RunContext) -> tuple[list[int], dict[int, set[int]]]:
-        """Return the shapes that nodes can reach if any message can arrive, and the forms that they can send.
+    def find_offsets(self, context: RunContext) -> dict[int, set[int]]:
+        """Return the forms that nodes can send if any message can arrive.
 
         Each form comes with the amounts by which its counter can exceed that of its sender after the step. An amount
         beyond `reach` stands for all greater ones.
         """
-        if self._closure is None:
-            starts = [self.start(node) for node in range(len(self.names))]
+        closures = (self._explore(node, context) for node in range(len(self.names)))
+        return {form: amounts for _, offsets in closures for form, amounts in offsets.items()}
+
+    def list_shapes(self, node: int, context: RunContext) -> list[int]:
+        """Return the shapes that one node can reach if any message can arrive."""
+        return list(self._explore(node, context)[0])
+
+    def _explore(self, node: int, context: RunContext) -> tuple[dict[int, None], dict[int, set[int]]]:
+        if node not in self._closures:
             shapes: dict[int, None] = {}
             offsets: dict[int, set[int]] = defaultdict(set)
-            pending = starts
+            pending = [self.start(node)]
             while pending:
                 move = pending.pop()
                 for message in move.sent:
@@ -222,8 +232,8 @@ class MoveTable:
                     pending += self.list_local_moves(move.target)
                     for distance in range(-2 * self.reach - 1, 2 * self.reach + 2):
                         pending += self.list_deliveries(move.target, distance)
-            self._closure = list(shapes), dict(offsets)
-        return self._closure
+            self._closures[node] = shapes, offsets
+        return self._closures[node]
 
     def _with_counter(self, state: ProcessState, counter: int) -> ProcessState:
         slot = self.counter_slot

@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from functools import cached_property
-from itertools import count
+from itertools import combinations, count
 from types import TracebackType
 from typing import Self
 
 import networkx as nx
 from pysat.solvers import Solver
 
-from oneleader.modelcheck.log_validation.graph import Edge, Excuse, Graph, Vertex
+from oneleader.modelcheck.log_validation.graph import Edge, Excuse, Graph, Vertex, list_needs
 from oneleader.modelcheck.proof.solvers import solve_with_budget
 
 CONFLICTS_PER_POLL = 500
@@ -33,6 +33,13 @@ class PathSolver:
 
     def __init__(self, graph: Graph, laps: int) -> None:
         self.graph = graph
+        window = graph.window
+        self.receipts = [
+            receipt
+            for receipt in graph.cluster.receipts
+            if receipt.counter <= window.top and not any(map(window.is_available, receipt.messages))
+        ]
+        """The receipts of undone events whose message has to be sent in the window."""
         self._ranks: dict[int, tuple[int, ...]] = {}
         self.edges, roots = self._remove_cycles(laps)
         self._solver = Solver(name="minicard")
@@ -43,7 +50,10 @@ class PathSolver:
         self._goals: dict[tuple[int, int], int] = {}
         self._senders: dict[int, list[int]] = defaultdict(list)
         self._first_arrivals: set[tuple[frozenset[int], int]] = set()
+        self._sent_flags: dict[int, int] = {}
         self._encode()
+        if laps == MERGE_CYCLES:
+            self._exclude_rival_messages()
 
     def __enter__(self) -> Self:
         return self
@@ -57,6 +67,45 @@ class PathSolver:
     def require_counter(self, counter: int) -> None:
         """Require that some node reaches a counter value."""
         self._solver.add_clause([visit for n, visit in self._visits.items() if self.get_vertex(n).counter >= counter])
+
+    def require_sent(self, messages: frozenset[int], *conditions: int) -> None:
+        """Require that one of the messages is sent, if the literals `conditions` are true."""
+        if not any(map(self.graph.window.is_available, messages)):
+            self._solver.add_clause(
+                [*(-literal for literal in conditions), *map(self._get_sent_flag, sorted(messages))]
+            )
+
+    def _get_sent_flag(self, message: int) -> int:
+        """Return a variable that can be true only if a chosen edge sends a message."""
+        if message not in self._sent_flags:
+            self._sent_flags[message] = self._add_variable()
+            self._solver.add_clause([-self._sent_flags[message], *self._senders[message]])
+        return self._sent_flags[message]
+
+    def _exclude_rival_messages(self) -> None:
+        """Add a clause for each pair of messages that no path of their sender sends both of, such as two votes.
+
+        The other clauses imply these, but the solver takes minutes to find that out if the logs have large gaps.
+        """
+        bits = {message: 1 << index for index, message in enumerate(self._sent_flags)}
+        later: dict[int, int] = defaultdict(int)  # For each vertex, the messages that can be sent from there on.
+        compatible = dict(bits)
+        # The edges are visited backwards, and the loops of a vertex after its exits.
+        for edge in sorted(self.edges, key=lambda edge: (self._get_rank(edge.source), edge.source != edge.target))[
+            ::-1
+        ]:
+            reachable = later[edge.target] | sum({bits.get(message, 0) for message in edge.sent})
+            later[edge.source] |= reachable
+            for message in bits.keys() & edge.sent:
+                compatible[message] |= reachable
+        by_sender = defaultdict(list)
+        for message in bits:
+            by_sender[self.graph.cluster.table.get_sender(message)].append(message)
+        for messages in by_sender.values():
+            self.graph.cluster.context.check()
+            for first, second in combinations(messages, 2):
+                if not (compatible[first] & bits[second] or compatible[second] & bits[first]):
+                    self._solver.add_clause([-self._sent_flags[first], -self._sent_flags[second]])
 
     def solve(self, positions: Sequence[int], *, avoid_excuses: bool = False) -> list[Edge] | None:
         """Return a run in which each node reaches at least its position, or None if there is none."""
@@ -84,6 +133,8 @@ class PathSolver:
         vertices = self.graph.vertices
         size = len(vertices)
         awaited = {edge.received for edge in self.graph.edges}
+        awaited.update(*{need for edge in self.graph.edges for need in list_needs(edge.excuse)})
+        awaited.update(*(receipt.messages for receipt in self.receipts))
         edges = [edge for edge in self.graph.edges if edge.source != edge.target or not awaited.isdisjoint(edge.sent)]
         hidden: nx.DiGraph[int] = nx.DiGraph()
         hidden.add_edges_from(
@@ -104,7 +155,9 @@ class PathSolver:
                 edge._replace(source=cycles.get(edge.source, edge.source), target=cycles.get(edge.target, edge.target))
                 for edge in edges
             )
-            distinct = {edge[:4]: edge for edge in merged if edge.source != edge.target or edge.sent}
+            distinct = {
+                (edge[:4], list_needs(edge.excuse)): edge for edge in merged if edge.source != edge.target or edge.sent
+            }
             return list(distinct.values()), [cycles.get(root, root) for root in self.graph.roots]
         unrolled = []
         for edge in edges:
@@ -150,10 +203,12 @@ class PathSolver:
         for alternatives in (*leaving.values(), *starts_by_node.values()):
             if len(alternatives) > 1:
                 self._solver.add_atmost(alternatives, 1)
+        for excuse, variable in self._excuses.items():
+            for need in excuse.needs:
+                self.require_sent(need, variable)
         for message, variables in receivers.items():
             if not is_available(message):
-                is_sent = self._add_variable()
-                add_clause([-is_sent, *self._senders[message]])
+                is_sent = self._get_sent_flag(message)
                 for variable in variables:
                     add_clause([-variable, is_sent])
 

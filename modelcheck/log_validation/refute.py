@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from oneleader.modelcheck.log_validation.graph import Cluster, Graph, Vertex, Window
 from oneleader.modelcheck.log_validation.log_map import Obligation
 from oneleader.modelcheck.log_validation.paths import MERGE_CYCLES, PathSolver
-from oneleader.modelcheck.log_validation.timeline import Event
+from oneleader.modelcheck.log_validation.timeline import Event, describes
 from oneleader.spec.immutable import immutable
 
 
@@ -22,7 +22,8 @@ class Refutation:
     """The first event that no run explains, in the order of counter values.
 
     Attributes:
-        position: The position of the event in the timeline of `node`.
+        position: The position of `event` in the timeline of `node`, or None if a crash has certainly undone it.
+        level: The counter value at which the event occurs.
         explained: For each node, the number of events that come before it in that order.
         contradicted: The events of other nodes that rule it out.
         also_unexplained: For other nodes, their first unexplained event at the same counter value.
@@ -30,7 +31,9 @@ class Refutation:
     """
 
     node: int
-    position: int
+    event: Event
+    position: int | None
+    level: int
     explained: tuple[int, ...]
     contradicted: tuple[Event, ...]
     also_unexplained: tuple[Event, ...]
@@ -42,13 +45,27 @@ def refute(cluster: Cluster, floor: int, top: int) -> Refutation | None:
     window = _open_window(cluster, floor, top)
     graph = Graph(cluster, window)
     with PathSolver(graph, MERGE_CYCLES) as solver:
-        return None if solver.solve(graph.ends) is not None else _blame(cluster, solver)
+        if solver.solve(graph.ends) is None:
+            return _blame(cluster, solver)
+        for receipt in solver.receipts:
+            solver.require_sent(receipt.messages)
+            if solver.solve(graph.ends) is None:
+                explained = tuple(timeline.find_end(receipt.counter - 1) for timeline in cluster.timelines)
+                return Refutation(receipt.node, receipt.event, None, receipt.counter, explained, (), (), window)
+    return None
+
+
+def is_refuted(cluster: Cluster, floor: int, top: int) -> bool:
+    """Return whether no run explains the events with counter values from `floor` to `top`."""
+    graph = Graph(cluster, _open_window(cluster, floor, top))
+    with PathSolver(graph, MERGE_CYCLES) as solver:
+        return solver.solve(graph.ends) is None
 
 
 def find_missing_step(cluster: Cluster, refutation: Refutation) -> Obligation | None:
     """Return the kind of step that an unexplained leader would have to take without its line, if there is one."""
     node, position = refutation.node, refutation.position
-    if not _shows_leader(cluster, node, cluster.timelines[node].events[position]):
+    if position is None or not shows_leader(cluster, node, refutation.event):
         return None
     goal = [*refutation.explained[:node], position + 1, *refutation.explained[node + 1 :]]
     log_map = cluster.table.log_map
@@ -64,13 +81,13 @@ def find_missing_step(cluster: Cluster, refutation: Refutation) -> Obligation | 
 
 def _open_window(cluster: Cluster, floor: int, top: int) -> Window:
     table = cluster.table
-    shapes, offsets = table.find_closure(cluster.context)
+    offsets = table.find_offsets(cluster.context)
     has_past = floor > table.initial_counter
     initial: set[int] = set()
     roots: list[Vertex] = []
     for node in range(len(cluster.timelines)):
         if has_past:
-            roots += _iter_entries(cluster, node, [shape for shape in shapes if table.shapes[shape][0] == node], floor)
+            roots += _iter_entries(cluster, node, table.list_shapes(node, cluster.context), floor)
         else:
             start = table.start(node)
             roots.append(Vertex(node, 0, start.target, table.initial_counter + start.rise))
@@ -117,7 +134,9 @@ def _iter_entries(cluster: Cluster, node: int, shapes: Sequence[int], floor: int
         event = timeline.events[position - 1]
         last = timeline.events[start - 1].counter
         assert last is not None
-        yield from (Vertex(node, position, shape, last) for shape in shapes if cluster.describes(event, shape, last))
+        yield from (
+            Vertex(node, position, shape, last) for shape in shapes if describes(cluster.table, event, shape, last)
+        )
     # A crash may undo the last dated event, and leave the node with an earlier counter value.
     if start - 1 in timeline.crashes:
         crash = timeline.crashes[start - 1]
@@ -161,7 +180,7 @@ def _blame(cluster: Cluster, solver: PathSolver) -> Refutation:
         if other != node and (failure := find_first_failure(explained, other, explained[other], end)) <= end:
             failures[other] = failure - 1
     # A message may be missing only because its sender cannot get past an unexplained event of its own.
-    sender = _find_sender(cluster, timelines[node].events[position])
+    sender = find_sender(cluster, timelines[node].events[position])
     if sender is not None and sender in failures:
         node = sender
     position = failures.pop(node)
@@ -174,7 +193,9 @@ def _blame(cluster: Cluster, solver: PathSolver) -> Refutation:
     event = timelines[node].events[position]
     return Refutation(
         node=node,
+        event=event,
         position=position,
+        level=timelines[node].levels[position],
         explained=(*explained[:node], position, *explained[node + 1 :]),
         contradicted=tuple(contradicted or _list_witnesses(cluster, node, event, level)),
         also_unexplained=tuple(timelines[other].events[failure] for other, failure in failures.items()),
@@ -182,16 +203,17 @@ def _blame(cluster: Cluster, solver: PathSolver) -> Refutation:
     )
 
 
-def _find_sender(cluster: Cluster, event: Event) -> int | None:
+def find_sender(cluster: Cluster, event: Event) -> int | None:
+    """Return the sender of the message that an event receives, if the event names it."""
     senders = {cluster.table.get_sender(form) for form in event.claim.receives or ()}
     return senders.pop() if len(senders) == 1 else None
 
 
-def _shows_leader(cluster: Cluster, node: int, event: Event) -> bool:
+def shows_leader(cluster: Cluster, node: int, event: Event) -> bool:
     """Return whether the node leads in every state that an event describes."""
     table = cluster.table
-    shapes = (shape for shape in table.find_closure(cluster.context)[0] if table.shapes[shape][0] == node)
-    return {table.views[shape][-1] for shape in shapes if cluster.describes(event, shape, event.counter or 0)} == {True}
+    shapes = table.list_shapes(node, cluster.context)
+    return {table.views[shape][-1] for shape in shapes if describes(table, event, shape, event.counter or 0)} == {True}
 
 
 def _list_witnesses(cluster: Cluster, node: int, event: Event, level: int) -> list[Event]:
@@ -199,14 +221,14 @@ def _list_witnesses(cluster: Cluster, node: int, event: Event, level: int) -> li
 
     These are the other leaders at its level, or the events around the point at which its message had to be sent.
     """
-    if _shows_leader(cluster, node, event):
+    if shows_leader(cluster, node, event):
         return [
             rival
             for other, timeline in enumerate(cluster.timelines)
             for rival in timeline.events[timeline.find_end(level - 1) : timeline.find_end(level)]
-            if other != node and _shows_leader(cluster, other, rival)
+            if other != node and shows_leader(cluster, other, rival)
         ]
-    if (sender := _find_sender(cluster, event)) is None:
+    if (sender := find_sender(cluster, event)) is None:
         return []
     timeline = cluster.timelines[sender]
     end = timeline.find_end(level)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Sequence
 
-from oneleader.modelcheck.log_validation.graph import Cluster
+from oneleader.modelcheck.log_validation.graph import Cluster, list_needs
 from oneleader.modelcheck.log_validation.search import RunStep
 from oneleader.modelcheck.log_validation.timeline import Event
 from oneleader.modelcheck.semantics.model import Packet, ProcessState, State, Step, StepKind, Successor
@@ -19,10 +19,13 @@ class ReplayError(Exception):
     """The search has produced a run that the reference semantics does not confirm. This is a bug in Oneleader."""
 
 
-def replay(cluster: Cluster, base: int, run: Sequence[RunStep]) -> tuple[Trace, int]:
+def replay(
+    cluster: Cluster, base: int, run: Sequence[RunStep], *, is_complete: bool = False
+) -> tuple[Trace, set[tuple[int, int]]]:
     """Take the steps from the initial state, with its counters raised to `base`, and compare them with their events.
 
-    Return the last steps as a trace, and the number of leaderships.
+    If the run `is_complete`, it must also send the messages that undone events have received. Return the last steps
+    as a trace, and the pairs of a leader and its token.
     """
     table = cluster.table
     model = table.model
@@ -36,9 +39,7 @@ def replay(cluster: Cluster, base: int, run: Sequence[RunStep]) -> tuple[Trace, 
         if move is not None:
             packet = move.step.packet if received is None else table.decode(received)
             _require(packet is None or packet in sent, "a message is received before it is sent")
-            # The message of a restart is that of the step which the crash has undone.
-            step = move.step if move.received is None else move.step._replace(packet=packet)
-            successor = _take_step(cluster, state, step)
+            successor = _take_step(cluster, state, move.step._replace(packet=packet))
             assert successor.state is not None
             recent.append((state, successor))
             sent.update(successor.sent)
@@ -49,6 +50,10 @@ def replay(cluster: Cluster, base: int, run: Sequence[RunStep]) -> tuple[Trace, 
         for event in cluster.timelines[after.node].events[before.position : after.position]:
             is_undone = excuse is not None and excuse.undoes and event.claim.before_sync
             _require(is_undone or _is_true(cluster, event, after.node, state, successor), event.line.location)
+    if is_complete:
+        needs = (need for step in run for need in list_needs(step.excuse))
+        for need in (*needs, *(receipt.messages for receipt in cluster.receipts)):
+            _require(not sent.isdisjoint(map(table.decode, need)), "an undone step receives a message that is not sent")
     # In the chart, a message is in flight if one of the steps shown receives it.
     in_flight = frozenset(successor.step.packet for _, successor in recent if successor.step.packet)
     start = recent[0][0] if recent else state
@@ -61,7 +66,7 @@ def replay(cluster: Cluster, base: int, run: Sequence[RunStep]) -> tuple[Trace, 
         steps.append(successor._replace(state=successor.state._replace(packets=packets)))
     omitted = sum(step.move is not None for step in run) - len(steps)
     begins = f"after {omitted:,} earlier steps" if omitted else "at the start of the run"
-    return Trace(model, start, tuple(steps), begins=begins), len(leaderships)
+    return Trace(model, start, tuple(steps), begins=begins), leaderships
 
 
 def _require(condition: bool, problem: str) -> None:

@@ -18,13 +18,15 @@ import sys
 import zlib
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, TypedDict
+from typing import Any, TextIO, TypedDict
 
 MAX_QUOTED_CHARACTERS = 400
+MAX_LINE_CHARACTERS = 1_000_000
 LOST_LINES = -1
 """The rule index of a line which shows that other lines were lost."""
 LOSS_MARKER = re.compile(r"Suppressed \d+ messages")
 """The notice of journald's rate limit. Zero bytes, which a power failure leaves in a file, also mark a loss."""
+MEMBER = re.compile(r"[^\s,]+")
 COLOUR_CODE = re.compile(r"\x1b\[[0-9;]*m")
 
 
@@ -33,6 +35,7 @@ class ScanRequest(TypedDict):
     rules: list[str]
     identity: list[str]
     peers: list[str]
+    members: list[str]
     seconds: float
 
 
@@ -42,12 +45,14 @@ class ScannedFile(TypedDict):
     Attributes:
         matches: The line number, rule index, named groups, text and node identity of each matching line.
         identities: The first line number at which each identity appears.
+        member_count: The length of the longest list of members.
         torn: The number of the last line, if it is incomplete and was skipped.
     """
 
     matches: list[tuple[int, int, dict[str, str | None], str, str | None]]
     identities: dict[str, int]
     peers: list[str]
+    member_count: int
     lines: int
     torn: int | None
     error: str | None
@@ -64,16 +69,33 @@ def read_lines(path: str) -> Iterator[str]:
             if magic.startswith(prefix):
                 stream = module.open(file)
         try:
-            yield from io.TextIOWrapper(stream, encoding="utf-8", errors="replace", newline="\n")
+            yield from _split_lines(io.TextIOWrapper(stream, encoding="utf-8", errors="replace", newline="\n"))
         except EOFError:
             yield ""
+
+
+def _split_lines(text: TextIO) -> Iterator[str]:
+    """Yield lines with bounded memory. The zero bytes that a power failure leaves do not count towards the limit."""
+    number = 0
+    while line := text.readline(MAX_LINE_CHARACTERS + 1):
+        number += 1
+        while len(line) > MAX_LINE_CHARACTERS and not line.endswith("\n"):
+            line = line[max(line.rfind("\0"), 0) :]
+            if len(line) > MAX_LINE_CHARACTERS:
+                raise OSError(
+                    f"line {number} has more than {MAX_LINE_CHARACTERS:,} characters; shorten the lines with "
+                    "`cut -c 1-10000`"
+                )
+            line += text.readline(MAX_LINE_CHARACTERS + 1 - len(line))
+        yield line
 
 
 def scan_file(path: str, request: ScanRequest) -> ScannedFile:
     rules = list(enumerate(re.compile(pattern).search for pattern in request["rules"]))
     identity_patterns = [re.compile(pattern) for pattern in request["identity"]]
     peer_patterns = [re.compile(pattern) for pattern in request["peers"]]
-    scanned = ScannedFile(matches=[], identities={}, peers=[], lines=0, torn=None, error=None)
+    member_patterns = [re.compile(pattern) for pattern in request["members"]]
+    scanned = ScannedFile(matches=[], identities={}, peers=[], member_count=0, lines=0, torn=None, error=None)
     peers: set[str] = set()
     try:
         for number, line in enumerate(read_lines(path), 1):
@@ -92,6 +114,9 @@ def scan_file(path: str, request: ScanRequest) -> ScannedFile:
                     break
             for pattern in peer_patterns:
                 peers.update(pattern.findall(text))
+            for pattern in member_patterns:
+                if match := pattern.search(text):
+                    scanned["member_count"] = max(scanned["member_count"], len(set(MEMBER.findall(match[1] or ""))))
             for index, search in rules:
                 if match := search(text):
                     start = max(0, min(match.end(), len(text)) - MAX_QUOTED_CHARACTERS)

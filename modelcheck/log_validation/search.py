@@ -9,10 +9,11 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from oneleader.modelcheck.log_validation.errors import LIMIT_ERRORS
-from oneleader.modelcheck.log_validation.graph import Cluster, Excuse, Graph, Vertex, Window
+from oneleader.modelcheck.log_validation.graph import Cluster, Excuse, Graph, Vertex, Window, list_needs
 from oneleader.modelcheck.log_validation.moves import Move
 from oneleader.modelcheck.log_validation.paths import PathSolver
 from oneleader.modelcheck.log_validation.refute import Refutation, refute
@@ -62,7 +63,8 @@ class Search:
         self.cluster = cluster
         table = cluster.table
         events = [event for timeline in cluster.timelines for event in timeline.events]
-        values = {value for event in events for value in event[2:] if value is not None} or {table.initial_counter}
+        values = {value for event in events for value in event[2:] if value is not None}
+        values = values.union(receipt.counter for receipt in cluster.receipts) or {table.initial_counter}
         self.last = max(*values, table.initial_counter)
         self.base = self.floor = max(min(values) - LOOKAHEAD, table.initial_counter)
         self.levels = sorted(level for timeline in cluster.timelines for level in timeline.levels)
@@ -96,7 +98,9 @@ class Search:
         return None
 
     def _is_finished(self) -> bool:
-        return all(at.position == len(self.cluster.timelines[at.node].events) for at in self.current)
+        if any(at.position < len(self.cluster.timelines[at.node].events) for at in self.current):
+            return False
+        return all(not self.sent.isdisjoint(receipt.messages) for receipt in self.cluster.receipts)
 
     def _choose_top(self, *, is_narrow: bool) -> int:
         least = self.floor + LOOKAHEAD + 1
@@ -130,20 +134,24 @@ class Search:
         return sorted(set(self.levels[bisect_left(self.levels, low) : bisect_right(self.levels, high)]))
 
     def _approach(self, refutation: Refutation) -> Refutation:
-        """Extend the run as far as possible towards the unexplained event, to show what led to it."""
+        self.approach(refutation.explained, 2 * WINDOW_SPAN)
+        return refutation
+
+    def approach(self, positions: Sequence[int], max_span: int) -> None:
+        """Extend the run to some positions, to show what led to an unexplained event there.
+
+        Do nothing if that is impossible, or if they are more than `max_span` counter values away.
+        """
         timelines = self.cluster.timelines
-        level = max((timelines[n].levels[end - 1] for n, end in enumerate(refutation.explained) if end), default=0)
-        if level > self.floor + 2 * WINDOW_SPAN:
-            return refutation
-        try:
+        level = max((timelines[node].levels[end - 1] for node, end in enumerate(positions) if end), default=0)
+        if level > self.floor + max_span:
+            return
+        with suppress(*LIMIT_ERRORS):  # The refutation stands without the run.
             for is_thorough in (False, True):
-                run = self._solve(max(level, self.floor), refutation.explained, None, is_thorough)
+                run = self._solve(max(level, self.floor), positions, None, is_thorough, has_receipts=False)
                 if run is not None:
                     self._keep(run, None)
                     break
-        except LIMIT_ERRORS:
-            pass  # The refutation stands without the run.
-        return refutation
 
     def _advance(self, top: int, *, is_thorough: bool) -> bool:
         timelines = self.cluster.timelines
@@ -158,8 +166,13 @@ class Search:
             self._keep(run, cut)
         return run is not None
 
-    def _solve(self, top: int, goals: Sequence[int], cut: int | None, is_thorough: bool) -> list[RunStep] | None:
-        """Return steps that take the nodes to their goal positions, and some node to the counter value `cut`."""
+    def _solve(
+        self, top: int, goals: Sequence[int], cut: int | None, is_thorough: bool, *, has_receipts: bool = True
+    ) -> list[RunStep] | None:
+        """Return steps that take the nodes to their goal positions, and some node to the counter value `cut`.
+
+        With `has_receipts`, they also send the messages that undone events have received.
+        """
         window = Window(self.current, self.sent.__contains__, self.floor, top, age=1, max_rise=1)
         if is_thorough:
             old_counters = tuple(sorted(set(self._latest_counters.values())))
@@ -171,17 +184,25 @@ class Search:
         with PathSolver(graph, THOROUGH_LAPS if is_thorough else 1) as solver:
             if cut is not None:
                 solver.require_counter(cut)
+            needs = [receipt.messages for receipt in solver.receipts] if has_receipts else []
+            for need in needs:
+                solver.require_sent(need)
             edges = solver.solve(goals, avoid_excuses=True)
             if edges is None:
                 return None
             run = [RunStep(solver.get_vertex(edge.source), solver.get_vertex(edge.target), *edge[2:]) for edge in edges]
-        return self._remove_needless_steps(run, goals, cut)
+        return self._remove_needless_steps(run, goals, cut, needs)
 
-    def _remove_needless_steps(self, run: list[RunStep], goals: Sequence[int], cut: int | None) -> list[RunStep]:
+    def _remove_needless_steps(
+        self, run: list[RunStep], goals: Sequence[int], cut: int | None, needs: list[frozenset[int]]
+    ) -> list[RunStep]:
         first_senders = {message: step for step in reversed(run) for message in step.sent if message not in self.sent}
         needed = {id(step) for step in run if step.before.position < min(step.after.position, goals[step.after.node])}
         if cut is not None and not any(step.after.counter >= cut for step in run if id(step) in needed):
             needed.update([id(step) for step in run if step.after.counter >= cut][:1])
+        for need in (*needs, *(need for step in run for need in list_needs(step.excuse))):
+            if self.sent.isdisjoint(need):
+                needed.add(next(id(first_senders[message]) for message in sorted(need) if message in first_senders))
         kept = []
         continuing_nodes = set()
         for step in reversed(run):
@@ -198,7 +219,10 @@ class Search:
         for step in run:
             node = step.after.node
             is_above = cut is not None and step.after.counter > cut
-            if node in stopped_nodes or is_above or (step.received is not None and step.received not in self.sent):
+            # The step that sends such a message may come later in this run, and may not be kept.
+            is_waiting = cut is not None and any(self.sent.isdisjoint(need) for need in list_needs(step.excuse))
+            lacks_message = step.received is not None and step.received not in self.sent
+            if node in stopped_nodes or is_above or is_waiting or lacks_message:
                 stopped_nodes.add(node)
                 continue
             self.run.append(step)

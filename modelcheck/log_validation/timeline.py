@@ -12,7 +12,7 @@ from typing import NamedTuple
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.log_validation.log_files import Line, Segment, make_capture_error, read_counter
 from oneleader.modelcheck.log_validation.log_map import ANY, SELF, MessageTemplate, Rule, Term, parse_literal
-from oneleader.modelcheck.log_validation.moves import ORIGIN, MoveTable
+from oneleader.modelcheck.log_validation.moves import ORIGIN, Move, MoveTable
 from oneleader.modelcheck.log_validation.scan import LOST_LINES
 from oneleader.spec.types import NatType, OptionType, Value
 
@@ -86,6 +86,48 @@ class Timeline:
         return position in self.gaps or self.events[position].claim.restart
 
 
+def describes(table: MoveTable, event: Event, shape: int, counter: int) -> bool:
+    """Return whether an event is true of a state."""
+    view = table.views[shape]
+    for slot, value in event.claim.state:
+        if view[slot] != value:
+            return False
+    return event.counter is None or event.counter == counter
+
+
+def is_logged_by(table: MoveTable, event: Event, move: Move, counter: int) -> bool:
+    """Return whether a move from a counter value can have written an event that is not a restart."""
+    claim = event.claim
+    if claim.restart or not describes(table, event, move.target, counter + move.rise):
+        return False
+    count = table.form_count
+    if claim.receives is not None:
+        if move.received is None or move.received % count not in claim.receives:
+            return False
+        if event.received_counter not in (None, counter + move.received // count):
+            return False
+    return claim.sends is None or any(
+        message % count in claim.sends and event.sent_counter in (None, counter + message // count)
+        for message in move.sent
+    )
+
+
+def drop_until(timeline: Timeline, level: int) -> Timeline:
+    """Return the part of a timeline that begins with the first counter value above a level, after a gap."""
+    events = timeline.events
+    start = len(events)
+    for position in reversed(range(len(events))):
+        if (counter := events[position].counter) is not None:
+            if counter <= level:
+                break
+            start = position
+    later_gaps = {position - start: where for position, where in timeline.gaps.items() if position > start}
+    undone = [event for event in timeline.undone if (event.counter or 0) > level]
+    rest = Timeline(events[start:], {0: "before the later lines", **later_gaps}, undone)
+    index_events(rest)
+    return rest
+
+
 def build_timeline(
     table: MoveTable, node: int, identities: Sequence[str], segments: Sequence[Segment], context: RunContext
 ) -> Timeline:
@@ -112,7 +154,7 @@ def build_timeline(
             timeline.gaps.setdefault(len(timeline.events), entry)
         else:
             timeline.events.append(entry)
-    _index_events(timeline)
+    index_events(timeline)
     return timeline
 
 
@@ -172,7 +214,8 @@ def _remove_undone(entries: list[Event | str], timeline: Timeline) -> list[Event
     return kept[::-1]
 
 
-def _index_events(timeline: Timeline) -> None:
+def index_events(timeline: Timeline) -> None:
+    """Compute `levels`, `ceilings` and `crashes` from the events and the gaps."""
     events = timeline.events
     timeline.levels = list(accumulate((event.counter or 0 for event in events), max))
     timeline.ceilings = [ORIGIN] * (len(events) + 1)

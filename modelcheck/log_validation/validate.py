@@ -3,45 +3,56 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.log_validation.account import list_elections
+from oneleader.modelcheck.log_validation.contradictions import Contradiction, iter_contradictions
 from oneleader.modelcheck.log_validation.errors import LIMIT_ERRORS, LimitReachedError, LogInputError
+from oneleader.modelcheck.log_validation.facts import ElectionRoles, Fact, FactKind, list_facts
 from oneleader.modelcheck.log_validation.graph import Cluster
+from oneleader.modelcheck.log_validation.later_lines import check_later_lines, list_later_contradictions
 from oneleader.modelcheck.log_validation.log_files import LogSet, iter_assignments, list_sizes, read_logs
 from oneleader.modelcheck.log_validation.log_map import LogMap
 from oneleader.modelcheck.log_validation.moves import MoveTable
-from oneleader.modelcheck.log_validation.refute import Refutation, find_missing_step
+from oneleader.modelcheck.log_validation.rejection import (
+    add_run,
+    describe_contradiction,
+    describe_refutation,
+    quote_events,
+)
 from oneleader.modelcheck.log_validation.replay import replay
 from oneleader.modelcheck.log_validation.search import WINDOW_SPAN, RunStep, Search, Undecided
-from oneleader.modelcheck.log_validation.timeline import Event, build_timeline
+from oneleader.modelcheck.log_validation.timeline import Timeline, build_timeline
 from oneleader.modelcheck.log_validation.verdict import (
     EXIT_STATUS,
     Answer,
     Explanation,
     GapSteps,
+    LaterLines,
     LoggedNode,
-    LogLine,
     LogVerdict,
     Rejection,
     RuleMatches,
 )
 from oneleader.modelcheck.semantics.model import StepKind
-from oneleader.modelcheck.traces.describe import describe_trace
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import Protocol
 
-PRECEDING_EVENTS = 3
+CHART_SPAN = 2
+"""The number of counter values over which a run is sought, to draw what led to a direct contradiction."""
 
 
 class Outcome(NamedTuple):
-    """A verdict and, for an unexplained line, the steps that lead to it."""
+    """A verdict and, for an unexplained line, the steps that lead to it and a function that checks the later lines."""
 
     verdict: LogVerdict
     trace: Trace | None = None
+    check_later: Callable[[], LaterLines | None] | None = None
 
 
 def validate_logs(
@@ -70,6 +81,7 @@ def validate_logs(
         events=0,
         explained_events=0,
         notes=[],
+        elections=[],
         advice=[],
     )
     outcomes: list[Outcome] = []
@@ -78,10 +90,11 @@ def validate_logs(
         rules = zip(log_map.rules, logs.matches, strict=True)
         verdict = replace(verdict, rules=[RuleMatches(rule.line, rule.pattern, count) for rule, count in rules])
         sizes = list_sizes(logs, nodes)
+        roles = ElectionRoles(protocol, log_map, context)
         for size in sizes:
             table = MoveTable(protocol, size, log_map)
             for owners in iter_assignments(logs, size, context):
-                outcome = _check_assignment(verdict, table, logs, owners, context)
+                outcome = _check_assignment(verdict, table, roles, logs, owners, context)
                 if outcome.verdict.answer != "explained":
                     outcomes.append(outcome)
                 elif outcomes and size > len(outcomes[0].verdict.nodes):
@@ -95,7 +108,10 @@ def validate_logs(
     if not outcomes:
         raise LogInputError("the logs do not say which node wrote them; pass each file as NAME=FILE")
     undecided = [outcome for outcome in outcomes if outcome.verdict.answer == "unknown"]
-    return _get_furthest(undecided or outcomes)
+    outcome = _get_furthest(undecided or outcomes)
+    if undecided or outcome.check_later is None:
+        return outcome
+    return outcome._replace(verdict=replace(outcome.verdict, later=outcome.check_later()))
 
 
 def _describe_limit(limit: Exception) -> tuple[str, str]:
@@ -120,7 +136,12 @@ def _doubt(outcome: Outcome, reason: str, advice: list[str]) -> Outcome:
 
 
 def _check_assignment(
-    verdict: LogVerdict, table: MoveTable, logs: LogSet, owners: tuple[int, ...], context: RunContext
+    verdict: LogVerdict,
+    table: MoveTable,
+    roles: ElectionRoles,
+    logs: LogSet,
+    owners: tuple[int, ...],
+    context: RunContext,
 ) -> Outcome:
     timelines = []
     nodes = []
@@ -139,16 +160,36 @@ def _check_assignment(
     events = sum(len(timeline.events) + len(timeline.undone) for timeline in timelines)
     if not events:
         raise LogInputError(f"no line describes a step of its own node; check `identity` in {table.log_map.name}")
-    verdict = replace(verdict, nodes=nodes, notes=notes, events=events)
-    cluster = Cluster(table, timelines, context)
-    search = Search(cluster)
+    facts = list_facts(table, roles, timelines)
+    elections = list_elections([node.name for node in nodes], timelines, facts)
+    verdict = replace(verdict, nodes=nodes, notes=notes, events=events, elections=elections)
+    outcome = _decide(verdict, Cluster(table, timelines, context), facts)
+    doubts = [*logs.doubts, *(doubt for timeline in timelines for doubt in timeline.doubts)]
+    if outcome.verdict.answer != "not explained" or not doubts:
+        return outcome
+    advice = ["check the lines before and after that point separately"]
+    return _doubt(outcome, f"a line is unexplained, but {doubts[0]}", advice)
+
+
+def _decide(verdict: LogVerdict, cluster: Cluster, facts: Sequence[Fact]) -> Outcome:
+    search = None
     try:
-        failure = search.explain()
-        if failure is None:
-            verdict = replace(verdict, explained_events=events, explanation=_explain(search))
+        search = Search(cluster)
+        contradictions = iter_contradictions(cluster, facts)
+        if (contradiction := next(contradictions, None)) is not None:
+            search.approach(_list_positions_before(cluster.timelines, contradiction), CHART_SPAN)
+            explained = sum(at.position for at in search.current)
+            outcome = _reject(verdict, search, describe_contradiction(cluster, contradiction), explained)
+            return outcome._replace(
+                check_later=partial(list_later_contradictions, cluster, contradiction, contradictions)
+            )
+        if (failure := search.explain()) is None:
+            verdict = replace(verdict, explained_events=verdict.events, explanation=_explain(search, facts))
             return Outcome(_conclude(verdict, "explained"))
     except LIMIT_ERRORS as limit:
         reason, remedy = _describe_limit(limit)
+        if search is None:
+            return _doubt(Outcome(verdict), reason, [remedy])
         advice = [*_advise(cluster, search.floor, search.floor + WINDOW_SPAN), remedy]
         verdict = replace(verdict, explained_events=sum(at.position for at in search.current))
         return _doubt(Outcome(verdict), f"{reason} in {verdict.counter} {search.floor}", advice)
@@ -156,17 +197,23 @@ def _check_assignment(
         verdict = replace(verdict, explained_events=sum(at.position for at in search.current))
         reason = f"no run was found for {verdict.counter} {failure.floor} to {failure.top}, but one may exist"
         return _doubt(Outcome(verdict), reason, _advise(cluster, failure.floor, failure.top))
-    rejection, trace = _reject(search, failure)
-    notes = [*_describe_causes(cluster, failure), *notes]
-    verdict = replace(verdict, explained_events=sum(failure.explained), rejection=rejection, notes=notes)
-    outcome = Outcome(_conclude(verdict, "not explained"), trace)
-    doubts = [*logs.doubts, *(doubt for timeline in timelines for doubt in timeline.doubts)]
-    advice = ["check the lines before and after that point separately"]
-    return _doubt(outcome, f"a line is unexplained, but {doubts[0]}", advice) if doubts else outcome
+    outcome = _reject(verdict, search, describe_refutation(cluster, failure), sum(failure.explained))
+    return outcome._replace(check_later=partial(check_later_lines, cluster, failure.level))
 
 
-def _quote(events: Iterable[Event]) -> list[LogLine]:
-    return [LogLine(event.line.file, event.line.number, event.line.text) for event in events]
+def _list_positions_before(timelines: Sequence[Timeline], contradiction: Contradiction) -> list[int]:
+    positions = [timeline.find_end(contradiction.level) for timeline in timelines]
+    node, positions[node] = contradiction.later
+    return positions
+
+
+def _reject(verdict: LogVerdict, search: Search, rejection: Rejection, explained_events: int) -> Outcome:
+    rejection, trace = add_run(rejection, search)
+    # The spec's description may say how real systems differ from it.
+    description = search.cluster.table.model.protocol.description
+    notes = [*verdict.notes, *([f'the spec is described as "{description}"'] if description else [])]
+    verdict = replace(verdict, explained_events=explained_events, rejection=rejection, notes=notes)
+    return Outcome(_conclude(verdict, "not explained"), trace)
 
 
 def _name_event(cluster: Cluster, step: RunStep) -> str:
@@ -177,16 +224,23 @@ def _name_event(cluster: Cluster, step: RunStep) -> str:
     return label.kind.value if label.kind is StepKind.RESTART else f"{label.kind.value} {label.name}"
 
 
-def _explain(search: Search) -> Explanation:
+def _explain(search: Search, facts: Sequence[Fact]) -> Explanation:
     cluster = search.cluster
-    _, leaderships = replay(cluster, search.base, search.run)
+    _, leaderships = replay(cluster, search.base, search.run, is_complete=True)
+    leading = {(fact.node, fact.position) for fact in facts if fact.kind is FactKind.LEADS}
+    shown = {
+        (step.after.node, step.after.counter)
+        for step in search.run
+        for position in range(step.before.position, step.after.position)
+        if (step.after.node, position) in leading
+    }
     steps = [step for step in search.run if step.move is not None]
     hidden = Counter(_name_event(cluster, step) for step in steps if step.before.position == step.after.position)
     undone = [event for timeline in cluster.timelines for event in timeline.undone]
     gaps: Counter[str] = Counter()
     for step in steps:
         if step.excuse is not None:
-            node, position, undoes = step.excuse
+            node, position, undoes, _ = step.excuse
             timeline = cluster.timelines[node]
             if undoes:
                 undone += timeline.events[step.before.position : position]
@@ -194,55 +248,19 @@ def _explain(search: Search) -> Explanation:
                 gaps[
                     timeline.gaps.get(position) or f"in the crash before {timeline.events[position].line.location}"
                 ] += 1
-    logged = (step for step in search.run if step.before.position < step.after.position)
     form_count = cluster.table.form_count
     ages = (step.before.counter - step.received // form_count for step in steps if step.received is not None)
     return Explanation(
         steps=len(steps),
-        leaderships=leaderships,
-        shows_leader=any(cluster.table.views[step.after.shape][-1] for step in logged),
+        leaderships=len(shown),
+        assumed_leaderships=max(len(leaderships) - len(shown), 0),
+        shows_leader=bool(shown),
         starts_at=search.base if search.base > cluster.table.initial_counter else None,
         hidden_steps=dict(hidden.most_common()),
         gaps=[GapSteps(where, count) for where, count in gaps.most_common()],
-        undone=_quote(undone),
+        undone=quote_events(undone),
         oldest_message=max([0, *ages]),
     )
-
-
-def _reject(search: Search, refutation: Refutation) -> tuple[Rejection, Trace | None]:
-    cluster = search.cluster
-    timeline = cluster.timelines[refutation.node]
-    position = refutation.position
-    level = timeline.levels[position]
-    try:
-        trace: Trace | None = replay(cluster, search.base, search.run)[0]
-    except LIMIT_ERRORS:
-        trace = None
-    others = (other for other in cluster.timelines if other is not timeline and other.find_end(level))
-    rejection = Rejection(
-        line=_quote([timeline.events[position]])[0],
-        node=str(cluster.table.names[refutation.node]),
-        counter=level,
-        preceding=_quote(timeline.events[max(position - PRECEDING_EVENTS, 0) : position]),
-        contradicts=_quote(refutation.contradicted),
-        other_nodes=[] if refutation.contradicted else _quote(o.events[o.find_end(level) - 1] for o in others),
-        also_unexplained=_quote(refutation.also_unexplained),
-        run=[] if trace is None else [scene.title for scene in describe_trace(trace).scenes],
-    )
-    return rejection, trace
-
-
-def _describe_causes(cluster: Cluster, refutation: Refutation) -> Iterator[str]:
-    """Name the step that the log lacks, and quote the spec's description, which may say how real systems differ."""
-    try:
-        missing = find_missing_step(cluster, refutation)
-    except LIMIT_ERRORS:
-        missing = None  # The refutation stands without its cause.
-    if missing is not None:
-        name = cluster.table.names[refutation.node]
-        yield f"{name} cannot lead here without a step of the kind `{missing.text}`, and its log lacks that line"
-    if description := cluster.table.model.protocol.description:
-        yield f'the spec is described as "{description}"'
 
 
 def _advise(cluster: Cluster, floor: int, top: int) -> list[str]:
@@ -250,7 +268,10 @@ def _advise(cluster: Cluster, floor: int, top: int) -> list[str]:
     advice: list[str] = []
     for timeline in cluster.timelines:
         positions = range(timeline.find_last_dated(floor - 1), timeline.find_end(top) + 1)
-        advice += (f"add the lines written {where}" for at, where in timeline.gaps.items() if at in positions)
+        gaps = {at: where for at, where in timeline.gaps.items() if at in positions}
+        if timeline.events and timeline.events[0].claim.restart and floor <= cluster.table.initial_counter:
+            gaps.pop(0, None)  # The log begins with what may be the node's first start.
+        advice += (f"add the lines written {where}" for where in gaps.values())
     table = cluster.table
     logged = {entry.name for entry in table.log_map.always_logged}
     variables = [variable.name for variable in table.kind.variables if variable.durable and variable.name not in logged]

@@ -33,12 +33,39 @@ class GapSteps(Part):
     steps: Annotated[Positive, with_description("The number of assumed steps that would normally write a line.")]
 
 
+class Vote(Part):
+    voter: str
+    candidate: str
+
+
+class Election(Part, kw_only=True):
+    """What the lines show about one counter value. It includes nothing that the search has assumed."""
+
+    counter: Count
+    candidates: Annotated[list[str], with_description("The nodes that stood, received a vote or won.")]
+    votes: Annotated[
+        list[Vote], with_description("The votes for other nodes, as the voter or the candidate logs them.")
+    ]
+    winners: list[str]
+    seconds_without_leader: Annotated[
+        float | None,
+        with_description(
+            "The time before the win, from the previous leader's step-down or else from the first candidacy. It "
+            "compares the timestamps of different nodes."
+        ),
+    ]
+
+
 class Explanation(Part, kw_only=True):
     """The run that explains the logs, as confirmed by the reference semantics."""
 
     steps: Count
-    leaderships: Annotated[Count, with_description("The number of different pairs of a leader and its token.")]
-    shows_leader: Annotated[bool, with_description("Whether a node leads when it writes a matching line.")]
+    leaderships: Annotated[Count, with_description("The number of leaderships that a line shows.")]
+    assumed_leaderships: Annotated[
+        Count,
+        with_description("The number of further pairs of a leader and its token in the run, which no line shows."),
+    ]
+    shows_leader: Annotated[bool, with_description("Whether a line shows that its node leads.")]
     starts_at: Annotated[
         Count | None,
         with_description(
@@ -59,18 +86,38 @@ class Explanation(Part, kw_only=True):
 
 
 class Rejection(Part, kw_only=True):
-    """The first line, in the order of counter values, that no run explains."""
+    """A line that no run explains.
+
+    It belongs to the first direct contradiction if there is one, and is otherwise the first in the order of counter
+    values.
+    """
 
     line: LogLine
     node: str
     counter: Annotated[Count, with_description("The highest counter value that the node has logged up to the line.")]
+    rule: Annotated[str, with_description("The rule that the line breaks, in words.")]
     preceding: Annotated[list[LogLine], with_description("The node's previous events.")]
-    contradicts: Annotated[list[LogLine], with_description("The lines in other logs that rule it out.")]
+    contradicts: Annotated[list[LogLine], with_description("The lines that rule it out.")]
     other_nodes: Annotated[
         list[LogLine], with_description("If no single line rules it out, each other node's last event up to `counter`.")
     ]
     also_unexplained: Annotated[list[LogLine], with_description("Other nodes' unexplained lines at `counter`.")]
     run: Annotated[list[str], with_description("The last steps of a run that explains the events before the line.")]
+    run_lines: Annotated[
+        list[LogLine | None], with_description("For each step of `run`, its first line, or null if it is only assumed.")
+    ]
+
+
+class LaterLines(Part, kw_only=True):
+    """The result for the lines whose counter value is above that of the rejection."""
+
+    rejections: Annotated[list[Rejection], with_description("The first few further lines that no run explains.")]
+    explained_from: Annotated[
+        Count | None, with_description("The counter value from which a run explains all lines, if one was found.")
+    ]
+    undecided_from: Annotated[
+        Count | None, with_description("The counter value from which the lines were not decided, if there is one.")
+    ]
 
 
 class LogVerdict(Part, kw_only=True):
@@ -90,10 +137,12 @@ class LogVerdict(Part, kw_only=True):
     events: Annotated[Count, with_description("The number of lines that describe a step or a state of their node.")]
     explained_events: Count
     notes: Annotated[list[str], with_description("What was skipped or guessed, and hints about a rejection.")]
+    elections: list[Election]
     explanation: Explanation | None = None
     rejection: Annotated[
         Rejection | None,
         with_description("If the answer is unknown, the line is unexplained only under the assumptions in `reason`."),
     ] = None
+    later: LaterLines | None = None
     reason: Annotated[str | None, with_description("Why the answer is unknown.")] = None
     advice: Annotated[list[str], with_description("What would help to decide an unknown answer.")]

@@ -8,11 +8,13 @@ import jsonschema
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.log_validation import graph, replay, search
+from oneleader.modelcheck.log_validation import graph, replay, scan, search
+from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
 SCHEMA = json.loads((ROOT / "docs" / "validate-logs.schema.json").read_text(encoding="utf-8"))
+GOLDEN = ROOT / "tests" / "cli" / "golden"
 MAP = r"""identity = 'I am (\w+)'
 always_logged = ["term", "role=leader", "send vote"]
 
@@ -72,6 +74,77 @@ def test_rejection_names_the_line_and_its_rival(decide):
     assert (verdict["exit_status"], rejection["counter"]) == (1, 1)
     assert (rejection["line"]["file"], rejection["line"]["line"]) == ("c.log", 4)
     assert rejection["contradicts"] and rejection["run"]
+
+
+def test_chart_tells_logged_steps_from_assumed_ones(decide):
+    rejection = decide("--nodes", "3", a="I am a\ncandidate in 1\nleader in 1\nfollower in 0\n")["rejection"]
+    assert rejection["rule"] == "the term of node1 fell from 1 to 0"
+    assert len(rejection["run_lines"]) == len(rejection["run"])
+    assert None in rejection["run_lines"]
+    assert [line["line"] for line in rejection["run_lines"] if line] == [1, 2, 3]
+
+
+def test_leader_that_no_line_shows_is_only_assumed(decide):
+    heard = "[[line]]\nmatch = 'beat from (?P<p>\\w+) in (?P<t>\\d+)'\nreceives = 'heartbeat($t) from $p'\n"
+    verdict = decide("--nodes", "3", log_map=MAP + heard, a="I am a\nfollower in 1\nbeat from b in 1\n")
+    explanation = verdict["explanation"]
+    assert (explanation["leaderships"], explanation["assumed_leaderships"], explanation["shows_leader"]) == (
+        0,
+        1,
+        False,
+    )
+    assert verdict["elections"] == []
+
+
+def test_account_lists_candidates_votes_winners_and_times(decide):
+    a = "I am a\n10:00:01.0 candidate in 1\n10:00:01.2 leader in 1\n10:00:05 follower in 1\n10:00:07 vote for b in 3\n"
+    b = "I am b\n10:00:01.1 vote for a in 1\n10:00:06 candidate in 2\n10:00:07 candidate in 3\n10:00:07.5 leader in 3\n"
+    assert [tuple(election.values()) for election in decide("--nodes", "3", a=a, b=b)["elections"]] == [
+        (1, ["node1"], [{"voter": "node2", "candidate": "node1"}], ["node1"], 0.2),
+        (2, ["node2"], [], [], None),
+        (3, ["node2"], [{"voter": "node1", "candidate": "node2"}], ["node2"], 2.5),
+    ]
+
+
+def test_long_account_is_summarized(run):
+    restless = "I am c\n" + "".join(f"candidate in {term}\n" for term in range(1, 21))
+    stdout = run(a=A, b=B, c=restless).stdout
+    assert_golden(GOLDEN / "log_account.txt", stdout[stdout.index("Elections") : stdout.index("Lines matched")])
+
+
+def test_later_terms_are_checked_after_a_rejection(decide):
+    alone = "I am a\ncandidate in 1\nleader in 1\nfollower in 3\ncandidate in 4\nleader in 4\nvote for b in 6\n"
+    b = "I am b\nfollower in 0\nfollower in 3\nfollower in 5\ncandidate in 6\nleader in 6\n"
+    verdict = decide(a=alone, b=b, c="I am c\nfollower in 0\nfollower in 3\nfollower in 6\n")
+    assert (verdict["exit_status"], verdict["rejection"]["counter"]) == (1, 1)
+    assert [rejection["counter"] for rejection in verdict["later"]["rejections"]] == [4]
+    assert verdict["later"]["explained_from"] == 5
+
+
+def test_two_leaders_are_rejected_without_a_search_of_the_earlier_terms(decide, monkeypatch):
+    monkeypatch.setattr(search.Search, "explain", lambda _: pytest.fail("the search has run"))
+    a, b = ("".join(f"leader in {term}\n" for term in (*range(first, 2000, 2), 2001, 2005)) for first in (1, 2))
+    verdict = decide("--nodes", "3", a=f"I am a\n{a}", b=f"I am b\n{b}")
+    assert verdict["rejection"]["rule"] == "node1 and node2 both lead in term 2001"
+    assert [rejection["counter"] for rejection in verdict["later"]["rejections"]] == [2005]
+
+
+def test_log_with_the_newest_line_first_is_recognized(decide):
+    verdict = decide("--nodes", "3", a="follower in 9\nfollower in 8\nfollower in 6\nI am a\n")
+    assert verdict["exit_status"] == 1
+    assert any("`tac`" in note for note in verdict["notes"])
+
+
+def test_list_of_members_gives_the_size(decide):
+    verdict = decide(log_map=f"members = 'members: (.*)'\n{MAP}", a=f"members: a, b, c, d, e\n{A}", b=B)
+    assert len(verdict["nodes"]) == 5
+
+
+@pytest.mark.parametrize(("filler", "status"), [("x", 2), ("\0", 0)])
+def test_line_above_the_limit_is_refused_unless_it_is_a_hole(run, filler, status):
+    result = run(a=A, b=B, c=C.replace("follower in 2", filler * 2 * scan.MAX_LINE_CHARACTERS + "follower in 2"))
+    assert result.returncode == status
+    assert ("c.log: line 3" in result.stderr) == (status == 2)
 
 
 def test_missing_node_may_vote_but_only_once(decide):

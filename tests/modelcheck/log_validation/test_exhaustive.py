@@ -7,6 +7,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.log_validation.moves import build_model
+from oneleader.modelcheck.log_validation.search import Search
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, take_initial_step
 
@@ -65,6 +66,7 @@ OBLIGATIONS = (
     ["role=leader"],
     ["term"],
     ["term", "send vote"],
+    ["receive vote"],
     ["term with role=candidate"],
     ["term", "send vote", "term with role=candidate"],
     ["term", "send vote", "receive vote", "role=leader"],
@@ -104,8 +106,11 @@ def explore():
     return states, steps
 
 
-def is_explained(logs, always_logged):
-    """Any step may be hidden before the first line of a log, after its last line, or if it need not be logged."""
+def is_explained(logs, always_logged, requests=()):
+    """Any step may be hidden before the first line of a log, after its last line, or if it need not be logged.
+
+    `requests` are the term, sender and receiver of each `ask` that the run has to send.
+    """
     states, steps = explore()
     covers = {
         "candidate": {"term", "role=leader", "term with role=candidate"},
@@ -119,7 +124,9 @@ def is_explained(logs, always_logged):
     while pending:
         state, positions = pending.pop()
         if all(position == len(log) for position, log in zip(positions, logs, strict=True)):
-            return True
+            asks = (packet for packet in states[state].packets if packet.message == "ask")
+            if {(*ask.arguments, ask.sender.number, ask.receiver.number) for ask in asks}.issuperset(requests):
+                return True
         moves = []
         for node, log in enumerate(logs):
             term, _, role = states[state].processes[0][node].values
@@ -134,7 +141,9 @@ def is_explained(logs, always_logged):
             unmet = obligations.intersection(always_logged)
             for end in range(position, len(log) + 1):
                 is_interrupted = end > position and log[end : end + 1] == [("restart",)]
-                if not unmet or position == 0 or end == len(log) or is_interrupted:
+                # The line of a received message comes first, so it cannot be the one that is cut off.
+                is_cut_off = (end == len(log) or is_interrupted) and (end == position or "receive vote" not in unmet)
+                if not unmet or position == 0 or is_cut_off:
                     moves.append((after, node, end))
                 if end == len(log) or log[end] not in lines:
                     break
@@ -165,18 +174,73 @@ def make_logs(rng):
     return logs
 
 
+def validate(folder, logs, always_logged, rules=RULES):
+    (folder / "map.toml").write_text(f"always_logged = {always_logged}\n{rules}")
+    for node, log in enumerate(logs):
+        (folder / f"{node}.log").write_text("".join(" ".join(map(str, line)) + "\n" for line in log))
+    files = [f"{node}={folder}/{node}.log" for node, log in enumerate(logs) if log]
+    return api.validate_logs(api.parse(SPEC), folder / "map.toml", files, nodes=NODES)
+
+
 @pytest.mark.parametrize("seed", range(3))
 def test_verdict_equals_exhaustive_search(seed, tmp_path):
     rng = random.Random(seed)
-    protocol = api.parse(SPEC)
     answers = []
     while len(answers) < 60:
         logs, always_logged = make_logs(rng), rng.choice(OBLIGATIONS)
-        (tmp_path / "map.toml").write_text(f"always_logged = {always_logged}\n{RULES}")
-        for node, log in enumerate(logs):
-            (tmp_path / f"{node}.log").write_text("".join(" ".join(map(str, line)) + "\n" for line in log))
-        if files := [f"{node}={tmp_path}/{node}.log" for node, log in enumerate(logs) if log]:
-            answers.append(api.validate_logs(protocol, tmp_path / "map.toml", files, nodes=NODES).answer)
+        if any(logs):
+            answers.append(validate(tmp_path, logs, always_logged).answer)
             expected = "explained" if is_explained(logs, always_logged) else "not explained"
             assert answers[-1] == expected, (logs, always_logged)
     assert min(answers.count("explained"), answers.count("not explained")) >= 10
+
+
+def test_win_without_the_line_of_its_vote_is_rejected(tmp_path):
+    logs = [[("candidate", 1), ("leader", 1)], [], []]
+    assert not is_explained(logs, ["receive vote"])
+    assert validate(tmp_path, logs, ["receive vote"]).answer == "not explained"
+
+
+@pytest.mark.parametrize("is_forgotten", [False, True], ids=["last line", "lower term after a restart"])
+def test_undone_vote_needs_its_request(is_forgotten, tmp_path):
+    """Node 0 logs a vote that it never stores. The vote has no effect, but some node must have asked for it."""
+    rng = random.Random(0)
+    rules = RULES + (
+        "[[line]]\nmatch = '^unsynced (?P<t>\\d) (?P<peer>\\d)'\nsends = 'vote($t) to $peer'\n"
+        "state = { term = '$t' }\nbefore_sync = true\n"
+        "[[line]]\nmatch = '^boot (?P<t>\\d)'\nrestart = true\nstate = { term = '$t' }\n"
+    )
+    answers = []
+    while len(answers) < 30:
+        (_, *others), always_logged = make_logs(rng), ["term", "term with role=candidate"]
+        term, peer = rng.randint(1, MAX_TERM), rng.randint(1, NODES - 1)
+        own = [("boot", 0), ("unsynced", term, peer), *([("boot", 0)] if is_forgotten else [])]
+        answers.append(validate(tmp_path, [own, *others], always_logged, rules).answer)
+        expected = is_explained([[], *others], always_logged, [(term, peer, 0)])
+        assert answers[-1] == ("explained" if expected else "not explained"), (own, others)
+    assert min(answers.count("explained"), answers.count("not explained")) >= 3
+
+
+@pytest.mark.parametrize(
+    "logs",
+    [
+        [[("leader", 2)], [("leader", 2)], []],
+        [[("voted", 2, 1), ("restart",), ("voted", 2, 2)], [], []],
+        [[("candidate", 2), ("got", 2, 2)], [("candidate", 2), ("got", 2, 2)], []],
+        [[("candidate", 2), ("restart",), ("candidate", 1)], [], []],
+    ],
+    ids=["two leaders", "two votes", "two received votes", "falling term"],
+)
+def test_direct_contradiction_needs_no_search(logs, tmp_path, monkeypatch):
+    monkeypatch.setattr(Search, "explain", lambda _: pytest.fail("the search has run"))
+    assert not is_explained(logs, [])
+    assert validate(tmp_path, logs, []).answer == "not explained"
+
+
+def test_contradiction_that_the_spec_allows_is_explained(tmp_path):
+    (tmp_path / "map.toml").write_text(RULES)
+    files = [tmp_path / "a.log", tmp_path / "b.log"]
+    for file in files:
+        file.write_text("leader 1\n")
+    forgetful = api.parse(SPEC.replace("if t > term:", "if t >= term:"))
+    assert api.validate_logs(forgetful, tmp_path / "map.toml", files, nodes=NODES).answer == "explained"

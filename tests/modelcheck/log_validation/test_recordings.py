@@ -86,6 +86,34 @@ def test_crash_does_not_undo_the_heartbeats_of_two_leaders(tmp_path):
     assert_rejected("etcd", write_logs(tmp_path, logs), 2)
 
 
+def test_crash_does_not_undo_the_request_for_a_vote(tmp_path):
+    a, b, c = (name * 16 for name in "abc")
+    won = [f"{a} became candidate at term 2\n", f"{a} received MsgVoteResp from {b} at term 2\n"]
+    undone = [f"{c} became follower at term 2\n", f"{c} [logterm: 1] cast MsgVote for {b} [index: 1] at term 2\n"]
+    assert_rejected("etcd", write_logs(tmp_path, [won, undone]), 2)
+
+
+def test_etcd_log_gives_the_size_of_its_cluster(tmp_path):
+    lines = [f"{'a' * 16} switched to configuration voters=(1 2 3 4 5)\n", f"{'a' * 16} became follower at term 2\n"]
+    assert len(validate("etcd", write_logs(tmp_path, [lines])).to_json()["nodes"]) == 5
+
+
+@pytest.mark.parametrize(
+    "template",
+    ["1:X 01 Jan 2025 00:00:00.000 * {}\n", '{{"pid":1,"message":"{}"}}\n', 'pid=1 level=notice message="{}"\n'],
+    ids=["legacy", "json", "logfmt"],
+)
+def test_sentinel_map_matches_every_format_of_valkey(template, tmp_path):
+    a, b = "a" * 40, "b" * 40
+    start = ["+new-epoch 1", f"+vote-for-leader {a} 1"]
+    logs = [
+        [f"Sentinel ID is {a}", *start, f"{b} voted for {a} 1", "+elected-leader m"],
+        [f"Sentinel ID is {b}", *start],
+    ]
+    verdict = validate("sentinel", write_logs(tmp_path, [map(template.format, log) for log in logs])).to_json()
+    assert (verdict["answer"], verdict["events"]) == ("explained", 8)
+
+
 def test_key_of_a_slow_request_is_not_an_event(tmp_path):
     slow = 'etcdserver: read-only range request "key:\\"db became leader at term 3\\" " took too long (1s) to execute\n'
     assert validate("etcd", write_logs(tmp_path, [[f"{'a' * 16} became follower at term 2\n", slow]]))

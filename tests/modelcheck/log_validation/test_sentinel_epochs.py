@@ -27,7 +27,7 @@ def assert_mixed_win_is_rejected(verdict):
     assert verdict["answer"] == "not explained"
     line = verdict["rejection"]["line"]
     assert line["file"].endswith(("n1.log", "n1.log.xz")) and "+elected-leader" in line["text"]
-    assert START_OF_FAILOVER in verdict["notes"][0]
+    assert START_OF_FAILOVER in verdict["rejection"]["rule"]
 
 
 def delete_matches(logs, pattern):
@@ -41,7 +41,7 @@ def test_two_winners_of_one_epoch_exit_with_status_1(server):
     assert result.returncode == 1
     verdict = json.loads(result.stdout)
     assert_mixed_win_is_rejected(verdict)
-    assert load_spec("redis_sentinel").description in verdict["notes"][1]
+    assert load_spec("redis_sentinel").description in verdict["notes"][-1]
 
 
 def test_mixed_win_is_rejected_without_other_logs_or_reported_votes(tmp_path):

@@ -1,0 +1,68 @@
+"""Describe the elections that the logs show, as a short table and a summary."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from oneleader.modelcheck.log_validation.verdict import Election
+
+FIRST_ROWS, LAST_ROWS = 3, 5
+MAX_ROWS = 10
+"""The number of elections above which the table leaves out the middle, and a summary follows."""
+
+
+def describe_elections(elections: Sequence[Election], counter: str, marked: set[int]) -> Iterator[str]:
+    """Yield the table, which always includes the counter values in `marked`."""
+    if not elections:
+        return
+    is_long = len(elections) > MAX_ROWS
+    rows = [(counter, "stood", "votes", "won", "no leader for")]
+    for index, election in enumerate(elections):
+        if not is_long or index < FIRST_ROWS or index >= len(elections) - LAST_ROWS or election.counter in marked:
+            rows.append(_format_row(election))
+        elif rows[-1][0] != "...":
+            rows.append(("...", "", "", "", ""))
+    has_times = any(election.seconds_without_leader is not None for election in elections)
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)][: None if has_times else -1]
+    yield "Elections that the logs show:"
+    for row in rows:
+        yield f"  {'  '.join(cell.ljust(width) for cell, width in zip(row, widths, strict=False))}".rstrip()
+    if is_long:
+        yield from (f"  {sentence}" for sentence in _summarize(elections, counter))
+
+
+def _format_row(election: Election) -> tuple[str, str, str, str, str]:
+    supporters = (
+        (candidate, [vote.voter for vote in election.votes if vote.candidate == candidate])
+        for candidate in election.candidates
+    )
+    votes = "; ".join(f"{', '.join(voters)} for {candidate}" for candidate, voters in supporters if voters)
+    seconds = election.seconds_without_leader
+    return (
+        str(election.counter),
+        ", ".join(election.candidates),
+        votes or "-",
+        ", ".join(election.winners) or "-",
+        "" if seconds is None else _format_seconds(seconds),
+    )
+
+
+def _format_seconds(seconds: float) -> str:
+    return f"{seconds * 1000:.0f} ms" if 0 < seconds < 1 else f"{seconds:,.1f} s" if seconds else "0 s"
+
+
+def _summarize(elections: Sequence[Election], counter: str) -> Iterator[str]:
+    total = len(elections)
+    yield f"The logs show a winner in {sum(bool(election.winners) for election in elections):,} of {total:,} elections."
+    timed = [(seconds, election.counter) for election in elections if (seconds := election.seconds_without_leader)]
+    if timed:
+        seconds, before = max(timed)
+        yield f"The longest time without a leader was {_format_seconds(seconds)}, before the win of {counter} {before}."
+    stood = Counter(candidate for election in elections for candidate in election.candidates)
+    won = Counter(winner for election in elections for winner in election.winners)
+    supported = Counter(name for election in elections for name in {vote.candidate for vote in election.votes})
+    for name, count in stood.most_common():
+        sentence = f"{name} stood in {count:,} of {total:,} elections, and won {won[name] or 'none'}."
+        # Logs at a level without votes say nothing about who was supported.
+        yield f"{sentence} No line shows another node's vote for it." if supported and not supported[name] else sentence

@@ -1,0 +1,36 @@
+"""Read the time of a log line. No verdict depends on it."""
+
+from __future__ import annotations
+
+import calendar
+import re
+from contextlib import suppress
+from datetime import date
+
+MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
+MONTH = "|".join(MONTHS)
+TIMESTAMP = re.compile(
+    rf"(?:(?P<year>\d{{4}})[-/](?P<month>\d\d)[-/](?P<day>\d\d)[T ]"
+    rf"|(?P<day_first>\d\d) (?P<month_second>{MONTH}) (?P<year_last>\d{{4}}) "
+    rf"|(?P<month_first>{MONTH}) +(?P<day_second>\d\d?) )?"
+    r"(?<![\d:.])(?P<hour>\d\d):(?P<minute>\d\d):(?P<second>\d\d(?:[.,]\d+)?)(?![\d:])"
+    r"(?:(?P<sign>[-+])(?P<zone_hours>\d\d):?(?P<zone_minutes>\d\d))?"
+)
+LEAP_YEAR = 2000
+"""The year of a timestamp that has none."""
+
+
+def parse_timestamp(text: str) -> float | None:
+    """Return the first timestamp of a line, in seconds. Only differences between lines of one format have a meaning."""
+    if (match := TIMESTAMP.search(text)) is None:
+        return None
+    name = match["month_second"] or match["month_first"]
+    year = int(match["year"] or match["year_last"] or LEAP_YEAR)
+    month = MONTHS.index(name) + 1 if name else int(match["month"] or 1)
+    day = int(match["day"] or match["day_first"] or match["day_second"] or 1)
+    zone_minutes = 60 * int(match["zone_hours"] or 0) + int(match["zone_minutes"] or 0)
+    minutes = 60 * int(match["hour"]) + int(match["minute"]) + (zone_minutes if match["sign"] == "-" else -zone_minutes)
+    with suppress(ValueError):
+        midnight = calendar.timegm(date(year, month, day).timetuple())
+        return midnight + 60 * minutes + float(match["second"].replace(",", "."))
+    return None
