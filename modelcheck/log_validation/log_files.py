@@ -13,8 +13,9 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.log_validation import scan
+from oneleader.modelcheck.log_validation.aliases import rename_nodes, unify_names
 from oneleader.modelcheck.log_validation.errors import LimitReachedError, LogInputError
-from oneleader.modelcheck.log_validation.log_map import LogMap, Rule, parse_literal
+from oneleader.modelcheck.log_validation.log_map import LogMap, Rule, Term
 from oneleader.spec.immutable import immutable
 from oneleader.spec.types import OptionType
 
@@ -87,13 +88,19 @@ def read_logs(log_map: LogMap, files: Sequence[tuple[str | None, str]], context:
     """
     logs = LogSet(sources=[], identities=[], member_counts=[], matches=[0] * len(log_map.rules), notes=[], doubts=[])
     parts: list[Source] = []
-    scanned_files = _scan(log_map, [path for _, path in files], context)
+    scanned_files = list(_scan(log_map, [path for _, path in files], context))
+    names, doubts = unify_names(scanned_files)
+    logs.doubts.extend(doubts)
+    node_terms = [[term for term in rule.terms if term.group and term.names_node] for rule in log_map.rules]
+    if names:
+        node_groups = _list_node_groups(log_map, node_terms)
+        scanned_files = [rename_nodes(scanned, names, node_groups) for scanned in scanned_files]
     for (identity, path), scanned in zip(files, scanned_files, strict=True):
         context.check()
         if scanned["error"] is not None:
             raise LogInputError(f"{path}: {scanned['error']}")
         logs.member_counts.append(scanned["member_count"])
-        for writer, lines in _split_by_writer(path, identity, scanned).items():
+        for writer, lines in _split_by_writer(path, identity and names.get(identity, identity), scanned).items():
             segment = _make_segment(log_map, path, lines, scanned, logs)
             parts.append(Source(writer, [segment], set(scanned["peers"])))
     logs.sources.extend(_group_by_node(parts))
@@ -103,7 +110,6 @@ def read_logs(log_map: LogMap, files: Sequence[tuple[str | None, str]], context:
                 f"{source.segments[0].file}: no complete line matches a rule of the map {log_map.name}; "
                 "check the map and the log level, or leave the file out"
             )
-    node_terms = [[term for term in rule.terms if term.group and term.names_node] for rule in log_map.rules]
     mentioned = {
         name
         for source in logs.sources
@@ -118,6 +124,12 @@ def read_logs(log_map: LogMap, files: Sequence[tuple[str | None, str]], context:
     return logs
 
 
+def _list_node_groups(log_map: LogMap, node_terms: Sequence[Sequence[Term]]) -> list[set[str]]:
+    """Return, for each rule, the groups that it, or a rule for which it remembers them, uses as the name of a node."""
+    own = [{term.text[1:] for term in terms} for terms in node_terms]
+    return [set().union(*own) if rule.remember else groups for rule, groups in zip(log_map.rules, own, strict=True)]
+
+
 def _scan(log_map: LogMap, paths: list[str], context: RunContext) -> Iterator[scan.ScannedFile]:
     request = scan.ScanRequest(
         files=paths,
@@ -125,6 +137,7 @@ def _scan(log_map: LogMap, paths: list[str], context: RunContext) -> Iterator[sc
         identity=list(log_map.identity),
         peers=list(log_map.peers),
         members=list(log_map.members),
+        aliases=list(log_map.aliases),
         seconds=min(max(context.seconds_left, 0.0), MAX_SCAN_SECONDS),
     )
     command = [sys.executable, "-I", "-S", scan.__file__, json.dumps(request)]
@@ -191,7 +204,7 @@ def _make_segment(log_map: LogMap, path: str, lines: list[Line], scanned: scan.S
     """Keep the lines that describe steps or gaps, and record the others in `logs`."""
     segment = Segment(path, [], [])
     torn = scanned["torn"]
-    for line in lines:
+    for line in _add_remembered_groups(log_map, lines):
         if line.rule == scan.LOST_LINES:
             segment.lines.append(line)
             continue
@@ -205,7 +218,7 @@ def _make_segment(log_map: LogMap, path: str, lines: list[Line], scanned: scan.S
             logs.doubts.append(f"{line.location} shows {rule.outside_spec}, which the spec does not describe")
         if rule.gap:
             segment.lines.append(line._replace(rule=scan.LOST_LINES))
-        elif not rule.ignore and not rule.outside_spec:
+        elif rule.describes_step:
             segment.lines.append(line)
             segment.counters.extend(() if counter is None else (counter,))
     if torn is not None and (note := f"{path}:{torn} is incomplete and was skipped") not in logs.notes:
@@ -213,6 +226,21 @@ def _make_segment(log_map: LogMap, path: str, lines: list[Line], scanned: scan.S
     if _is_newest_first(segment.counters):
         logs.notes.append(f"{path} seems to be sorted with the newest line first; reverse it with `tac`")
     return segment
+
+
+def _add_remembered_groups(log_map: LogMap, lines: list[Line]) -> Iterator[Line]:
+    """Give each line the latest groups of the rules with `remember`. They are unknown after a gap or a restart."""
+    unknown = dict.fromkeys(
+        group for rule in log_map.rules if rule.remember for group in re.compile(rule.pattern).groupindex
+    )
+    remembered: dict[str, str | None] = dict(unknown)
+    for line in lines:
+        rule = None if line.rule == scan.LOST_LINES else log_map.rules[line.rule]
+        if rule is None or rule.gap or rule.restart:
+            remembered = dict(unknown)
+        if rule is not None and rule.remember:
+            remembered.update(line.groups)
+        yield line._replace(groups={**remembered, **line.groups}) if remembered else line
 
 
 def _is_newest_first(counters: list[int]) -> bool:
@@ -228,7 +256,7 @@ def read_counter(log_map: LogMap, rule: Rule, line: Line) -> int | None:
     if term is None or text is None:
         return None
     try:
-        return int(parse_literal(text, term.type))
+        return int(term.parse_captured(text))
     except ValueError as error:
         raise make_capture_error(log_map, line, text, error) from None
 

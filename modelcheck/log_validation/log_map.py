@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import tomllib
 from collections.abc import Collection, Mapping
+from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple, NoReturn, assert_never
 
@@ -19,21 +20,34 @@ LEADS = "leads"
 """A pseudo-variable that is true while the spec's `leader` condition holds."""
 ANY = "_"
 SELF = "self"
-MAP_KEYS = ("identity", "peers", "members", "counter", "always_logged", "crash_loses_lines", "line")
-MEANINGS = ("state", "sends", "receives", "restart", "gap", "ignore", "outside_spec")
+MAP_KEYS = ("identity", "peers", "members", "aliases", "counter", "always_logged", "crash_loses_lines", "line")
+MEANINGS = ("state", "sends", "receives", "restart", "gap", "ignore", "outside_spec", "remember")
 MESSAGE = re.compile(r"\s*(\w+)\((.*)\)(?:\s+from\s+(\S+))?(?:\s+to\s+(\S+))?\s*")
+CAPTURE = re.compile(r"(?P<base>0x)?\$(?P<group>\w+)(?:\s*(?P<sign>[-+])\s*(?P<offset>[0-9]))?")
+NUMBER = re.compile(r"-?[0-9]{1,20}|0x[0-9a-f]{1,16}")
 PROCESS = types.ProcessType("")
 
 
+_parse_capture = cache(CAPTURE.fullmatch)
+
+
 class Term(NamedTuple):
-    """A value in a rule: `$group`, `_`, `self` or a literal."""
+    """A value in a rule: `$group`, `_`, `self` or a literal. A number may be written as `0x$group` or `$group - 1`."""
 
     text: str
     type: types.Type
 
     @property
     def group(self) -> str | None:
-        return self.text[1:] if self.text.startswith("$") else None
+        return None if (capture := _parse_capture(self.text)) is None else capture["group"]
+
+    def parse_captured(self, text: str) -> types.Value:
+        """Convert the text of the group, or the literal, to a value that is not a node. Raises ValueError."""
+        capture = _parse_capture(self.text)
+        if capture is None or not (capture["base"] or capture["sign"]):
+            return parse_literal(text, self.type)
+        number = parse_literal(f"{capture['base'] or ''}{text}", types.NatType())
+        return parse_literal(str(number + int(f"{capture['sign'] or ''}{capture['offset'] or 0}")), self.type)
 
     @property
     def names_node(self) -> bool:
@@ -62,6 +76,13 @@ class Rule(NamedTuple):
     gap: bool
     ignore: bool
     outside_spec: str
+    remember: bool
+
+    @property
+    def describes_step(self) -> bool:
+        return bool(self.state or self.sends or self.receives or self.restart) and not (
+            self.ignore or self.outside_spec
+        )
 
     @property
     def terms(self) -> list[Term]:
@@ -97,6 +118,7 @@ class LogMap:
     identity: tuple[str, ...]
     peers: tuple[str, ...]
     members: tuple[str, ...]
+    aliases: tuple[str, ...]
     counter: str
     always_logged: tuple[Obligation, ...]
     crash_loses_lines: bool
@@ -143,9 +165,9 @@ def parse_map(name: str, text: str, protocol: Protocol) -> LogMap:
         top.fail("line", "the map has no rules; add a [[line]] table with `match` and `state`")
     headers = [index for index, line in enumerate(lines) if re.match(r"\s*\[\[\s*line\s*\]\]", line)]
     starts = headers if len(headers) == len(tables) else [0] * len(tables)
-    rules = tuple(
-        _Table(name, lines, start, table, protocol).parse_rule() for start, table in zip(starts, tables, strict=True)
-    )
+    rule_tables = [_Table(name, lines, start, table, protocol) for start, table in zip(starts, tables, strict=True)]
+    remembered = {group for table in rule_tables if table.get("remember", bool, False) for group in table.list_groups()}
+    rules = tuple(table.parse_rule(remembered) for table in rule_tables)
     counters = [variable.name for variable in protocol.kinds[0].variables if isinstance(variable.type, types.NatType)]
     counter = top.get("counter", str, counters[0])
     top.require_known("counter", "counter", counter, counters)
@@ -154,6 +176,7 @@ def parse_map(name: str, text: str, protocol: Protocol) -> LogMap:
         identity=top.parse_patterns("identity"),
         peers=top.parse_patterns("peers"),
         members=top.parse_patterns("members"),
+        aliases=top.parse_aliases(),
         counter=counter,
         always_logged=tuple(top.parse_obligation(entry, rules) for entry in top.get_strings("always_logged")),
         crash_loses_lines=top.get("crash_loses_lines", bool, False),
@@ -177,8 +200,9 @@ def parse_literal(text: str, of: types.Type) -> types.Value:
                     return value
             raise ValueError(f"expected one of {', '.join(of.values)}")
         case types.NatType() | types.IntType() | types.NumberType():
-            if re.fullmatch(r"-?[0-9]{1,20}", text) and types.in_range(int(text), of):
-                return int(text)
+            is_hexadecimal = word.startswith("0x")
+            if NUMBER.fullmatch(text.lower()) and types.in_range(number := int(text, 16 if is_hexadecimal else 10), of):
+                return number
             raise ValueError(f"expected a number of type {of}")
         case types.ProcessType():
             raise ValueError("expected `self` or a group such as `$peer`")
@@ -240,6 +264,17 @@ class _Table:
                 self.fail(key, f"`{key}` needs exactly one group, around the node's name, as in 'node (\\w+)'")
         return tuple(self.get_strings(key))
 
+    def parse_aliases(self) -> tuple[str, ...]:
+        for pattern in self.get_strings("aliases"):
+            if self.compile("aliases", pattern).groups != 2:
+                self.fail(
+                    "aliases", "`aliases` needs two groups, around two names of one node, as in 'id=(\\w+) at (\\S+)'"
+                )
+        return tuple(self.get_strings("aliases"))
+
+    def list_groups(self) -> list[str]:
+        return list(self.compile("match", self.get("match", str, "")).groupindex)
+
     def list_variables(self) -> dict[str, types.Type]:
         variables = {variable.name: variable.type for variable in self.protocol.kinds[0].variables}
         return variables if self.protocol.leader is None else {LEADS: types.BoolType(), **variables}
@@ -249,6 +284,8 @@ class _Table:
         if term.group is not None and not isinstance(of, types.SetType | types.MapType):
             if term.group not in groups:
                 self.fail(key, f"`{term.text}` is not captured; add (?P<{term.group}>...) to `match`")
+            if term.text != f"${term.group}" and not isinstance(of, types.NatType | types.IntType):
+                self.fail(key, f"`{term.text}` is a number, but the value has the type {of}; write `${term.group}`")
         elif not (term.text == ANY and key in ("sends", "receives")) and not (term.text == SELF and term.names_node):
             try:
                 parse_literal(term.text, of)
@@ -279,13 +316,14 @@ class _Table:
             receiver=self.parse_term(key, receiver or (ANY if key == "sends" else SELF), PROCESS, groups),
         )
 
-    def parse_rule(self) -> Rule:
+    def parse_rule(self, remembered: Collection[str]) -> Rule:
+        """Parse a rule, which may also use the groups that other rules have `remembered`."""
         self.require_known_keys(("match", "before_sync", *MEANINGS))
         if not self.get("match", str, ""):
             self.fail("match", "the rule needs `match`, a regular expression in single quotes")
         if not any(self.entries.get(key) for key in MEANINGS):
             self.fail("", f"the rule says nothing about its lines; add one of {', '.join(MEANINGS)}")
-        groups = self.compile("match", self.entries["match"]).groupindex
+        groups = {*self.list_groups(), *remembered}
         variables = self.list_variables()
         state = {}
         for variable, value in self.get("state", dict, {}).items():
@@ -302,6 +340,7 @@ class _Table:
             gap=self.get("gap", bool, False),
             ignore=self.get("ignore", bool, False),
             outside_spec=self.get("outside_spec", str, ""),
+            remember=self.get("remember", bool, False),
         )
         if rule.restart and not allows_restarts(self.protocol):
             self.fail("restart", "the spec does not allow restarts; add `faults: restart` to it")

@@ -68,20 +68,29 @@ def require_supported(protocol: Protocol) -> None:
 
 def _find_unsupported_feature(protocol: Protocol) -> str | None:
     if protocol.timing is not None or protocol.clocks is not None:
-        return "the spec must be untimed; test a lease with `oneleader try`"
+        return "the spec must not be `timed` or have clocks; test a lease with `oneleader try`"
     if len(protocol.kinds) != 1:
-        return "the spec must have one process type"
+        return f"the spec must have one process type, but has {', '.join(f'`{kind.name}`' for kind in protocol.kinds)}"
     if not protocol.network.is_growing_set:
         return "the spec must declare `network: loss, duplication, reordering`"
     kind = protocol.kinds[0]
-    if any(handler.choices for handler in protocol.handlers) or any(variable.given for variable in kind.variables):
-        return "the spec must not use `choose` or `given`"
+    if given := [variable.name for variable in kind.variables if variable.given]:
+        return f"the spec must not have constants, but `{given[0]}` is `given`"
+    if any(handler.choices for handler in protocol.handlers):
+        return "the spec must not use `choose`; turn the choice into the parameter of an input"
     # The token is left out, because only the leadership history depends on its absolute value.
     leader = protocol.leader and replace(protocol.leader, token=protocol.leader.condition)
     epochs = find_epochs(build_model(replace(protocol, properties=(), leader=leader), 1))
     unbounded = [variable for variable in kind.variables if _is_unbounded(variable.type)]
-    if len(unbounded) != 1 or not epochs:
-        return "the spec must have exactly one `nat` variable, which is durable and is only compared and increased"
+    if len(unbounded) != 1:
+        found = ", ".join(f"`{variable.name}`" for variable in unbounded) or "none"
+        return f"the spec must have exactly one `nat` variable, but has {found}"
+    if not unbounded[0].durable:
+        return f"the counter `{unbounded[0].name}` must be `durable`"
+    if not epochs:
+        return (
+            f"the counter `{unbounded[0].name}` must only be compared, copied from messages and increased by constants"
+        )
     for message in protocol.messages:
         infinite = [
             (message.name, position)

@@ -36,6 +36,7 @@ class ScanRequest(TypedDict):
     identity: list[str]
     peers: list[str]
     members: list[str]
+    aliases: list[str]
     seconds: float
 
 
@@ -46,6 +47,7 @@ class ScannedFile(TypedDict):
         matches: The line number, rule index, named groups, text and node identity of each matching line.
         identities: The first line number at which each identity appears.
         member_count: The length of the longest list of members.
+        aliases: Pairs of names that belong to one node.
         torn: The number of the last line, if it is incomplete and was skipped.
     """
 
@@ -53,6 +55,7 @@ class ScannedFile(TypedDict):
     identities: dict[str, int]
     peers: list[str]
     member_count: int
+    aliases: list[tuple[str, str]]
     lines: int
     torn: int | None
     error: str | None
@@ -95,8 +98,12 @@ def scan_file(path: str, request: ScanRequest) -> ScannedFile:
     identity_patterns = [re.compile(pattern) for pattern in request["identity"]]
     peer_patterns = [re.compile(pattern) for pattern in request["peers"]]
     member_patterns = [re.compile(pattern) for pattern in request["members"]]
-    scanned = ScannedFile(matches=[], identities={}, peers=[], member_count=0, lines=0, torn=None, error=None)
+    scanned = ScannedFile(
+        matches=[], identities={}, peers=[], member_count=0, aliases=[], lines=0, torn=None, error=None
+    )
+    alias_patterns = [re.compile(pattern) for pattern in request["aliases"]]
     peers: set[str] = set()
+    aliases: dict[tuple[str, str], None] = {}
     try:
         for number, line in enumerate(read_lines(path), 1):
             if not line.endswith("\n"):
@@ -114,6 +121,8 @@ def scan_file(path: str, request: ScanRequest) -> ScannedFile:
                     break
             for pattern in peer_patterns:
                 peers.update(pattern.findall(text))
+            for pattern in alias_patterns:
+                aliases.update(dict.fromkeys(pattern.findall(text)))
             for pattern in member_patterns:
                 if match := pattern.search(text):
                     scanned["member_count"] = max(scanned["member_count"], len(set(MEMBER.findall(match[1] or ""))))
@@ -126,6 +135,7 @@ def scan_file(path: str, request: ScanRequest) -> ScannedFile:
     except (OSError, lzma.LZMAError, zlib.error) as error:
         scanned["error"] = getattr(error, "strerror", None) or str(error)
     scanned["peers"] = sorted(peers - {""})
+    scanned["aliases"] = [pair for pair in aliases if all(pair)]
     return scanned
 
 

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.log_validation.log_files import Line, Segment, make_capture_error, read_counter
-from oneleader.modelcheck.log_validation.log_map import ANY, SELF, MessageTemplate, Rule, Term, parse_literal
+from oneleader.modelcheck.log_validation.log_map import ANY, SELF, MessageTemplate, Rule, Term
 from oneleader.modelcheck.log_validation.moves import ORIGIN, Move, MoveTable
 from oneleader.modelcheck.log_validation.scan import LOST_LINES
 from oneleader.spec.types import NatType, OptionType, Value
@@ -274,7 +274,7 @@ class _EventReader:
         if term.names_node and text in self.nodes and not (isinstance(term.type, OptionType) and text == "none"):
             return self.nodes[text]
         try:
-            return parse_literal(text, term.type)
+            return term.parse_captured(text)
         except ValueError as error:
             raise make_capture_error(self.table.log_map, line, text, error) from None
 

@@ -147,6 +147,41 @@ def test_line_above_the_limit_is_refused_unless_it_is_a_hole(run, filler, status
     assert ("c.log: line 3" in result.stderr) == (status == 2)
 
 
+@pytest.mark.parametrize(
+    ("pattern", "value", "written"),
+    [("0x[0-9a-f]+", "$t", "0x1a"), ("[0-9a-f]+", "0x$t", "1a"), (r"\d+", "$t - 1", "27"), (r"\w+", "0x$t + 1", "19")],
+)
+def test_counter_may_be_hexadecimal_or_offset(decide, pattern, value, written):
+    log_map = f"[[line]]\nmatch = 'won (?P<t>{pattern})'\nstate = {{ role = 'leader', term = '{value}' }}\n"
+    verdict = decide("--nodes", "3", log_map=log_map, a=f"won {written}\n")
+    assert [election["counter"] for election in verdict["elections"]] == [26]
+
+
+@pytest.mark.parametrize(("between", "answer"), [("", "not explained"), ("Suppressed 1 messages\n", "explained")])
+def test_rule_may_use_a_value_from_an_earlier_line(decide, between, answer):
+    log_map = MAP + (
+        "[[line]]\nmatch = 'asked by (?P<asker>\\w+) for (?P<asked>\\d+)'\nremember = true\n"
+        "[[line]]\nmatch = 'granted'\nsends = 'vote($asked) to $asker'\nstate = { term = '$asked' }\n"
+    )
+    c = f"I am c\nasked by a for 1\ngranted\nasked by b for 1\n{between}granted\nfollower in 2\n"
+    assert decide(log_map=log_map, a=A, b=B, c=c)["answer"] == answer
+
+
+def test_node_may_have_several_names(decide):
+    log_map = f"aliases = 'member (\\w+) at (\\w+)'\n{MAP}"
+    logs = {"a": A.replace("for b", "for host2"), "b": f"member b at host2\n{B}".replace("am b", "am host2"), "c": C}
+    verdict = decide(log_map=log_map, **logs)
+    assert (verdict["answer"], [node["identity"] for node in verdict["nodes"]]) == ("explained", ["a", "b", "c"])
+
+
+@pytest.mark.parametrize(
+    ("spec", "construct"), [("zookeeper_election", "`round`"), ("priority", "`priority`"), ("lease", "`timed`")]
+)
+def test_refusal_of_a_spec_names_the_construct(run, spec, construct):
+    result = run(spec=spec, a=A)
+    assert (result.returncode, construct in result.stderr) == (2, True)
+
+
 def test_missing_node_may_vote_but_only_once(decide):
     first = "I am a\nfollower in 0\ncandidate in 1\nleader in 1\n"
     verdict = decide("--nodes", "3", a=first, b="I am b\nfollower in 0\ncandidate in 1\n")

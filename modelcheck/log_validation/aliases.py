@@ -1,0 +1,48 @@
+"""Give each node one name, if its logs use several, such as an identifier and an address."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+import networkx as nx
+
+from oneleader.modelcheck.log_validation.scan import ScannedFile
+
+
+def unify_names(files: Sequence[ScannedFile]) -> tuple[dict[str, str], list[str]]:
+    """Return the chosen name for each name in a pair, and the reasons to doubt that the pairs identify the nodes.
+
+    The chosen name is the first of a pair.
+    """
+    pairs = list(dict.fromkeys((first, second) for scanned in files for first, second in scanned["aliases"]))
+    firsts = {first for first, _ in pairs}
+    names: dict[str, str] = {}
+    doubts = []
+    for component in nx.connected_components(nx.Graph(pairs)):
+        chosen, *others = sorted(component & firsts)
+        names.update(dict.fromkeys(component, chosen))
+        if others:
+            doubts.append(f"{chosen} and {others[0]} share another name, so a node may have been replaced")
+    return names, doubts
+
+
+def rename_nodes(scanned: ScannedFile, names: Mapping[str, str], node_groups: Sequence[set[str]]) -> ScannedFile:
+    """Replace the names in a scanned file. `node_groups` has, for each rule, the groups that may name a node."""
+    identities: dict[str, int] = {}
+    for identity, number in scanned["identities"].items():
+        identities.setdefault(names.get(identity, identity), number)
+    matches = [
+        (
+            number,
+            rule,
+            {
+                group: names.get(text, text) if text and group in node_groups[rule] else text
+                for group, text in groups.items()
+            },
+            quoted,
+            writer and names.get(writer, writer),
+        )
+        for number, rule, groups, quoted, writer in scanned["matches"]
+    ]
+    peers = sorted({names.get(peer, peer) for peer in scanned["peers"]})
+    return {**scanned, "matches": matches, "identities": identities, "peers": peers}
