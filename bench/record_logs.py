@@ -1,8 +1,9 @@
-"""Record the ordinary logs of real etcd and Redis Sentinel clusters on loopback, under injected faults."""
+"""Record the ordinary logs of real clusters on loopback, under injected faults."""
 
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import random
 import re
@@ -13,10 +14,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from bench.servers import JARS
 from tests.support.ports import free_ports
 
 RECORDING_TIMEOUT_SECONDS = 600.0
 LINE_TIMEOUT_SECONDS = 60.0
+SETTLING_SECONDS = 2.0
 SENTINELS = "abc"
 MASTER, REPLICA = 3, 4
 
@@ -111,6 +114,91 @@ def record_etcd(folder: Path, nodes: int, elections: int, flags: Sequence[str] =
             killed, paused = ([], victims) if fault == "pause" else (victims, [])
             cluster.interrupt(killed, paused, rng.uniform(0.1, 0.4))
     return [cluster.get_log(index) for index in range(nodes)]
+
+
+def record_elections(
+    folder: Path, commands: Sequence[Sequence[str]], win: str, elections: int, seed: int = 1
+) -> list[Path]:
+    """Kill or pause each new leader until `elections` lines match the pattern `win`, and return the logs."""
+    rng = random.Random(seed)
+    deadline = time.monotonic() + RECORDING_TIMEOUT_SECONDS
+    with run_processes(folder, commands) as cluster:
+        logs = [cluster.get_log(index) for index in range(len(commands))]
+
+        def wait_for_win(counts: list[int]) -> list[int]:
+            while (now := [len(re.findall(win, log.read_text(errors="replace"))) for log in logs]) == counts:
+                if time.monotonic() > deadline:
+                    raise TimeoutError(f"the cluster elected only {sum(counts)} leaders")
+                time.sleep(0.1)
+            return now
+
+        before = [0] * len(logs)
+        counts = wait_for_win(before)
+        while sum(counts) < elections:
+            leader = next(index for index, count in enumerate(counts) if count > before[index])
+            time.sleep(SETTLING_SECONDS)
+            cluster.running[leader].send_signal(signal.SIGSTOP)
+            before, counts = counts, wait_for_win(counts)
+            killed, paused = ([leader], []) if rng.random() < 0.5 else ([], [leader])
+            cluster.interrupt(killed, paused, 0.0)
+    return logs
+
+
+def record_consul(folder: Path, elections: int, level: str) -> list[Path]:
+    """Record three Consul servers, which use hashicorp/raft."""
+    ports = free_ports(6)
+    commands = []
+    for index in range(3):
+        config = {
+            "server": True,
+            "bootstrap_expect": 3,
+            "node_name": f"n{index}",
+            "bind_addr": "127.0.0.1",
+            "data_dir": f"data{index}",
+            "log_level": level,
+            "disable_update_check": True,  # By default, the agent contacts its vendor.
+            "retry_join": [f"127.0.0.1:{port}" for port in ports[3:]],
+            "retry_interval": "1s",
+            "performance": {"raft_multiplier": 1},
+            "autopilot": {"cleanup_dead_servers": False},
+            "ports": {"server": ports[index], "serf_lan": ports[3 + index], "serf_wan": -1, "http": -1, "dns": -1},
+        }
+        (folder / f"consul{index}.json").write_text(json.dumps(config))
+        commands.append(["consul", "agent", "-config-file", f"consul{index}.json"])
+    return record_elections(folder, commands, "election won", elections)
+
+
+def record_nats(folder: Path, elections: int) -> list[Path]:
+    """Record three NATS servers with JetStream."""
+    ports = free_ports(6)
+    routes = ",".join(f"nats://127.0.0.1:{port}" for port in ports[3:])
+    commands = [
+        [
+            *("nats-server", "-D", "-js", "-sd", f"data{index}", "-n", f"n{index}", "-a", "127.0.0.1"),
+            *("-p", str(ports[index]), "--cluster_name", "test", "--routes", routes),
+            *("--cluster", f"nats://127.0.0.1:{ports[3 + index]}"),
+        ]
+        for index in range(3)
+    ]
+    return record_elections(folder, commands, r"_meta_\] Switching to leader", elections)
+
+
+def record_zookeeper(folder: Path, elections: int) -> list[Path]:
+    """Record an ensemble of three ZooKeeper servers."""
+    ports = free_ports(9)
+    servers = "".join(
+        f"server.{n + 1}=127.0.0.1:{ports[n]}:{ports[3 + n]};127.0.0.1:{ports[6 + n]}\n" for n in range(3)
+    )
+    commands = []
+    for index in range(3):
+        data = folder / f"data{index}"
+        data.mkdir()
+        (data / "myid").write_text(str(index + 1))
+        settings = f"tickTime=500\ninitLimit=20\nsyncLimit=4\ndataDir={data}\nadmin.enableServer=false\n"
+        (folder / f"zoo{index}.cfg").write_text(settings + servers)
+        java = ["java", "-XX:TieredStopAtLevel=1", "-cp", ":".join(map(str, JARS))]
+        commands.append([*java, "org.apache.zookeeper.server.quorum.QuorumPeerMain", f"zoo{index}.cfg"])
+    return record_elections(folder, commands, "Have quorum of supporters", elections)
 
 
 def record_sentinel(folder: Path, nodes: int, epochs: int, seed: int = 1) -> list[Path]:

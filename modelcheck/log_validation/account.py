@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 
 from oneleader.modelcheck.log_validation.facts import Fact, FactKind
 from oneleader.modelcheck.log_validation.timeline import Timeline
 from oneleader.modelcheck.log_validation.timestamps import parse_timestamp
 from oneleader.modelcheck.log_validation.verdict import Election, Vote
+
+CAMPAIGN_KINDS = (FactKind.TRIES, FactKind.STANDS)
 
 
 def list_elections(names: Sequence[str], timelines: Sequence[Timeline], facts: Sequence[Fact]) -> list[Election]:
@@ -20,14 +22,13 @@ def list_elections(names: Sequence[str], timelines: Sequence[Timeline], facts: S
     clock = _VacancyClock(timelines, facts)
     elections = []
     for counter, shown in sorted(by_counter.items()):
-        votes = {(fact.node, fact.peer) for fact in shown if fact.kind is FactKind.VOTES}
-        votes |= {(fact.peer, fact.node) for fact in shown if fact.kind is FactKind.IS_VOTED_FOR}
-        pairs = sorted((voter, candidate) for voter, candidate in votes if voter is not None and candidate is not None)
+        pairs = sorted({fact.vote for fact in shown if fact.vote is not None})
         winners = {fact.node for fact in shown if fact.kind is FactKind.LEADS}
         elections.append(
             Election(
                 counter=counter,
                 candidates=[names[node] for node in sorted(winners.union(candidate for _, candidate in pairs))],
+                attempts=dict(Counter(names[fact.node] for fact in shown if fact.kind is FactKind.TRIES)),
                 votes=[Vote(names[voter], names[candidate]) for voter, candidate in pairs if voter != candidate],
                 winners=[names[node] for node in sorted(winners)],
                 seconds_without_leader=clock.advance(shown),
@@ -37,28 +38,25 @@ def list_elections(names: Sequence[str], timelines: Sequence[Timeline], facts: S
 
 
 class _VacancyClock:
-    """Measures the time before each win, from the previous leader's step-down or else from the first candidacy."""
+    """Measures the time before each win, from the previous leader's step-down or else from the winner's campaign."""
 
     def __init__(self, timelines: Sequence[Timeline], facts: Sequence[Fact]) -> None:
         self._timelines = timelines
         self._not_leading = {(fact.node, fact.position) for fact in facts if fact.kind is FactKind.DOES_NOT_LEAD}
+        self._campaigning = {(fact.node, fact.position) for fact in facts if fact.kind in CAMPAIGN_KINDS}
         self._last_lead: Fact | None = None
-        self._candidacies: list[Fact] = []
 
     def advance(self, shown: Sequence[Fact]) -> float | None:
         """Take the facts of the next counter value, and return the seconds without a leader if they show a win."""
-        self._candidacies += (fact for fact in shown if fact.kind is FactKind.STANDS)
         leads = [fact for fact in shown if fact.kind is FactKind.LEADS]
         if not leads:
             return None
-        won_at = self._read_time(leads[0].node, leads[0].position)
-        ended_at = None if self._last_lead is None else self._find_step_down(self._last_lead)
-        times = (self._read_time(fact.node, fact.position) for fact in self._candidacies)
-        stood_at = min((time for time in times if time is not None), default=None)
-        self._last_lead, self._candidacies = leads[-1], []
+        previous, self._last_lead = self._last_lead, leads[-1]
+        if (won_at := self._read_time(leads[0].node, leads[0].position)) is None:
+            return None
+        starts = (previous and self._find_step_down(previous), self._find_campaign_start(leads[0]))
         # A leader that was paused or cut off steps down only after its successor has won.
-        starts = (start for start in (ended_at, stood_at) if start is not None and won_at is not None)
-        return next((round(won_at - start, 3) for start in starts if won_at is not None and start <= won_at), None)
+        return next((round(won_at - start, 3) for start in starts if start is not None and start <= won_at), None)
 
     def _find_step_down(self, lead: Fact) -> float | None:
         """Return the time of the line in which a leader steps down, or None if it may have stopped before."""
@@ -69,6 +67,18 @@ class _VacancyClock:
                 return self._read_time(lead.node, position)
             position += 1
         return None
+
+    def _find_campaign_start(self, win: Fact) -> float | None:
+        """Return the time since which the winner has campaigned without a break, if a line shows it."""
+        timeline = self._timelines[win.node]
+        start, position = None, win.position
+        while not timeline.is_break(position):
+            position -= 1
+            if (win.node, position) in self._campaigning:
+                start = position
+            elif timeline.events[position].claim.state and not timeline.events[position].claim.receives:
+                break
+        return None if start is None else self._read_time(win.node, start)
 
     def _read_time(self, node: int, position: int) -> float | None:
         return parse_timestamp(self._timelines[node].events[position].line.text)

@@ -41,11 +41,18 @@ def _format_row(election: Election) -> tuple[str, str, str, str, str]:
     seconds = election.seconds_without_leader
     return (
         str(election.counter),
-        ", ".join(election.candidates),
+        ", ".join(_describe_candidate(election, name) for name in sorted({*election.candidates, *election.attempts})),
         votes or "-",
         ", ".join(election.winners) or "-",
         "" if seconds is None else _format_seconds(seconds),
     )
+
+
+def _describe_candidate(election: Election, name: str) -> str:
+    count = election.attempts.get(name, 0)
+    if name in election.candidates and count <= 1:
+        return name
+    return f"{name} ({count:,} {'try' if count == 1 else 'tries'})"
 
 
 def _format_seconds(seconds: float) -> str:
@@ -59,10 +66,10 @@ def _summarize(elections: Sequence[Election], counter: str) -> Iterator[str]:
     if timed:
         seconds, before = max(timed)
         yield f"The longest time without a leader was {_format_seconds(seconds)}, before the win of {counter} {before}."
-    stood = Counter(candidate for election in elections for candidate in election.candidates)
+    stood = Counter(candidate for election in elections for candidate in {*election.candidates, *election.attempts})
     won = Counter(winner for election in elections for winner in election.winners)
     supported = Counter(name for election in elections for name in {vote.candidate for vote in election.votes})
-    for name, count in stood.most_common():
+    for name, count in sorted(stood.items(), key=lambda item: (-item[1], item[0])):
         sentence = f"{name} stood in {count:,} of {total:,} elections, and won {won[name] or 'none'}."
         # Logs at a level without votes say nothing about who was supported.
         yield f"{sentence} No line shows another node's vote for it." if supported and not supported[name] else sentence

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 import networkx as nx
 
-from oneleader.modelcheck.log_validation.scan import ScannedFile
+from oneleader.modelcheck.log_validation.log_map import LogMap
+from oneleader.modelcheck.log_validation.scan import LOST_LINES, ScannedFile
 
 
 def unify_names(files: Sequence[ScannedFile]) -> tuple[dict[str, str], list[str]]:
@@ -46,3 +47,23 @@ def rename_nodes(scanned: ScannedFile, names: Mapping[str, str], node_groups: Se
     ]
     peers = sorted({names.get(peer, peer) for peer in scanned["peers"]})
     return {**scanned, "matches": matches, "identities": identities, "peers": peers}
+
+
+def skip_unknown_names(scanned: ScannedFile, known: Collection[str], log_map: LogMap, notes: list[str]) -> ScannedFile:
+    """Skip the lines with a name that may be another name of any node, and add a note for each such name.
+
+    A skipped line becomes a gap if `always_logged` relies on it.
+    """
+    matches = []
+    for number, index, groups, text, writer in scanned["matches"]:
+        rule = None if index == LOST_LINES else log_map.rules[index]
+        named = (groups.get(term.text[1:]) for term in (rule.terms if rule else ()) if term.group and term.names_node)
+        unknown = next((name for name in named if name and name.lower() != "none" and name not in known), None)
+        if rule is None or unknown is None:
+            matches.append((number, index, groups, text, writer))
+            continue
+        if (note := f"no line says which node {unknown} is, so the lines that name it were skipped") not in notes:
+            notes.append(note)
+        if any(entry.is_met_by(rule) for entry in log_map.always_logged):
+            matches.append((number, LOST_LINES, {}, "", None))
+    return {**scanned, "matches": matches}

@@ -60,14 +60,14 @@ def _iter_falls(cluster: Cluster) -> Iterator[Contradiction]:
 def _iter_rivals(cluster: Cluster, facts: Sequence[Fact]) -> Iterator[Contradiction]:
     """Yield a suspect for each second leader at a counter value, and for each second vote of a node."""
     names, counter_name = cluster.table.names, cluster.table.log_map.counter
-    firsts: dict[tuple[int, int | None], tuple[Fact, int | None]] = {}
+    firsts: dict[tuple[int, int | None], tuple[Fact, int]] = {}
     reported = set()
     # The node's own lines come first, so that a pair of those is preferred to a pair of other nodes' lines.
     for fact in sorted(facts, key=lambda fact: fact.kind is FactKind.IS_VOTED_FOR):
         if fact.kind is FactKind.LEADS:
             voter, chosen = None, fact.node
-        elif fact.kind in (FactKind.VOTES, FactKind.IS_VOTED_FOR) and fact.peer is not None:
-            voter, chosen = (fact.node, fact.peer) if fact.kind is FactKind.VOTES else (fact.peer, fact.node)
+        elif fact.vote is not None:
+            voter, chosen = fact.vote
         else:
             continue
         timeline = cluster.timelines[fact.node]
@@ -75,15 +75,15 @@ def _iter_rivals(cluster: Cluster, facts: Sequence[Fact]) -> Iterator[Contradict
         if may_be_undone or timeline.levels[fact.position] != fact.counter:  # `refute` goes by the levels.
             continue
         first, rival = firsts.setdefault((fact.counter, voter), (fact, chosen))
-        if rival is None or rival == chosen or (fact.counter, voter) in reported:
+        if rival == chosen or (fact.counter, voter) in reported:
             continue
         reported.add((fact.counter, voter))
         both, when = f"{names[rival]} and {names[chosen]}", f"in {counter_name} {fact.counter}"
         rule = f"{both} both lead {when}" if voter is None else f"{names[voter]} voted for both {both} {when}"
+        earlier, later = sorted(((first.node, first.position), (fact.node, fact.position)))
         # Two leaders imply two votes, but they are what the reader has to know.
-        places = sorted(((first.node, first.position), (fact.node, fact.position)))
         if voter is None or (fact.counter, None) not in reported:
-            yield Contradiction(fact.counter, *places, rule)
+            yield Contradiction(fact.counter, earlier, later, rule)
 
 
 def _confirm(cluster: Cluster, suspect: Contradiction) -> bool:

@@ -15,6 +15,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.log_validation.log_map import LogMap
 from oneleader.modelcheck.log_validation.moves import Move, MoveTable
 from oneleader.modelcheck.log_validation.timeline import Claim, Event, Timeline
+from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import OptionType, ProcessType, Value
 
@@ -23,6 +24,8 @@ SAMPLE_SIZE = 3
 
 
 class FactKind(Enum):
+    TRIES = auto()
+    """The node prepares to stand without voting for itself yet, as in a pre-vote."""
     STANDS = auto()
     VOTES = auto()
     """The node votes for `Fact.peer`."""
@@ -40,6 +43,13 @@ class Fact(NamedTuple):
     position: int
     counter: int
     peer: int | None = None
+
+    @property
+    def vote(self) -> tuple[int, int] | None:
+        """The voter and the candidate, if the fact is about a vote."""
+        if self.peer is None:
+            return None
+        return (self.node, self.peer) if self.kind is FactKind.VOTES else (self.peer, self.node)
 
 
 class ElectionRoles:
@@ -61,12 +71,22 @@ class ElectionRoles:
         stored = {slot: _find_votes(table, moves, slot) for slot in self._node_slots if variables[slot][1].durable}
         self.vote_slot = next((slot for slot, names in sorted(stored.items()) if names), None)
         """The durable variable that names the node for which a node has voted, if the spec has one."""
+        start = table.start(0).target
+        timeouts = (move for move in table.list_local_moves(start) if move.step.kind is StepKind.TIMEOUT)
+        self._start_view = table.views[start]
+        self._trying_views = {table.views[move.target] for move in timeouts if not move.rise}
         electing = (
             table.forms[move.received % table.form_count].message
             for shape, move in moves
             if move.received is not None and table.views[move.target][-1] and not table.views[shape][-1]
         )
         self.vote_messages = set(electing) if self.vote_slot is None else stored[self.vote_slot]
+
+    def shows_attempt(self, claim: Claim) -> bool:
+        """Return whether a line only announces the state that a new node enters when its first timer fires."""
+        views = self.list_views(claim)
+        is_announcement = not (claim.receives or claim.sends) and self._start_view not in views
+        return is_announcement and not self._trying_views.isdisjoint(views)
 
     def list_views(self, claim: Claim) -> list[tuple[Value, ...]]:
         """Return the states of node 0 that a line may describe, ignoring what it says about other nodes."""
@@ -106,6 +126,8 @@ def list_facts(table: MoveTable, roles: ElectionRoles, timelines: Sequence[Timel
 
 
 def _find_counter(kind: FactKind, event: Event, latest: int | None) -> int | None:
+    if kind is FactKind.TRIES:
+        return None if latest is None else latest + 1
     if kind is FactKind.IS_VOTED_FOR:
         return event.received_counter
     return event.sent_counter if kind is FactKind.VOTES and event.sent_counter is not None else latest
@@ -118,6 +140,8 @@ def _iter_meanings(
     leads = {view[-1] for view in views}
     if len(leads) == 1:
         yield FactKind.LEADS if leads == {True} else FactKind.DOES_NOT_LEAD, None
+    if roles.shows_attempt(claim):
+        yield FactKind.TRIES, None
     choices: set[int | None] = set()
     if (slot := roles.vote_slot) is not None:
         choices.add(dict(claim.state).get(slot, node if {view[slot] for view in views} == {0} else None))

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.log_validation import scan
-from oneleader.modelcheck.log_validation.aliases import rename_nodes, unify_names
+from oneleader.modelcheck.log_validation.aliases import rename_nodes, skip_unknown_names, unify_names
 from oneleader.modelcheck.log_validation.errors import LimitReachedError, LogInputError
 from oneleader.modelcheck.log_validation.log_map import LogMap, Rule, Term
 from oneleader.spec.immutable import immutable
@@ -92,9 +92,12 @@ def read_logs(log_map: LogMap, files: Sequence[tuple[str | None, str]], context:
     names, doubts = unify_names(scanned_files)
     logs.doubts.extend(doubts)
     node_terms = [[term for term in rule.terms if term.group and term.names_node] for rule in log_map.rules]
-    if names:
+    if log_map.aliases:
         node_groups = _list_node_groups(log_map, node_terms)
         scanned_files = [rename_nodes(scanned, names, node_groups) for scanned in scanned_files]
+        given = (identity for identity, _ in files if identity is not None)
+        known = {*names.values(), *given, *(name for scanned in scanned_files for name in scanned["identities"])}
+        scanned_files = [skip_unknown_names(scanned, known, log_map, logs.notes) for scanned in scanned_files]
     for (identity, path), scanned in zip(files, scanned_files, strict=True):
         context.check()
         if scanned["error"] is not None:

@@ -43,6 +43,9 @@ class Election(Part, kw_only=True):
 
     counter: Count
     candidates: Annotated[list[str], with_description("The nodes that stood, received a vote or won.")]
+    attempts: Annotated[
+        dict[str, Positive], with_description("How often each node prepared to stand, for example with a pre-vote.")
+    ]
     votes: Annotated[
         list[Vote], with_description("The votes for other nodes, as the voter or the candidate logs them.")
     ]
@@ -50,8 +53,8 @@ class Election(Part, kw_only=True):
     seconds_without_leader: Annotated[
         float | None,
         with_description(
-            "The time before the win, from the previous leader's step-down or else from the first candidacy. It "
-            "compares the timestamps of different nodes."
+            "The time before the win, from the previous leader's step-down or else from the start of the winner's "
+            "campaign. A step-down is timed by another node's clock than the win."
         ),
     ]
 

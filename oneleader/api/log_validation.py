@@ -66,7 +66,7 @@ def validate_logs(
 
     Args:
         protocol: The spec.
-        log_map: A built-in map, `"etcd"` or `"sentinel"`, or the path of a TOML file.
+        log_map: The name of a built-in map, such as `"etcd"`, or the path of a TOML file.
         files: The logs, in any order. They may be rotated and compressed. Write `"NAME=FILE"` for a log that does not
             name its node.
         nodes: The size of the cluster. By default, it is the number of nodes that the logs mention.

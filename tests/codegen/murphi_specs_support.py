@@ -20,6 +20,9 @@ SMALLER = {
 """Sizes for Rumur, where it would take many minutes over those of the check."""
 SMALLER_ROWS = {
     "etcd_raft": "2 nodes, term <= 2",
+    "hashicorp_raft": "2 nodes, term <= 2",
+    "nats_raft": "2 nodes, term <= 1",
+    "zookeeper_epochs": "2 servers, accepted_epoch <= 2",
     "redis_sentinel": "2 sentinels, epoch <= 1",
     "members": "2 nodes, 1 founders, term <= 1, version <= 2",
 }

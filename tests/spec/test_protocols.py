@@ -28,7 +28,7 @@ PROTOCOLS = ROOT / "spec" / "protocols"
 QUICK_ONLY = {
     *("bully_timed", "client_go", "consul_lock", "curator_latch", "curator_selector", "etcd_election", "members"),
     *("patroni", "production", "redis_lock", "shedlock", "viewstamped", "zookeeper_election"),
-    *("etcd_raft", "priority"),
+    *("etcd_raft", "hashicorp_raft", "nats_raft", "priority", "zookeeper_epochs"),
 }
 """Those with no larger check."""
 RECOVERY_IS_PROVED = {"paxos", "prevote", "production_members"}

@@ -10,8 +10,8 @@ from oneleader.spec.builtin import list_builtin_specs, read_description
 from tests.paths import ROOT
 
 SYSTEMS = re.compile(
-    r"akka|chubby|client.go|consul|curator|etcd|kazoo|kubernetes|mongodb|patroni|redis|redlock|sentinel|shedlock|valkey"
-    r"|zookeeper",
+    r"akka|chubby|client.go|consul|curator|etcd|hashicorp|kazoo|kubernetes|mongodb|nats|patroni|redis|redlock|sentinel"
+    r"|shedlock|valkey|zookeeper",
     re.IGNORECASE,
 )
 STATEMENT = re.compile(r"^# (Compared|Not compared) with the source: (.+(?:\n# .+)*)", re.MULTILINE)

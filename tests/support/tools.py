@@ -61,6 +61,7 @@ FINDERS: dict[str, Callable[[], object]] = {
     "etcd-go-client": lambda: shutil.which("go") and (GO_SOURCES / "src/go.etcd.io/etcd/clientv3").exists(),
     "gunicorn": lambda: find_spec("gunicorn"),
     "jdk": _programs("java", "javac"),
+    "nats": _programs("nats-server"),
     "kubernetes": _programs("kube-apiserver", "kube-controller-manager", "kube-scheduler", "etcd"),
     "mypyvy": lambda: os.environ.get("MYPYVY"),
     "network-tools": _programs("ip", "nft", "nsenter", "ss", "tc", "unshare"),

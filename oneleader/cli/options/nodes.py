@@ -233,7 +233,8 @@ class ValidateTraceOptions:
     logs: Annotated[
         str | None,
         Option(
-            "Read ordinary logs with this map: etcd, sentinel or a TOML file. --json then follows "
+            "Read ordinary logs with this map: etcd, hashicorp-raft, nats, sentinel, zookeeper or a TOML file. "
+            "--json then follows "
             "docs/validate-logs.schema.json.",
             metavar="MAP",
             shown="none",

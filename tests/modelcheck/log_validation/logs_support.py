@@ -13,7 +13,13 @@ from pathlib import Path
 from oneleader import api
 
 RECORDINGS = Path(__file__).with_name("recordings")
-SPECS = {"etcd": "etcd_raft", "sentinel": "redis_sentinel"}
+SPECS = {
+    "etcd": "etcd_raft",
+    "hashicorp-raft": "hashicorp_raft",
+    "nats": "nats_raft",
+    "sentinel": "redis_sentinel",
+    "zookeeper": "zookeeper_epochs",
+}
 
 Logs = list[list[str]]
 """The lines of each node, with their line ends."""
