@@ -5,34 +5,42 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import assert_never
 
 from oneleader.modelcheck.proof.attempts import NOT_FINISHED
+from oneleader.modelcheck.proof.caveats import NEEDS_CHECK, PARTITIONS, list_assumptions, list_gaps, list_guarantees
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
 from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter
 from oneleader.modelcheck.proof.counters.obstacles import find_obstacle
 from oneleader.modelcheck.proof.findings import Announcement, list_proved_names
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
-from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_unmet, list_assumptions, map_proved_sizes
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.layers.membership_theorem import THEOREM_TEXT
 from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, iter_clock_advice, lacks_invariant
-from oneleader.modelcheck.proof.networks import covers_unlisted_partitions, includes_own_network
-from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
-from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS, find_unsupported
-from oneleader.modelcheck.proof.result import Proof, RecoveryGap, describe_proof_claims
+from oneleader.modelcheck.proof.recovery.claims import (
+    ELECTION_CLAIMS,
+    describe_recovery,
+    group_goals_by_sizes,
+    summarize_recovery,
+)
+from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import describe_sizes
 from oneleader.modelcheck.proof.solvers import UNDECIDED, UNSAT
 from oneleader.modelcheck.proof.statements import extract_claim_names, format_fault_kinds
 from oneleader.modelcheck.proof.verdict_json import HOLDS, NOT_CONFIRMED, WRONG, recheck_answer
-from oneleader.modelcheck.render.labels import describe_property, describe_timers, format_property_list, label_property
-from oneleader.modelcheck.render.layout import count, format_heading, format_section, format_table
-from oneleader.modelcheck.render.report import describe_faults, describe_network, time_to_json
+from oneleader.modelcheck.proof.wording import describe_restriction, join_sizes, list_claim_names, name_counters
+from oneleader.modelcheck.render.facts import Summary, format_briefly, format_in_full
+from oneleader.modelcheck.render.labels import (
+    describe_property,
+    describe_timers,
+    list_property_names,
+    name_property,
+    summarize_properties,
+)
+from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, format_table
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.spec.constants import describe_assumptions
-from oneleader.spec.protocol import LIVENESS_KINDS, Compare, Everyone, OnInput, PropertyKind, Protocol, Row, Size
+from oneleader.spec.protocol import LIVENESS_KINDS, Compare, Everyone, PropertyKind, Protocol, Row, Size
 from oneleader.spec.render import sanitize_line
 from oneleader.spec.time_assumptions import suggest_smaller_tick
 from oneleader.spec.traversal import walk_nodes
@@ -40,9 +48,7 @@ from oneleader.spec.types import NAT
 
 MAX_PROBLEMS = 20
 """The number of problems of a certificate that are listed."""
-NEEDS_CHECK = "these liveness properties and sanity checks, which need `oneleader check`:"
 OUTCOMES = {"sat": "is false", **dict.fromkeys(UNDECIDED, "timed out")}
-PARTITIONS = "partitions: covered for safety, because any message may be lost or delayed"
 NOTHING_CHECKED = "The certificate was rejected before any obligation was checked."
 FOR_OTHER_SPEC = "the certificate is for another spec, and was not verified"
 RECHECK_VERDICTS = {
@@ -60,54 +66,108 @@ def describe_proof(
     *,
     verbose: bool = False,
     found_count: int = 0,
+    width: int = COLUMNS,
 ) -> Iterator[str]:
     """Describe a proof attempt, and end with its verdict. With `verbose`, include the invariant and the formulas.
 
     `found_count` is the number of clauses from which the user can continue.
     """
-    is_violated = failure is not None and failure.is_real
-    has_proof = not is_violated or proof.proved  # Safety can be proved although a liveness property is violated.
+    has_proof = _has_proof(proof, failure)
     if verbose and has_proof:
         yield from _describe_in_full(proof)
     yield format_heading(proof.original)
     if has_proof:
         yield from format_table([row for part in proof.parts for row in _list_size_rows(part)])
     yield ""
-    yield from format_section("Proved", _list_proved(proof) if has_proof else ())
+    yield from format_section("Proved", _list_proved(proof) if has_proof else (), width)
     recovered = [(recovery.goal, recovery.size) for recovery in proof.recovery]
-    yield from format_section(
-        "Recovery", _list_recovery(recovered, lambda name: format_property_list(proof.original, [name]))
+    yield from format_section("Recovery", _list_recovery(recovered, partial(describe_property, proof.original)), width)
+    yield from format_section("At run time", _describe_guarantees(proof.guarantees), width)
+    yield from format_in_full("Assumptions", list_assumptions(proof, failure), width)
+    yield from format_section("Timers", describe_timers(proof.original), width)
+    yield from format_in_full("Not covered", list_gaps(proof, failure), width)
+    yield from format_section("Warning", (warning.strip() for warning in warnings), width)
+    yield from format_section("Method", _describe_method(proof, seconds, verbose) if has_proof else (), width)
+    yield from _explain_answer(proof, failure, found_count, (), width)
+
+
+def summarize_proof(
+    proof: Proof, failure: ProofFailure | None, warnings: Sequence[str], found_count: int, spec: str, width: int
+) -> Summary:
+    """Return the short form of `describe_proof`. `spec` is the argument that named the spec on the command line."""
+    guarantees = (
+        f"{claim.summary}, if {', and '.join(dict.fromkeys(fact.summary for fact in assumptions))}"
+        for claim, assumptions in list_guarantees(proof.guarantees)
     )
-    yield from format_section("At run time", _list_guarantees(proof.guarantees))
-    yield from format_section("Assumptions", _list_assumptions(proof, failure))
-    yield from format_section("Timers", describe_timers(proof.original))
-    yield from format_section("Not covered", _list_gaps(proof, failure))
-    yield from format_section("Warning", (warning.strip() for warning in warnings))
-    if not has_proof:
-        yield from format_section("Quorums", (f"{size.description}: {size.refused}" for size in proof.sizes))
+    context = (
+        format_heading(proof.original),
+        *format_section("Proved", _summarize_proved(proof) if _has_proof(proof, failure) else (), width),
+        *format_section("Recovery", _summarize_recovery(proof), width),
+        *format_section("At run time", guarantees, width),
+        *format_briefly("Assumptions", list_assumptions(proof, failure), width),
+        *format_briefly("Not covered", list_gaps(proof, failure), width),
+        *format_section("Warning", (warning.strip() for warning in warnings), width),
+    )
+    is_proved = proof.proved and (failure is None or not failure.is_real)
+    advice = [f"For a design review, run `oneleader report {spec}`. For details, pass -v."] if is_proved else []
+    return Summary(context, tuple(_explain_answer(proof, failure, found_count, advice, width)))
+
+
+def _has_proof(proof: Proof, failure: ProofFailure | None) -> bool:
+    """Return whether there is a proof attempt to describe. Safety can be proved although liveness is violated."""
+    return failure is None or not failure.is_real or proof.proved
+
+
+def _explain_answer(
+    proof: Proof, failure: ProofFailure | None, found_count: int, advice: Sequence[str], width: int
+) -> Iterator[str]:
+    """Yield why the proof has failed, the next steps and the verdict."""
+    if _has_proof(proof, failure):
+        problems = _list_problems(proof, None if failure is not None and failure.is_real else failure)
+        yield from format_section("Problem", problems, width)
+        yield from format_section("Next step", [*_list_next_steps(proof, failure, found_count), *advice], width)
+        if failure is not None and failure.suggestion is not None:
+            yield from _describe_suggestion(proof.original, failure.suggestion, width)
+        yield from describe_lease_templates(proof)
+    else:
+        yield from format_section("Quorums", (f"{size.description}: {size.refused}" for size in proof.sizes), width)
         if failure is not None and failure.trace is not None:
             model = failure.trace.model
-            yield from format_section("Next step", suggest_smaller_tick(model.protocol, model.faults))
-    else:
-        yield from format_section("Method", _describe_method(proof, seconds, verbose))
-        yield from format_section("Problem", _list_problems(proof, None if is_violated else failure))
-        yield from format_section("Next step", _list_next_steps(proof, failure, found_count))
-        if failure is not None and failure.suggestion is not None:
-            yield from _describe_suggestion(proof.original, failure.suggestion)
-        yield from describe_lease_templates(proof)
+            yield from format_section("Next step", suggest_smaller_tick(model.protocol, model.faults), width)
     yield _state_verdict(proof, failure)
+
+
+def _summarize_proved(proof: Proof) -> Iterator[str]:
+    """Yield the properties that are proved, with the sizes and the faults for which they are."""
+    for part in (*filter(None, [proof.reduced]), *proof.parts):
+        if proved := [size for size in part.sizes if size.proved]:
+            general = [size for size in proved if size.size is None]  # It includes the fixed sizes.
+            sizes = join_sizes([size.description for size in general or proved])
+            names = [name for name in extract_claim_names(describe_proof_claims(part)) if name != FAILURE]
+            names += [] if part.without else [FAILURE]
+            yield f"{sizes}{describe_restriction(part)}, no bounds: {summarize_properties(proof.original, names)}"
+
+
+def _summarize_recovery(proof: Proof) -> Iterator[str]:
+    proved = [(recovery.goal, recovery.size) for recovery in proof.recovery]
+    for sizes, goals in group_goals_by_sizes(proved).items():
+        declared = [goal for goal in goals if goal not in ELECTION_CLAIMS]
+        claims = [ELECTION_CLAIMS[goal] for goal in goals if goal in ELECTION_CLAIMS]
+        if declared:
+            claims.append(summarize_properties(proof.original, declared, max_named=1))
+        yield f"{sizes}, no deadline: {'; '.join(claims)}"
 
 
 def describe_announcement(announcement: Announcement) -> str:
     """Say which properties have just been proved, and name those that have not."""
     proof, proved = announcement.proof, announcement.names
-    sizes = _join_sizes([size.description for size in proof.sizes if size.size in announcement.sizes])
-    stated = _list_claim_names(proof)
+    sizes = join_sizes([size.description for size in proof.sizes if size.size in announcement.sizes])
+    stated = list_claim_names(proof)
     if not (others := [name for name in stated if name not in proved]):
         return _describe_claims(proof, sizes)
-    parts = [part for part in proof.restricted if not proved.isdisjoint(_list_claim_names(part))]
+    parts = [part for part in proof.restricted if not proved.isdisjoint(list_claim_names(part))]
     scope = sizes + _describe_exclusions(parts)
-    return f"proved some of the safety properties for {scope}; still open: {', '.join(map(label_property, others))}"
+    return f"proved some of the safety properties for {scope}; still open: {list_property_names(others)}"
 
 
 def describe_interim(proof: Proof, failure: ProofFailure | None, found_count: int) -> Iterator[str]:
@@ -119,21 +179,17 @@ def describe_interim(proof: Proof, failure: ProofFailure | None, found_count: in
         for part in proof.parts:
             for name in extract_claim_names(describe_proof_claims(part)):
                 if sizes := [size.description for size in part.sizes if (name in proved[size.size]) == is_proved]:
-                    scope = _join_sizes(sizes) + _describe_restriction(part)
-                    names_by_scope.setdefault(scope, []).append(label_property(name))
+                    scope = join_sizes(sizes) + describe_restriction(part)
+                    names_by_scope.setdefault(scope, []).append(name_property(name))
         return (f"for {scope}: {', '.join(names)}" for scope, names in names_by_scope.items())
 
     yield from format_section("Proved", list(list_properties(is_proved=True)) or ["nothing yet"])
     yield from format_section("Open", list_properties(is_proved=False))
-    yield from format_section("Assumptions", _list_assumptions(proof, failure))
+    yield from format_in_full("Assumptions", list_assumptions(proof, failure), COLUMNS)
     yield from format_section("Problem", _list_problems(proof, failure, omitted=NOT_FINISHED))
     yield from format_section("Next step", _list_next_steps(proof, failure, found_count))
     if failure is not None and failure.suggestion is not None:
-        yield from _describe_suggestion(proof.original, failure.suggestion)
-
-
-def _list_claim_names(proof: Proof) -> list[str]:
-    return [name for part in proof.parts for name in extract_claim_names(describe_proof_claims(part))]
+        yield from _describe_suggestion(proof.original, failure.suggestion, COLUMNS)
 
 
 def _list_settled(proof: Proof) -> list[str]:
@@ -145,11 +201,11 @@ def _list_settled(proof: Proof) -> list[str]:
 
 def _describe_in_full(proof: Proof) -> Iterator[str]:
     for part in proof.parts:
-        yield f"Properties{_describe_restriction(part)}:"
+        yield f"Properties{describe_restriction(part)}:"
         yield from (f"  {line}" for line in describe_proof_claims(part))
         yield ""
         if part.inferred:
-            yield f"Inferred invariant{_describe_restriction(part)}:\n"
+            yield f"Inferred invariant{describe_restriction(part)}:\n"
             yield format_clauses(part.inferred)
     for recovery in proof.recovery:
         claim = ELECTION_CLAIMS.get(recovery.goal, recovery.goal)
@@ -159,22 +215,18 @@ def _describe_in_full(proof: Proof) -> Iterator[str]:
         yield ""
 
 
-def _describe_restriction(part: Proof) -> str:
-    return f" (without {format_fault_kinds(part.without)})" if part.without else ""
-
-
 def _list_size_rows(part: Proof) -> Iterator[list[str]]:
     for size in part.sizes:
         proved = sum(obligation.shown for obligation in size.answers)
         detail = f"{proved} of {count(len(size.answers), 'obligation')}" if size.answers else ""
-        yield [f"  {size.description}{_describe_restriction(part)}", "proved" if size.proved else "not proved", detail]
+        yield [f"  {size.description}{describe_restriction(part)}", "proved" if size.proved else "not proved", detail]
 
 
 def _list_proved(proof: Proof) -> Iterator[str]:
     listed: Collection[str] = ()
     if proof.reduced is not None and len(proof.reduced.sizes) > sum(size.proved for size in proof.sizes):
         covered = {size.size for size in proof.reduced.sizes}
-        sizes = _join_sizes([size.description for size in proof.sizes if size.size in covered])
+        sizes = join_sizes([size.description for size in proof.sizes if size.size in covered])
         yield from (f"{line} for {sizes}" for line in _list_proved(proof.reduced))
         listed = extract_claim_names(describe_proof_claims(proof.reduced))
     for part in proof.parts:
@@ -185,9 +237,9 @@ def _list_proved(proof: Proof) -> Iterator[str]:
             scope = (
                 ""
                 if part.is_part_proved
-                else f" for {_join_sizes([size.description for size in part.sizes if size.proved])}"
+                else f" for {join_sizes([size.description for size in part.sizes if size.proved])}"
             )
-            yield from (describe_property(proof.original, name) + _describe_restriction(part) + scope for name in names)
+            yield from (describe_property(proof.original, name) + describe_restriction(part) + scope for name in names)
 
 
 def _list_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[[str], str] = str) -> list[str]:
@@ -195,85 +247,10 @@ def _list_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[[st
     return [*describe_recovery(proved, label), meaning] if proved else []
 
 
-def _list_guarantees(results: Sequence[GuaranteeResult]) -> Iterator[str]:
-    proved = map_proved_sizes(results)
-    for result in results:
-        if not result.unmet:
-            yield f"among generated nodes, {describe_claim(result.guarantee, result.largest)}, if:"
-            yield from (f"  - {assumption}" for assumption in list_assumptions(result.guarantee, proved))
-
-
-def _list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
-    faults, clocks = proof.faults, proof.setting(None).protocol.clocks
-    if failure is not None and failure.is_real and failure.trace is not None and not proof.proved:
-        # The violated property may be stated with fewer faults.
-        faults, clocks = failure.trace.model.faults, failure.trace.model.protocol.clocks
-    own = proof.original.network
-    is_worse = includes_own_network(proof.original, replace(proof.assumptions, network=proof.claimed_network))
-    includes_own = f", which includes the spec's network ({describe_network(own)})" * is_worse
-    if is_worse and proof.recovery and not own.reordering:  # A schedule may overtake older messages.
-        includes_own += " for safety, but not for recovery"
-    yield f"network: {describe_network(proof.claimed_network)}{includes_own}"
-    if proof.counters is not None and proof.counters.lemma is not None and not proof.claimed_network.duplication:
-        yield f"no message is duplicated, which the proof for {_name_counters(proof.counters.rewriting.sets)} needs"
-    yield f"faults: {describe_faults(faults, timed=proof.original.timed)}"
-    yield from describe_assumptions(proof.original)
-    excluded = {kind for part in proof.parts for kind in part.without}
-    if proof.proved and covers_unlisted_partitions(proof.original, proof.claimed_network, faults, excluded):
-        yield PARTITIONS
-    common = time_to_json(clocks, faults)
-    yield from common
-    for part in () if failure is not None and failure.is_real and not proof.proved else proof.restricted:
-        timing = time_to_json(part.setting(None).protocol.clocks, part.assumptions.left)
-        yield from (line + _describe_restriction(part) for line in timing if line not in common)
-
-
-def _list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
-    if failure is not None and failure.is_real:
-        yield "all other properties, because the command stops at the first violation"
-        return
-    yield from describe_unmet(proof.original, proof.guarantees)
-    if proof.was_interrupted:
-        yield "the guarantees of generated nodes and any unfinished check, because the command was interrupted"
-    names = proof.not_decided
-    provable = {name for part in proof.parts for name in extract_claim_names(describe_proof_claims(part))}
-    if unproved := [name for name in names if name in provable]:
-        yield f"not proved for all requested sizes: {', '.join(map(label_property, unproved))}"
-    partly_proved = {recovery.goal for recovery in proof.recovery}
-    if incomplete := [name for name in names if name in partly_proved]:
-        yield f"cluster sizes other than those listed above, for {format_property_list(proof.original, incomplete)}"
-    electing = {recovery.size for recovery in proof.recovery if recovery.goal in ELECTION_GOALS}
-    missing = [size.description for size in proof.sizes if size.size not in electing]
-    if missing and proof.original.leader is not None:
-        yield "whether a surviving quorum can elect a leader" + (f", for {'; '.join(missing)}" if electing else "")
-        if proof.recovery_gap is not None:
-            yield f"  {_explain_recovery_gap(proof, proof.recovery_gap)}"
-    if others := [name for name in names if name not in provable | partly_proved]:
-        yield NEEDS_CHECK
-        yield from (f"  {describe_property(proof.original, name)}" for name in others)
-
-
-def _explain_recovery_gap(proof: Proof, gap: RecoveryGap) -> str:
-    match gap:
-        case RecoveryGap.UNSUPPORTED:
-            if proof.ignored_counters:
-                return f"because the proof ignores the value of {_name_counters(proof.ignored_counters)}"
-            # The proof may assume a weaker network than the requested one.
-            other = "properties that exclude faults" if proof.restricted else "a network that preserves message order"
-            return f"because recovery proofs do not support {find_unsupported(proof.protocol, proof.network) or other}"
-        case RecoveryGap.OUT_OF_TIME:
-            return "because the recovery proof ran out of time; allow more with --recovery-time"
-        case RecoveryGap.NO_SCHEDULE:
-            handlers = proof.original.handlers
-            has_unused_steps = any(isinstance(handler.event, OnInput) or handler.choices for handler in handlers)
-            limit = " (a recovery proof cannot use an `input` or a `choose`)" if has_unused_steps else ""
-            return (
-                "because no schedule of timeouts, actions and deliveries was proved to elect one from every state"
-                f"{limit}; to look for a dead end, run `oneleader check` with a `recovers NAME with a quorum` "
-                "property, and raise the bounds if it holds, because a dead end may take several elections to reach"
-            )
-        case _:
-            assert_never(gap)
+def _describe_guarantees(results: Sequence[GuaranteeResult]) -> Iterator[str]:
+    for claim, assumptions in list_guarantees(results):
+        yield f"{claim.long}, if:"
+        yield from (f"  - {assumption.long}" for assumption in assumptions)
 
 
 def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[str]:
@@ -292,13 +269,9 @@ def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[st
         names = " and ".join(counter.text for counter in sets)
         yield f"the prover showed that no sender is counted twice in {names}, and used sets of senders"
         if phased := [counter for counter in sets if counter.phase]:
-            yield f"at other times, the properties hold whatever the value of {_name_counters(phased)} is"
+            yield f"at other times, the properties hold whatever the value of {name_counters(phased)} is"
     if proof.counters is not None and (ignored := proof.counters.rewriting.ignored):
-        yield f"the properties hold whatever the value of {_name_counters(ignored)} is"
-
-
-def _name_counters(counters: Sequence[VoteCounter]) -> str:
-    return " and ".join(f"`{counter.variable}`" for counter in counters)
+        yield f"the properties hold whatever the value of {name_counters(ignored)} is"
 
 
 def _list_problems(proof: Proof, failure: ProofFailure | None, omitted: str = "") -> Iterator[str]:
@@ -307,7 +280,7 @@ def _list_problems(proof: Proof, failure: ProofFailure | None, omitted: str = ""
     settled = _list_settled(proof)
     for part in proof.parts:
         for reason in dict.fromkeys(size.refused for size in part.sizes if size.refused not in ("", omitted)):
-            yield f"{_join_sizes([size.description for size in part.sizes if size.refused == reason])}: {reason}"
+            yield f"{join_sizes([size.description for size in part.sizes if size.refused == reason])}: {reason}"
         yield from _list_open_obligations(part, settled)
         if part.unproved:
             yield from (f"{limit[0].upper()}{limit[1:]}." for limit in part.search_limits)
@@ -326,7 +299,7 @@ def _list_open_obligations(part: Proof, settled: Collection[str]) -> Iterator[st
     for (outcome, title, goal), sizes in sizes_by_problem.items():
         # An obligation that is false for one size usually times out for any number, which tells the user nothing new.
         if outcome != OUTCOMES["timeout"] or (OUTCOMES["sat"], title, goal) not in sizes_by_problem:
-            heading = f"{_join_sizes(sizes)}{_describe_restriction(part)}"
+            heading = f"{join_sizes(sizes)}{describe_restriction(part)}"
             goals_by_heading.setdefault(heading, {}).setdefault(f'"{title}" {outcome}', []).append(goal)
     for heading, goals_by_problem in goals_by_heading.items():
         for problem, goals in goals_by_problem.items():
@@ -345,7 +318,7 @@ def _describe_row(protocol: Protocol, row: Row) -> str:
     return ", ".join(dict.fromkeys(parts)) + (f", without {format_fault_kinds(row.without)}" if row.without else "")
 
 
-def _describe_suggestion(protocol: Protocol, suggestion: Suggestion) -> Iterator[str]:
+def _describe_suggestion(protocol: Protocol, suggestion: Suggestion, width: int) -> Iterator[str]:
     checked = "; ".join(dict.fromkeys(_describe_row(protocol, row) for row in suggestion.checked_rows))
     evidence = (
         "The invariant below excludes the starting state in the chart. It is not proved, and may need more clauses. "
@@ -353,7 +326,7 @@ def _describe_suggestion(protocol: Protocol, suggestion: Suggestion) -> Iterator
     )
     if not suggestion.covers_all_checks:
         evidence += " Some of the spec's checks did not finish in time."
-    yield from format_section("Suggestion", [evidence])
+    yield from format_section("Suggestion", [evidence], width)
     yield ""
     yield format_clauses(suggestion.clauses)
 
@@ -399,7 +372,7 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None, found_count: in
         if not part.is_part_proved and part.was_out_of_time and not proof.has_unused_time and not is_lease:
             yield "The search for an invariant ran out of time. Allow more with --search-time."
         if any(size.is_unsupported for size in part.sizes) and (ranged := _list_ranged_counters(proof)):
-            yield f"Declare {_name_counters(ranged)} as `nat`, because a large cluster would exceed any range."
+            yield f"Declare {name_counters(ranged)} as `nat`, because a large cluster would exceed any range."
         elif not part.is_part_proved and (obstacle := find_obstacle(part.original)):
             yield from () if part.unproved else [f"{obstacle[0].upper()}{obstacle[1:]}."]
         elif not part.is_part_proved and (line := _find_counted_majority(part.original)):
@@ -431,8 +404,8 @@ def _state_verdict(proof: Proof, failure: ProofFailure | None) -> str:
         return f"{name}: violated ({format_violation(failure.reason)}){safety}"
     # A size counts as proved only if every property is proved for it.
     open_sizes = {size.size for part in proof.parts for size in part.sizes if not size.proved}
-    proved = _join_sizes([size.description for size in proof.sizes if size.size not in open_sizes])
-    unknown = _join_sizes([size.description for size in proof.sizes if size.size in open_sizes])
+    proved = join_sizes([size.description for size in proof.sizes if size.size not in open_sizes])
+    unknown = join_sizes([size.description for size in proof.sizes if size.size in open_sizes])
     exclusive = _summarize_exclusivity(proof.guarantees)
     if proof.proved:
         recovery = summarize_recovery([(recovery.goal, recovery.size) for recovery in proof.recovery])
@@ -460,11 +433,11 @@ def _summarize_exclusivity(results: Sequence[GuaranteeResult]) -> str:
 def describe_safety(proof: Proof) -> str:
     """Say what a complete proof shows. It need not make the spec safe, because it may omit a property or faults."""
     general = [size.description for size in proof.sizes if size.size is None]  # It includes the fixed sizes.
-    return _describe_claims(proof, _join_sizes(general or [size.description for size in proof.sizes]))
+    return _describe_claims(proof, join_sizes(general or [size.description for size in proof.sizes]))
 
 
 def _describe_claims(proof: Proof, sizes: str) -> str:
-    if set(_list_claim_names(proof)) <= {FAILURE}:
+    if set(list_claim_names(proof)) <= {FAILURE}:
         return f"proved free of runtime errors for {sizes} (the spec has no safety property)"
     return f"proved the safety properties for {sizes}{_describe_exclusions(proof.restricted)}"
 
@@ -474,29 +447,17 @@ def _describe_exclusions(parts: Sequence[Proof]) -> str:
     return f" (some of them without {excluded})" if excluded else ""
 
 
-def _join_sizes(descriptions: Sequence[str]) -> str:
-    """Join sizes of one process type as in `3, 4 and any number of nodes`, and any others with semicolons."""
-    if len(descriptions) < 2 or any("," in description for description in descriptions):
-        return "; ".join(descriptions)
-    *leading, last = descriptions
-    if not all(description[0].isdigit() for description in leading):
-        return "; ".join(descriptions)
-    return f"{', '.join(description.split()[0] for description in leading)} and {last}"
-
-
 def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str]:
     """Describe the verification of a certificate, and end with the verdict."""
     counted = result.counted
     yield f"{result.protocol} (spec {result.spec_sha256[:12]})"
     spec = result.spec
-    describe = label_property if spec is None else partial(describe_property, spec)
+    describe = name_property if spec is None else partial(describe_property, spec)
     for claim in result.claims:
         yield from format_section("Claims", map(sanitize_line, _list_claim(claim, describe)))
-    recovery = _list_recovery(
-        result.recovery, lambda name: name if spec is None else format_property_list(spec, [name])
-    )
+    recovery = _list_recovery(result.recovery, describe)
     yield from format_section("Recovery", map(sanitize_line, recovery))
-    yield from format_section("At run time", _list_guarantees(result.guarantees))
+    yield from format_section("At run time", _describe_guarantees(result.guarantees))
     timing = (line for claim in result.claims for line in claim.time)
     partitions = [PARTITIONS] if result.holds and result.claims and result.covers_partitions else []
     yield from format_section("Assumptions", [result.assumptions, *partitions, *timing, *result.trusted])
@@ -545,5 +506,5 @@ def _list_unclaimed(result: CertificateVerdict) -> Iterator[str]:
 
 def _list_claim(claim: Claim, describe: Callable[[str], str]) -> Iterator[str]:
     restriction = f", without {', '.join(claim.without)}" if claim.without else ""
-    yield f"for {_join_sizes(claim.sizes)}{restriction}:"
+    yield f"for {join_sizes(claim.sizes)}{restriction}:"
     yield from (f"  {describe(name)}" for name in claim.properties)

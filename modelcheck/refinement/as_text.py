@@ -11,7 +11,7 @@ from oneleader.modelcheck.refinement.inheritance import find_inherited_propertie
 from oneleader.modelcheck.refinement.pair import Pair
 from oneleader.modelcheck.refinement.reference import UnmatchedStep, embed_process
 from oneleader.modelcheck.refinement.verdict import MAX_SEARCH_STATES, Refinement
-from oneleader.modelcheck.render.labels import describe_property, format_property_list
+from oneleader.modelcheck.render.labels import describe_property, list_property_names
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.handlers import EventEffect
 from oneleader.modelcheck.semantics.model import Model, Name, ProcessState
@@ -70,14 +70,14 @@ def _describe_coverage(refinement: Refinement) -> Iterator[str]:
         f"every step of {full} is a step of {core} or leaves its state unchanged (no bound on terms, steps or messages)"
     )
     if invariants := dict.fromkeys(name for item in refinement.sizes for name in item.invariants):
-        yield f"invariants proved and used: {format_property_list(pair.full, invariants)}"
+        yield f"invariants proved and used: {list_property_names(invariants)}"
     if unknown := [item.name for item in pair.full.messages if not pair.declares_message(item.name)]:
         yield f"messages that {core} does not have: {', '.join(unknown)}"
     follow, left = find_inherited_properties(pair)
     yield f"{full} inherits each of these properties that is proved for {core} at the same size:"
     yield from (f"  {describe_property(pair.core, name)}" for name in follow)
     for why in dict.fromkeys(left.values()):
-        names = format_property_list(pair.core, (name for name in left if left[name] == why))
+        names = list_property_names(name for name in left if left[name] == why)
         yield f"not inherited: {names} ({why})"
     for claim in refinement.recovery:
         yield (
@@ -89,7 +89,7 @@ def _describe_coverage(refinement: Refinement) -> Iterator[str]:
     if refinement.recovery:
         yield f"  {DISCLAIMER}"
     if refinement.not_decided:
-        yield f"not checked in {full}: {format_property_list(pair.full, refinement.not_decided)}"
+        yield f"not checked in {full}: {list_property_names(refinement.not_decided)}"
 
 
 def describe_unmatched_step(unmatched: UnmatchedStep) -> Iterator[str]:

@@ -15,7 +15,7 @@ from oneleader.spec.show import show
 LIMIT_RETRIES = "Limit the retries in the spec, for example with a counter, so that the search ends before the bound."
 
 
-def format_blocked_run(model: Model, result: LivenessResult) -> Iterator[str]:
+def format_blocked_run(model: Model, result: LivenessResult, width: int) -> Iterator[str]:
     """Yield the lines of the run that reached a bound, if the result has one."""
     if (run := result.blocked_run) is None:
         return
@@ -35,7 +35,7 @@ def format_blocked_run(model: Model, result: LivenessResult) -> Iterator[str]:
         lines.append(f"(the bound limits the gap between the highest and the lowest {join_words(result.rebased)})")
     heading = f"with {describe_sizes(model)}, a bound cuts this run short before it satisfies {result.claim.name}"
     # The section drops repeated entries, and the numbers keep equal steps distinct.
-    yield from format_section("Blocked run", [heading, *lines])
+    yield from format_section("Blocked run", [heading, *lines], width)
 
 
 def suggest_for_bound(result: LivenessResult) -> Iterator[str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import accumulate, pairwise
 
 from rich.text import Text
@@ -107,21 +108,27 @@ HEADINGS = {FOR_EVER: FALSE, CALM: TITLE}
 NOTES = {Tone.LEADS: "bold green", Tone.FAILS: "bold red", Tone.PLAIN: ""}
 
 
-def render_chart(trace: Trace, width: int = 100, *, ascii_only: bool = False) -> str:
-    """Render a trace as plain text for a terminal that is `width` columns wide. Widths below 60 count as 60."""
-    return (
-        "\n".join("".join(text for text, _ in line).rstrip() for line in _render_lines(trace, width, ascii_only)) + "\n"
-    )
+def render_chart(trace: Trace, width: int = 100, *, ascii_only: bool = False, cites_lines: bool = False) -> str:
+    """Render a trace as plain text for a terminal that is `width` columns wide. Widths below 60 count as 60.
+
+    With `cites_lines`, each step names the line of the handler that ran. That suits only the user's own spec.
+    """
+    lines = _render_lines(trace, width, ascii_only, cites_lines)
+    return "".join("".join(text for text, _ in line).rstrip() + "\n" for line in lines)
 
 
-def render_coloured_chart(trace: Trace, width: int = 100, *, ascii_only: bool = False) -> Text:
+def render_coloured_chart(
+    trace: Trace, width: int = 100, *, ascii_only: bool = False, cites_lines: bool = False
+) -> Text:
     """Render the chart in colour. Print it with rich: `console.print(text, end="", soft_wrap=True)`."""
-    lines = (Text.assemble(*line) for line in _render_lines(trace, width, ascii_only))
+    lines = (Text.assemble(*line) for line in _render_lines(trace, width, ascii_only, cites_lines))
     return Text("\n").join([*lines, Text()])
 
 
-def _render_lines(trace: Trace, width: int, ascii_only: bool) -> Iterator[Line]:
+def _render_lines(trace: Trace, width: int, ascii_only: bool, cites_lines: bool) -> Iterator[Line]:
     narrative = describe_trace(trace)
+    if not cites_lines:
+        narrative = replace(narrative, scenes=tuple(replace(scene, lines=()) for scene in narrative.scenes))
     glyphs = ASCII if ascii_only else UNICODE
     columns = _choose_layout(narrative, max(width, 60))
     yield from _render_heading(narrative, max(width, 60))
@@ -381,17 +388,12 @@ def _describe_scene(scene: StepDescription, room: int) -> Iterator[Line]:
     """Yield the description of a scene, wrapped to `room` columns."""
     first, *more = wrap_text(scene.title, room, "    ")
     style = FAULT if scene.is_fault else TITLE
-    if scene.sent_in is None:
-        sent_in = ""
-    elif scene.sent_in:
-        sent_in = f"sent in step {scene.sent_in}"
-    else:
-        sent_in = "sent at the start"
-    beside = bool(sent_in) and not more and len(first) + len(sent_in) + 3 <= room
-    yield [(first, style), (f" ({sent_in})", NUMBER)] if beside else [(first, style)]
+    origin = "; ".join(_list_origins(scene))
+    beside = bool(origin) and not more and len(first) + len(origin) + 3 <= room
+    yield [(first, style), (f" ({origin})", NUMBER)] if beside else [(first, style)]
     yield from ([(part, style)] for part in more)
-    if sent_in and not beside:
-        yield [(f"  ({sent_in})", NUMBER)]
+    if origin and not beside:
+        yield [(f"  ({origin})", NUMBER)]
     if scene.number == 0:
         yield from (line for change in scene.changes for line in _wrap_parts([change], room, CHANGE))
     else:
@@ -399,6 +401,14 @@ def _describe_scene(scene: StepDescription, room: int) -> Iterator[Line]:
     yield from (line for send in scene.sends for line in _wrap_parts([send], room, SEND))
     for note in scene.notes:
         yield from _wrap_parts([note.text], room, NOTES[note.tone])
+
+
+def _list_origins(scene: StepDescription) -> Iterator[str]:
+    """Yield the step that sent the delivered message, and the line of the spec that ran."""
+    if scene.sent_in is not None:
+        yield f"sent in step {scene.sent_in}" if scene.sent_in else "sent at the start"
+    if scene.lines:
+        yield f"line{'s' * (len(scene.lines) > 1)} {', '.join(map(str, scene.lines))}"
 
 
 def _wrap_parts(parts: Sequence[str], room: int, style: str, indent: int = 2) -> Iterator[Line]:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 
-from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.spec.protocol import Protocol
+from oneleader.modelcheck.render.layout import count, join_words
+from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS
+from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
 from oneleader.spec.render import sanitize_line
 
 
@@ -15,30 +16,40 @@ def quote_description(protocol: Protocol, name: str) -> str:
     return f'"{sanitize_line(description)}"' if description else ""
 
 
+def name_property(name: str) -> str:
+    """Return the name under which `--property` accepts a property."""
+    return NO_RUNTIME_ERRORS if name == FAILURE else name
+
+
 def label_property(name: str) -> str:
-    """Return the name to show for a property. `failure` would read as if a failure had been proved."""
+    """Return the words for a property in a sentence. `failure` would read as if a failure had been proved."""
     return "no runtime errors" if name == FAILURE else name
 
 
 def describe_property(protocol: Protocol, name: str) -> str:
     """Return the name of a property, followed by its description if it has one."""
     description = quote_description(protocol, name)
-    return f"{name} ({description})" if description else label_property(name)
+    return f"{name} ({description})" if description else name_property(name)
 
 
-def has_unique_description(protocol: Protocol, name: str) -> bool:
-    """Return whether a property has a description that no other property has, so that it can replace the name."""
-    descriptions = {claim.name: claim.description.split() for claim in protocol.properties}
-    own = descriptions.pop(name, None)
-    return bool(own) and own not in descriptions.values()
+def list_property_names(names: Iterable[str]) -> str:
+    return ", ".join(map(name_property, names))
 
 
-def format_property_list(protocol: Protocol, names: Iterable[str]) -> str:
-    """List properties by their descriptions, or by name if a description does not identify them."""
-    return ", ".join(
-        quote_description(protocol, name) if has_unique_description(protocol, name) else label_property(name)
-        for name in names
-    )
+def summarize_properties(protocol: Protocol, names: Collection[str], max_named: int = 3) -> str:
+    """Name a few properties, or count many by their kind, as in `10 safety and 3 liveness properties`."""
+    if len(names) <= max_named:
+        return list_property_names(names)
+    kinds = {claim.name: claim.kind for claim in protocol.properties}
+    liveness = [name for name in names if kinds.get(name) in LIVENESS_KINDS]
+    sanity = [name for name in names if kinds.get(name) is PropertyKind.REACHABLE]
+    errors = [name for name in names if name == FAILURE]
+    safety = [name for name in names if name not in (*liveness, *sanity, *errors)]
+    counted = [f"{len(group)} {kind}" for kind, group in (("safety", safety), ("liveness", liveness)) if len(group) > 1]
+    parts = [f"{join_words(counted)} properties"] if counted else []
+    parts += [count(len(sanity), "sanity check")] if len(sanity) > 1 else []
+    parts += [name_property(group[0]) for group in (safety, liveness, sanity, errors) if len(group) == 1]
+    return ", ".join(parts)
 
 
 def describe_timers(protocol: Protocol) -> Iterator[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import PurePath
@@ -11,6 +12,8 @@ from oneleader.spec.render import sanitize_line
 
 COLUMNS = 100
 LABEL_COLUMNS = 14
+UNBREAKABLE = re.compile(r" <= \d|\[[\d.][^]]{,30}\]|\d (?:ms|s|%)(?!\w)")
+"""A bound, a confidence interval, or a number with its unit."""
 
 
 def format_heading(protocol: Protocol) -> str:
@@ -31,19 +34,20 @@ def join_words(words: Iterable[str], conjunction: str = "and") -> str:
     return f"{', '.join(others)} {conjunction} {last}" if others else last
 
 
-def format_section(label: str, entries: Iterable[str]) -> Iterator[str]:
+def format_section(label: str, entries: Iterable[str], width: int = COLUMNS) -> Iterator[str]:
     """Format the distinct entries in a column next to their label. Yield nothing if there are no entries."""
     prefix = f"{label}:".ljust(LABEL_COLUMNS)
     for entry in dict.fromkeys(entries):
         indent = " " * (LABEL_COLUMNS + 2)
-        yield from textwrap.wrap(
-            entry,
-            COLUMNS,
+        lines = textwrap.wrap(
+            UNBREAKABLE.sub(lambda match: match[0].replace(" ", "\0"), entry),
+            width,
             initial_indent=prefix,
             subsequent_indent=indent,
             break_long_words=False,
             break_on_hyphens=False,
         )
+        yield from (line.replace("\0", " ") for line in lines)
         prefix = " " * LABEL_COLUMNS
 
 

@@ -17,6 +17,8 @@ from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Definition, Property
 from oneleader.spec.types import SetType
 
 FAILURE = "failure"
+NO_RUNTIME_ERRORS = "no_runtime_errors"
+"""The name of `FAILURE` in the terminal, where "failure holds" would mislead. `--property` accepts both."""
 ONE_LEADER_PER_TOKEN = "one_leader_per_token"
 TOKEN_NEVER_GOES_BACKWARDS = "token_never_goes_backwards"
 LEADER_HOLDS_QUORUM = "leader_holds_quorum"

@@ -91,6 +91,7 @@ class StepDescription:
         notes: Other notable events, such as a change of leader.
         standings: The status of each process after the step, in the order of `TraceDescription.names`.
         ticks: The number of steps that the scene covers.
+        lines: The lines of the spec at which the handlers that ran begin.
     """
 
     number: int
@@ -104,6 +105,7 @@ class StepDescription:
     notes: tuple[Note, ...]
     standings: tuple[ProcessStatus, ...]
     ticks: int = 1
+    lines: tuple[int, ...] = ()
 
     @property
     def first(self) -> int:
@@ -229,7 +231,17 @@ def describe_trace_step(trace: Trace, number: int, before: State, successor: Suc
         sends,
         tuple(notes),
         _collect_standings(model, after),
+        lines=_find_handler_lines(model, successor),
     )
+
+
+def _find_handler_lines(model: Model, successor: Successor) -> tuple[int, ...]:
+    """Return the line of each handler that ran, or of the statement that failed before it could have any effect."""
+    handlers = (model.protocol.written or model.protocol).handlers
+    lines = [handler.span.line for handler in handlers if handler.point in successor.taken]
+    if not lines and successor.failure is not None:
+        lines = [successor.failure.span.line]
+    return tuple(dict.fromkeys(filter(None, lines)))
 
 
 def start_scene(trace: Trace) -> StepDescription:

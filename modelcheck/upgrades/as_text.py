@@ -6,8 +6,11 @@ from collections.abc import Iterator, Sequence
 from typing import assert_never
 
 from oneleader.modelcheck.liveness.needs import Need, describe_needs
-from oneleader.modelcheck.render.labels import label_property
-from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
+from oneleader.modelcheck.liveness.results import LivenessResult
+from oneleader.modelcheck.render.environment import state_faults
+from oneleader.modelcheck.render.facts import Fact
+from oneleader.modelcheck.render.labels import name_property
+from oneleader.modelcheck.render.report import describe_bounds, describe_network
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, collect_needs
 from oneleader.modelcheck.traces.trace import Trace
@@ -25,91 +28,134 @@ from oneleader.spec.upgrade import (
     is_founded_anew,
 )
 
+ROLLING, ROLLBACK, REPEATED, RESTART = (
+    "rolling upgrade",
+    "rollback",
+    "repeated upgrades and rollbacks",
+    "full-cluster restart",
+)
+TOKEN_SAFETY = "at most one leader per token, tokens never decrease"
+RESTART_ANSWERS = {
+    Answer.HOLDS: "safe with a full-cluster restart, within the bounds",
+    Answer.VIOLATED: "unsafe, even with a full-cluster restart",
+    Answer.UNKNOWN: "unknown",
+}
+
 
 def report(upgrade: Upgrade, old: str, new: str) -> Iterator[str | Trace]:
-    """Yield the counterexample trace, if there is one, followed by the answer and its assumptions."""
+    """Yield the counterexample trace, if there is one, followed by the answer and its assumptions in full."""
     wrong = upgrade.violated_scenario
     if wrong is not None and wrong.trace is not None:
         yield wrong.trace
         yield ""
-    if upgrade.is_restart_only:
-        yield from _describe_full_restart(upgrade, old, new)
-    else:
-        yield from _describe_rollout(upgrade, old, new)
-    if upgrade.violated_scenario is None:
-        yield from (f"  warning: {text}" for text in warn_about_disjoint_quorums(upgrade.rolling.mixed))
-    if upgrade.not_decided:
-        yield f"  not checked during the upgrade: {_summarize_unchecked(upgrade)}"
+    yield state_answer(upgrade, old, new)
+    directions = {ROLLING: f" from {old} to {new}", ROLLBACK: f" from {new} to {old}"}
+    details = (
+        *filter(None, [upgrade.obstacle]),
+        *explain_answer(upgrade, old, new),
+        *list_changes(upgrade, old, new),
+        *(fact.long for fact in list_assumptions(upgrade, old, new)),
+        *(
+            line
+            for name, result in list_scenarios(upgrade)
+            for line in _describe_scenario(name + directions.get(name, ""), result)
+        ),
+        *describe_proof_attempt(upgrade),
+        *(f"warning: {text}" for text in list_warnings(upgrade)),
+        *(fact.long for fact in list_gaps(upgrade)),
+    )
+    yield from (f"  {line}" for line in details)
 
 
-def _summarize_unchecked(upgrade: Upgrade) -> str:
-    declared = {claim.name for spec in (upgrade.old, upgrade.new) for claim in spec.properties}
-    standard = [label_property(name) for name in upgrade.not_decided if name not in declared]
-    return ", ".join([*standard, *(["the properties that the two specs declare"] if declared else [])])
-
-
-def _state_answer(upgrade: Upgrade, answer: str) -> Iterator[str]:
+def state_answer(upgrade: Upgrade, old: str, new: str) -> str:
+    """Return the verdict line."""
+    answer = RESTART_ANSWERS[upgrade.answer] if upgrade.is_restart_only else format_answer(upgrade, old, new)
     limit = "; this is about the specs only, because no package can be generated" if upgrade.obstacle else ""
-    yield f"{answer}{format_condition(upgrade.needs)}{limit}"
-    if upgrade.obstacle:
-        yield f"  {upgrade.obstacle}"
+    return f"{old} -> {new}: {answer}{format_condition(upgrade.needs)}{limit}"
 
 
-def _describe_rollout(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
-    failing = upgrade.violated_scenario
-    yield from _state_answer(upgrade, f"{old} -> {new}: {format_answer(upgrade, old, new)}")
-    if failing is not None:
-        yield from (f"  {line}" for line in _describe_violation(upgrade, failing, old, new))
-    if (upgrade.old.name, identity(upgrade.old)) == (upgrade.new.name, identity(upgrade.new)):
-        yield "  the specs are equivalent: their nodes interoperate without --upgrades"
-    else:
-        yield "  a node switches specs when it restarts; messages sent before that may still arrive"
-    yield from (f"  {line}" for line in _describe_compatibility(upgrade.rolling.mixed.succession, old, new))
+def explain_answer(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
+    """Yield what is violated and what may help, or the steps of a full-cluster restart."""
+    if upgrade.is_restart_only:
+        yield from _describe_restart_result(upgrade.rolling, old, new)
+        if get_violated_property(upgrade.rolling) not in ("", SOMEBODY_CAN_LEAD):
+            yield from map(_suggest_begin, _find_reset_variables(upgrade, upgrade.rolling)[:1])
+    elif upgrade.violated_scenario is not None:
+        yield from _describe_violation(upgrade, upgrade.violated_scenario, old, new)
+
+
+def list_scenarios(upgrade: Upgrade) -> list[tuple[str, ScenarioResult]]:
+    """Return the name and the result of each scenario that was checked."""
+    if upgrade.is_restart_only:
+        return [(RESTART, upgrade.rolling)]
+    scenarios = (
+        (ROLLING, upgrade.rolling),
+        (ROLLBACK, upgrade.back),
+        (REPEATED, upgrade.freely),
+        (RESTART, upgrade.stopped),
+    )
+    return [(name, result) for name, result in scenarios if result is not None]
+
+
+def list_changes(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
+    """Yield how the upgrade affects durable state, constants, messages and timers."""
+    change = upgrade.rolling.mixed.succession
+    if _are_equivalent(upgrade) and not upgrade.is_restart_only:
+        yield "the specs are equivalent: their nodes interoperate without --upgrades"
+    yield _describe_durable_state(change)
+    yield from describe_constants(change)
+    if not upgrade.is_restart_only:
+        yield from _describe_compatibility(change, old, new)
+
+
+def _are_equivalent(upgrade: Upgrade) -> bool:
+    return (upgrade.old.name, identity(upgrade.old)) == (upgrade.new.name, identity(upgrade.new))
+
+
+def list_assumptions(upgrade: Upgrade, old: str, new: str) -> Iterator[Fact]:
+    """Yield the assumptions. They include the `assume` declarations of both specs."""
     model = upgrade.rolling.decisive.model
-    yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
-    yield from _list_assumptions(upgrade)
-    yield from describe_timing(upgrade.rolling.mixed.succession, old, new, checks_rollback=upgrade.back is not None)
-    scenarios = [
-        (f"rolling upgrade from {old} to {new}", upgrade.rolling),
-        (f"rollback from {new} to {old}", upgrade.back),
-        ("repeated upgrades and rollbacks", upgrade.freely),
-        ("full-cluster restart", upgrade.stopped),
-    ]
-    for label, result in scenarios:
-        if result is not None:
-            yield from (f"  {line}" for line in _describe_scenario(label, result))
+    network = f"network: {describe_network(model.network)}"
+    faults = state_faults(model.faults, timed=model.protocol.clocks is not None)
+    yield Fact(f"{network}; {faults.long}", f"{network}; {faults.summary}")
+    if not upgrade.is_restart_only and not _are_equivalent(upgrade):
+        yield Fact(
+            "a node switches specs when it restarts; messages sent before that may still arrive",
+            "a node switches specs when it restarts, and older messages may still arrive",
+        )
+    yield from map(
+        Fact, dict.fromkeys(line for spec in (upgrade.old, upgrade.new) for line in describe_assumptions(spec))
+    )
+    timing = describe_timing(upgrade.rolling.mixed.succession, old, new, checks_rollback=upgrade.back is not None)
+    yield from (Fact(line.strip()) for line in timing)
+
+
+def list_gaps(upgrade: Upgrade) -> Iterator[Fact]:
+    """Yield the properties that were not checked."""
+    if upgrade.not_decided:
+        declared = {claim.name for spec in (upgrade.old, upgrade.new) for claim in spec.properties}
+        standard = [name_property(name) for name in upgrade.not_decided if name not in declared]
+        names = ", ".join([*standard, *(["the properties that the two specs declare"] if declared else [])])
+        yield Fact(f"not checked during the upgrade: {names}", names)
+
+
+def list_warnings(upgrade: Upgrade) -> Iterator[str]:
+    if upgrade.violated_scenario is None:
+        yield from warn_about_disjoint_quorums(upgrade.rolling.mixed)
+
+
+def describe_proof_attempt(upgrade: Upgrade) -> Iterator[str]:
+    """Yield the result of `--prove`, if it was requested."""
     if upgrade.proof is not None:
-        yield "  repeated upgrades and rollbacks, for any number of processes and without bounds: " + (
+        yield f"{REPEATED}, for any number of processes and without bounds: " + (
             f"not proved: {upgrade.proof.reason}"
             if upgrade.proof.reason
             else "proved: at most one leader per token, and tokens never decrease"
         )
 
 
-def _describe_full_restart(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
-    answers = {
-        Answer.HOLDS: "safe with a full-cluster restart, within the bounds",
-        Answer.VIOLATED: "unsafe, even with a full-cluster restart",
-        Answer.UNKNOWN: "unknown",
-    }
-    yield from _state_answer(upgrade, f"{old} -> {new}: {answers[upgrade.answer]}")
-    succession, model = upgrade.rolling.mixed.succession, upgrade.rolling.decisive.model
-    yield from (f"  {line}" for line in _describe_restart_result(upgrade.rolling, old, new))
-    if get_violated_property(upgrade.rolling) not in ("", SOMEBODY_CAN_LEAD) and (
-        names := _find_reset_variables(upgrade, upgrade.rolling)
-    ):
-        yield f"  {_suggest_begin(names[0])}"
-    yield f"  {_describe_durable_state(succession)}"
-    yield from (f"  {line}" for line in describe_constants(succession))
-    yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
-    yield from _list_assumptions(upgrade)
-    yield from describe_timing(upgrade.rolling.mixed.succession, old, new, checks_rollback=upgrade.back is not None)
-    yield from (f"  {line}" for line in _describe_scenario("full-cluster restart", upgrade.rolling))
-
-
-def _list_assumptions(upgrade: Upgrade) -> Iterator[str]:
-    """Yield the `assume` declarations of both specs, because the answer covers only constants that satisfy all."""
-    yield from dict.fromkeys(f"  {line}" for spec in (upgrade.old, upgrade.new) for line in describe_assumptions(spec))
+def describe_election(result: LivenessResult) -> str:
+    return f"a leader can be elected {'with only a quorum up' if result.claim.quorum_of else 'with all nodes up'}"
 
 
 def format_condition(needs: Sequence[Need]) -> str:
@@ -215,9 +261,7 @@ def describe_constants(change: SpecChange) -> Iterator[str]:
 
 
 def _describe_compatibility(succession: SpecChange, old: str, new: str) -> Iterator[str]:
-    """Describe how the upgrade affects durable state, messages and timers."""
-    yield _describe_durable_state(succession)
-    yield from describe_constants(succession)
+    """Describe how the messages and timers of the two specs differ."""
     for names, own, other in ((succession.of_new, new, old), (succession.of_old, old, new)):
         if names:
             yield f"messages that only {own} sends ({other} nodes ignore them): {', '.join(names)}"
@@ -243,10 +287,7 @@ def _describe_scenario(label: str, result: ScenarioResult) -> Iterator[str]:
         if search.outcome is not None:
             orbits = " up to symmetry" if search.symmetric else ""
             orbits += "" if search.outcome.reduced_after is None else " after partial-order reduction"
-            claims = "at most one leader per token, tokens never decrease"
-            for future in search.liveness:
-                who = "with only a quorum up" if future.claim.quorum_of else "with all nodes up"
-                claims += f", a leader can be elected {who}"
+            claims = ", ".join((TOKEN_SAFETY, *map(describe_election, search.liveness)))
             yield f"  checked: {claims}; {search.outcome.states:,} states{orbits}; {search.outcome.seconds:.1f} s"
             for bound in sorted(search.outcome.reached):
                 yield f"  the bound {bound} was reached; runs that exceed it are not covered"

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from itertools import zip_longest
@@ -19,7 +19,7 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.needs import describe_needs
 from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
-from oneleader.modelcheck.render.summary import summarize
+from oneleader.modelcheck.render.summary import Findings, describe_findings
 from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
 from oneleader.modelcheck.search.checks import Options, open_background, recall_check, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
@@ -28,7 +28,7 @@ from oneleader.modelcheck.search.no_compiler import count_python_states
 from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Exploration, Verdict, collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
-from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, property_names
+from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS, QUORUMS_INTERSECT, property_names
 from oneleader.modelcheck.source_check.background import check_source_beside
 from oneleader.spec.diagnostics import suggest_name
 from oneleader.spec.immutable import immutable
@@ -97,10 +97,15 @@ class CheckResult(Result):
         chart = self.counterexample.to_text() + "\n" if self.counterexample else ""
         return chart + "".join(f"{line}\n" for line in self.summarize())
 
-    def summarize(self, printed_remarks: Collection[str] = ()) -> list[str]:
-        """Return the lines of the report without the chart, and without the remarks that were already printed."""
+    def summarize(self) -> list[str]:
+        """Return the lines of the complete report without the chart."""
+        return describe_findings(self.findings)
+
+    @property
+    def findings(self) -> Findings:
+        """The input of the text renderers."""
         beyond = [line.strip() for line in format_raised_bounds(self.beyond)] if self.beyond is not None else []
-        return summarize(self.verdicts, self._worst, beyond, printed_remarks)
+        return Findings(self.verdicts, self._worst, tuple(beyond))
 
     @property
     def _worst(self) -> Answer:
@@ -319,6 +324,7 @@ def select_properties(protocol: Protocol, names: Sequence[str]) -> frozenset[str
     names = _as_names(names)
     # A spec whose quorum reads a variable has no such property, but released versions accept the name.
     known = property_names(protocol) + [QUORUMS_INTERSECT] * (find_local_quorum(protocol) is not None)
+    names = [FAILURE if name == NO_RUNTIME_ERRORS and name not in known else name for name in names]
     for name in names:
         if name not in known:
             hint = suggest_name(name, known) or "expected one of: " + ", ".join(known)

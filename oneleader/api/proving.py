@@ -38,6 +38,7 @@ from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE, expand_size
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.proof.verdict_json import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED, proof_to_json
+from oneleader.modelcheck.render.layout import COLUMNS
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.background import check_source, check_source_beside
 from oneleader.spec.immutable import immutable
@@ -146,11 +147,17 @@ class ProofResult(Result):
         chart = "" if trace is None else Counterexample(trace).to_text() + "\n"
         return chart + "".join(f"{line}\n" for line in self.summarize())
 
-    def summarize(self, *, verbose: bool = False) -> list[str]:
-        """Return the lines of the report without the chart."""
+    def summarize(self, *, verbose: bool = False, width: int = COLUMNS) -> list[str]:
+        """Return the lines of the complete report without the chart."""
         compared = [*check_proof_against_text(self.proof).describe(), ""] if verbose else []
         lines = describe_proof(
-            self.proof, self.failure, self.seconds, self.warnings, verbose=verbose, found_count=self.found_count
+            self.proof,
+            self.failure,
+            self.seconds,
+            self.warnings,
+            verbose=verbose,
+            found_count=self.found_count,
+            width=width,
         )
         return [*compared, *lines]
 

@@ -69,7 +69,7 @@ class Counterexample:
         """Return the run as a message sequence chart."""
         from oneleader.modelcheck.render.chart import render_chart
 
-        return render_chart(self.trace, CHART_COLUMNS, ascii_only=False)
+        return render_chart(self.trace, CHART_COLUMNS, cites_lines=True)
 
     def __len__(self) -> int:
         return len(self.trace)

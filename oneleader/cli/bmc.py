@@ -12,6 +12,7 @@ from click.exceptions import Exit
 from oneleader.api.checking import select_properties
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read_checked, save_trace, show_trace
 from oneleader.cli.formats import CHART
+from oneleader.cli.nodes_option import resolve_sizes
 from oneleader.cli.options.checking import BmcOptions
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
@@ -142,12 +143,13 @@ def _build_settings(
 
 def _select_check(protocol: Protocol, request: BmcOptions) -> Check:
     """Return the check that supplies the sizes, the network and the excluded faults. Its bounds are not used."""
-    if request.within is None:
+    within = resolve_sizes(protocol, request.nodes, request.within, is_bounded=False)
+    if within is None:
         if not protocol.checks:
-            fail(f"{request.spec} has no check; pass one, such as --within '3 nodes'")
+            fail(f"{request.spec} has no check; pass a size, such as --nodes 3")
         return protocol.checks[0]
     with exit_on_error():
-        check = check_from(request.within, protocol, "--within")
+        check = check_from(within, protocol, "--within")
     bounds = [f"{bound.variable} <= {bound.limit}" for row in check.rows for bound in row.bounds]
     bounds += [f"channel <= {row.channel}" for row in check.rows if row.channel is not None]
     if bounds:

@@ -7,7 +7,15 @@ import sys
 from oneleader import __version__
 from oneleader.cli.console import exit_on_error, fail, read, write_bytes
 from oneleader.cli.deployment import plan_deployment, write_new
-from oneleader.cli.generate import emit, print_package_summary, vet_spec, warn_about_guarantees
+from oneleader.cli.generate import (
+    PROVING_EQUIVALENCE,
+    PROVING_GUARANTEES,
+    announce,
+    emit,
+    print_package_summary,
+    vet_spec,
+    warn_about_guarantees,
+)
 from oneleader.cli.options.nodes import BundleOptions
 from oneleader.cli.preflight import print_warnings
 from oneleader.cli.upgrade_options import print_upgrade_advice
@@ -30,7 +38,8 @@ def run(request: BundleOptions) -> None:
     )
     warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
-    generated = emit(protocol, wheel.package, follows=follows)
+    with announce(request, PROVING_EQUIVALENCE):
+        generated = emit(protocol, wheel.package, follows=follows)
     if not request.version:
         wheel = Wheel(wheel.name, wheel_version(protocol, __version__, generated.files))
     with exit_on_error(str(request.out)):
@@ -46,7 +55,9 @@ def run(request: BundleOptions) -> None:
                 f"  this wheel does not replace {old_name}: its command is {wheel.name} and its package is "
                 f"{wheel.package}. Update units and imports, or pass --name {old_name}"
             )
-    print_warnings([*warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None), *warnings])
+    with announce(request, PROVING_GUARANTEES):
+        unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None)
+    print_warnings([*unmet, *warnings])
 
 
 def _validate_wheel(wheel: Wheel) -> None:

@@ -21,15 +21,18 @@ from oneleader.cli.console import (
     fail,
     handle_output_errors,
     make_remark_printer,
+    measure_width,
     print_verdict,
     read,
     save_trace,
+    show_context,
     show_trace,
 )
 from oneleader.cli.distribution import open_distribution
 from oneleader.cli.formats import CHART
 from oneleader.cli.given_option import split_given
 from oneleader.cli.memory import parse_memory
+from oneleader.cli.nodes_option import resolve_sizes
 from oneleader.cli.options.checking import CheckOptions
 from oneleader.cli.resume import UnfinishedExit, open_run
 from oneleader.modelcheck.analysis.reductions import (
@@ -45,6 +48,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, Lookahead
 from oneleader.modelcheck.native.precompile import allow_precompilation, start_engine_build
 from oneleader.modelcheck.render.report import report
+from oneleader.modelcheck.render.summary import Findings, describe_findings, summarize_findings
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.exploration import RemarkCallback
 from oneleader.modelcheck.search.options import (
@@ -54,6 +58,7 @@ from oneleader.modelcheck.search.options import (
     EngineKind,
     Sampling,
 )
+from oneleader.modelcheck.search.standard_violation import find_standard_violation
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
@@ -90,6 +95,9 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
             f"--trace: cannot write to {request.trace}; expected a file in an existing directory"
         )  # fail before the search rather than after it
     protocol = read(request.spec)
+    if request.nodes is not None:
+        within = resolve_sizes(protocol, request.nodes, request.within, request.checks)
+        request = replace(request, nodes=None, within=within, checks=())
     plan = _build_plan(protocol, request)
     printed_remarks: set[str] = set()
     remark = make_remark_printer(printed_remarks)
@@ -106,11 +114,10 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
             result = run_checks(replace(plan, options=options), checks_run, on_verdict, remark)
         if result.beyond is not None and result.beyond.violated is not None:
             _report(request, options, remark, result.beyond.violated)
-        if request.verbose and not request.as_json and (request.format == CHART or not result.counterexample):
-            print_verdict([*check_source(protocol).describe(), ""])
         # A counterexample in another format is for programs, so nothing else is printed with it.
         if not request.as_json and (request.format == CHART or not result.counterexample):
-            print_verdict(result.summarize(printed_remarks))
+            findings = replace(result.findings, printed_remarks=printed_remarks)
+            _print_findings(findings, request, options.with_run(context.until(deadline)))
         emit(result)
         if result.counterexample and request.trace is not None:
             save_trace(result.counterexample.trace, request.trace, request.spec)
@@ -122,12 +129,27 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
         raise (UnfinishedExit if has_more_to_do else Exit)(result.exit_status)
 
 
+def _print_findings(findings: Findings, request: CheckOptions, options: Options) -> None:
+    """Print the result. The chart comes before the search for a graver violation, so that it is not delayed."""
+    width, violated = measure_width(), findings.violated
+    if not request.verbose:
+        context = summarize_findings(findings, str(request.spec), width).context
+        show_context(context, None if violated is None else violated.trace)
+    if violated is not None and not any(verdict.is_interrupted for verdict in findings.verdicts):
+        options.run.report("checking whether a standard property fails too")
+        findings = replace(findings, standard=find_standard_violation(violated, options))
+    if request.verbose:
+        print_verdict([*check_source(findings.decisive.protocol).describe(), "", *describe_findings(findings, width)])
+    else:
+        print_verdict(summarize_findings(findings, str(request.spec), width).conclusion)
+
+
 def _report(request: CheckOptions, options: Options, remark: RemarkCallback, verdict: Verdict) -> None:
-    """Print the counterexample of one check, and its details if they were requested, as soon as they are known."""
+    """Print the details of one check if they were requested, and a counterexample that needs no summary before it."""
     if verdict.is_interrupted:
         # A second Ctrl-C must not discard the partial verdict.
         signal.signal(signal.SIGINT, signal.SIG_IGN)
-    if not request.as_json:
+    if not request.as_json and (request.verbose or request.format != CHART):
         counterexample = find_counterexample(verdict)
         with handle_output_errors():
             if counterexample:

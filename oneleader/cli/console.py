@@ -34,7 +34,12 @@ from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError
 
 EXIT_INTERRUPTED = 130
-RESULT_STYLES = {"holds|reached|proved": "green", "violated": "bold red", "unknown|not proved": "yellow"}
+MIN_COLUMNS = 60
+RESULT_STYLES = {
+    "holds|reached|proved": "green",
+    "violated": "bold red",
+    "unknown|not proved|the properties hold": "yellow",
+}
 FLAGS = {
     "checks": "--check",
     "properties": "--property",
@@ -188,24 +193,46 @@ def handle_output_errors() -> Iterator[None]:
             fail(f"standard output: {error.strerror}")
 
 
-def show_trace(trace: Trace, form: str) -> None:
-    """Print a trace in the format `form`. On a terminal, a chart is coloured and fitted to the width."""
-    if form != CHART or not sys.stdout.isatty():
+def measure_width() -> int:
+    """Return the number of columns for charts and summaries, which is less than usual only on a narrow terminal."""
+    columns = (
+        shutil.get_terminal_size().columns if sys.stdout is not None and sys.stdout.isatty() else MAX_CHART_COLUMNS
+    )
+    return max(MIN_COLUMNS, min(MAX_CHART_COLUMNS, columns))
+
+
+def show_trace(trace: Trace, form: str, *, cites_lines: bool = True) -> None:
+    """Print a trace in the format `form`. On a terminal, a chart is coloured and fitted to the width.
+
+    Pass `cites_lines=False` if the trace is about a derived spec, whose line numbers mean nothing to the user.
+    """
+    if form != CHART:
         print(TRACES[form](trace), end="")
         return
-    from oneleader.modelcheck.render.chart import render_coloured_chart
+    from oneleader.modelcheck.render.chart import render_chart, render_coloured_chart
 
-    chart = render_coloured_chart(
-        trace, min(MAX_CHART_COLUMNS, shutil.get_terminal_size().columns), ascii_only=not supports_box_drawing()
-    )
-    print_styled(chart, sys.stdout)
+    width, ascii_only = measure_width(), not supports_box_drawing()
+    if sys.stdout.isatty():
+        print_styled(render_coloured_chart(trace, width, ascii_only=ascii_only, cites_lines=cites_lines), sys.stdout)
+    else:
+        print(render_chart(trace, width, ascii_only=ascii_only, cites_lines=cites_lines), end="")
+
+
+def show_context(lines: Iterable[str], trace: Trace | None, *, cites_lines: bool = True) -> None:
+    """Print the first part of a summary, and then the chart if there is one."""
+    print_verdict(lines)
+    if trace is not None:
+        with handle_output_errors():
+            print()
+            show_trace(trace, CHART, cites_lines=cites_lines)
+            print()
 
 
 def show_report(report: Iterable[str | Trace]) -> None:
-    """Print a report that consists of lines and traces. The traces are drawn as charts."""
+    """Print a report that consists of lines and of traces of derived specs, which are drawn as charts."""
     for part in report:
         if isinstance(part, Trace):
-            show_trace(part, CHART)
+            show_trace(part, CHART, cites_lines=False)
         else:
             print(part)
 

@@ -38,7 +38,7 @@ def run(request: DemoOptions) -> None:
         fail(f"--nodes: expected 3 or 5, got {request.nodes}")
     if request.seconds is not None and not request.seconds > 0:
         fail(f"--seconds: expected a number greater than 0, got {request.seconds:g}")
-    if sys.stderr.isatty():
+    if request.progress or (request.progress is None and sys.stderr.isatty()):
         print("Generating and starting the nodes...", file=sys.stderr, flush=True)
     protocol = read(request.spec or list_builtin_specs()[DEFAULT])
     sizes = make_untimed_setting(protocol, request.nodes).size

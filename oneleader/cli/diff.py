@@ -11,6 +11,7 @@ from pathlib import Path
 from click.exceptions import Exit
 
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read_checked, show_report
+from oneleader.cli.nodes_option import resolve_sizes
 from oneleader.cli.options.comparing import DiffOptions
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
@@ -130,9 +131,10 @@ def _build_model_pairs(
 
     A variable that only the old spec has takes its bound from the first check of the old spec.
     """
-    if request.within is None and not new.checks:
+    within = resolve_sizes(new, request.nodes, request.within)
+    if within is None and not new.checks:
         fail(f"{request.new} has no check; pass one, such as --within '3 nodes'")
-    rows = new.checks[0].rows if request.within is None else check_from(request.within, new, "--within").rows
+    rows = new.checks[0].rows if within is None else check_from(within, new, "--within").rows
     known = {(kind.name, variable.name) for kind in new.kinds for variable in kind.variables}
     old_bounds = old.checks[0].rows[0].bounds if old.checks else ()
     extra_bounds = tuple(bound for bound in old_bounds if (bound.kind, bound.variable) not in known)

@@ -8,7 +8,8 @@ from pathlib import Path
 from threading import Thread
 
 from oneleader.cli.atomic_write import encode_like, write_whole
-from oneleader.cli.console import exit_on_error, fail, resolve_spec, write
+from oneleader.cli.console import exit_on_error, fail, read, resolve_spec, write
+from oneleader.cli.nodes_option import resolve_sizes
 from oneleader.cli.options.traces import ExploreOptions
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.spec.builtin import list_builtin_specs
@@ -47,7 +48,10 @@ def run(request: ExploreOptions) -> None:
     file = resolve_spec(request.spec)
     with exit_on_error(str(request.spec)):
         text = read_spec_text(file)
-    settings = Settings(name=str(request.spec), text=text, within=request.within or "")
+    within = request.within
+    if request.nodes is not None:  # Otherwise the page itself shows the errors of a spec that does not load.
+        within = resolve_sizes(read(request.spec), request.nodes, within, is_single=True)
+    settings = Settings(name=str(request.spec), text=text, within=within or "")
     loaded = _load_traces(settings, request.traces) if request.traces else None
     if request.save is not None:
         _save_page(settings, loaded, request.save)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from oneleader.api.exporting import export
 from oneleader.cli.console import exit_on_error, fail, print_note, read, write
+from oneleader.cli.nodes_option import resolve_sizes
 from oneleader.cli.options.specs import ExportOptions
 
 
@@ -14,7 +15,7 @@ def run(request: ExportOptions) -> None:
         result = export(
             protocol,
             request.to,  # type: ignore[arg-type]  # the parser has checked the choice
-            within=request.within,
+            within=resolve_sizes(protocol, request.nodes, request.within, is_single=True),
             faults=request.faults,
             timed=request.timed,
             symmetry=request.symmetry,

@@ -32,7 +32,7 @@ def supports_box_drawing() -> bool:
 def _render_chart(trace: Trace) -> str:
     from oneleader.modelcheck.render.chart import render_chart
 
-    return render_chart(trace, MAX_CHART_COLUMNS, ascii_only=not supports_box_drawing())
+    return render_chart(trace, MAX_CHART_COLUMNS, ascii_only=not supports_box_drawing(), cites_lines=True)
 
 
 def _render_json(trace: Trace) -> str:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from oneleader import __version__
@@ -13,6 +15,7 @@ from oneleader.cli.console import exit_on_error, fail, read
 from oneleader.cli.deployment import plan_deployment, write_new
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.preflight import list_warnings, print_warnings, shrink_check
+from oneleader.cli.progress import progress_line
 from oneleader.cli.unattended import warn_about_requests
 from oneleader.cli.upgrade_options import VerifiedUpgrade, print_upgrade_advice, verify_upgrade
 from oneleader.codegen.python.package import Follows
@@ -21,6 +24,8 @@ from oneleader.modelcheck.proof.layers.claims import describe_unmet
 from oneleader.spec.protocol import Check, Protocol
 
 EXIT_UNKNOWN = 3
+PROVING_EQUIVALENCE = "proving the generated code equivalent to the spec"
+PROVING_GUARANTEES = "proving the guarantees of the runtime for this spec"
 
 
 def run(request: GenerateOptions) -> None:
@@ -42,8 +47,13 @@ def run(request: GenerateOptions) -> None:
         plan = generate_tests.plan_tests(request.with_tests, request.out, protocol, request.runtime_from)
     warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
-    generated = emit(protocol, name, request.runtime_from, follows)
-    tests, steps = generate_tests.render_tests(plan) if plan is not None else ({}, None)
+    with announce(request, PROVING_EQUIVALENCE):
+        generated = emit(protocol, name, request.runtime_from, follows)
+    tests: dict[Path, str] = {}
+    steps = None
+    if plan is not None:
+        with announce(request, "generating the tests"):
+            tests, steps = generate_tests.render_tests(plan)
     with exit_on_error(str(request.out)):
         write_package(request.out, generated.files)
     write_new(deployment)
@@ -53,7 +63,17 @@ def run(request: GenerateOptions) -> None:
         print_upgrade_advice(predecessor)
         if plan is not None and steps is not None:
             generate_tests.print_test_summary(plan, steps)
-    print_warnings([*warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None), *warnings])
+    with announce(request, PROVING_GUARANTEES):
+        unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None)
+    print_warnings([*unmet, *warnings])
+
+
+@contextmanager
+def announce(request: GenerateOptions | BundleOptions, activity: str) -> Iterator[None]:
+    """Show an activity as the command's progress during the block."""
+    with progress_line(False if request.quiet else request.progress) as report:
+        report(activity)
+        yield
 
 
 def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tuple[list[str], VerifiedUpgrade | None]:
@@ -61,11 +81,13 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
     with exit_on_error():
         startup = [f"{request.spec}: {warning}" for warning in require_buildable(protocol)]
     held: list[Check] = []
-    safety = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe, on_holds=held.append)
+    with announce(request, "model-checking the spec briefly"):
+        safety = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe, on_holds=held.append)
     predecessor = verify_upgrade(request, protocol)
     brief = next(map(shrink_check, protocol.checks), None)
     is_safe = any(shrink_check(check) == brief for check in held)
-    requests = warn_about_requests(protocol, request.spec, brief, is_safe=is_safe)
+    with announce(request, "checking which actions and inputs a recovery needs"):
+        requests = warn_about_requests(protocol, request.spec, brief, is_safe=is_safe)
     return [*startup, *requests, *safety], predecessor
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from oneleader.api.exporting import build_model
 from oneleader.cli.console import exit_on_error, fail, read_checked, write
 from oneleader.cli.formats import GRAPHS
+from oneleader.cli.nodes_option import resolve_sizes
 from oneleader.cli.options.traces import GraphOptions
 from oneleader.modelcheck.render.state_graph import TooManyStatesError, build_state_graph
 
@@ -15,7 +16,7 @@ def run(request: GraphOptions) -> None:
         fail("--limit: expected 1 or more")
     protocol = read_checked(request.spec)
     with exit_on_error():
-        model = build_model(protocol, request.within)
+        model = build_model(protocol, resolve_sizes(protocol, request.nodes, request.within, is_single=True))
     try:
         graph = build_state_graph(model, request.limit)
     except (TooManyStatesError, ValueError) as error:

@@ -205,5 +205,5 @@ def _print_trace(analysis: Analysis) -> None:
         spec = analysis.trace.model.protocol.name
         print(f"The chart shows split brain in {spec}, a model of the election library and its server.")
         print("The variables and timers are those of the model. The verdict and its cause are below the chart.\n")
-        show_trace(analysis.trace, CHART)
+        show_trace(analysis.trace, CHART, cites_lines=False)
         print()

@@ -65,7 +65,30 @@ MODULES = {"try": "try_elector"}
 INTERACTIVE_COMMANDS = frozenset({"demo", "explore", "fence", "lsp", "run", "try"})
 """The commands that run until they are stopped or share the terminal with another program.
 
-They show no timer, and decide for themselves what SIGTERM means."""
+They decide for themselves what SIGTERM means."""
+
+ACTIVITIES = {
+    "check": "preparing the search",
+    "prove": "preparing the proof",
+    "recheck": "verifying the certificate",
+    "bmc": "searching for a counterexample",
+    "mutate": "checking the mutants",
+    "diff": "comparing the specs",
+    "refines": "proving the refinement",
+    "upgrade": "checking the mixed cluster",
+    "replay": "replaying the trace",
+    "graph": "building the state graph",
+    "report": "collecting the evidence",
+    "generate": "generating the package",
+    "bundle": "building the wheel",
+    "simulate": "generating the nodes to simulate",
+    "validate-trace": "comparing the recorded events with the spec",
+    "compare": "comparing the cluster sizes",
+    "lease": "checking the lease settings",
+    "tune": "generating the nodes to simulate",
+    "export": "translating the spec",
+}
+"""What each slow command does until it reports something more specific. Each of them has `--no-progress`."""
 
 GC_THRESHOLD_OBJECTS = 200_000
 """The allocations between garbage collections. With Python's default, they take an eighth of the time of a proof."""
@@ -79,14 +102,10 @@ def _make_runner(name: str) -> Callable[[Any], None]:
         if name not in INTERACTIVE_COMMANDS:  # Those pass their environment on to the user's programs.
             # NumPy would start one spinning thread per core, although our matrices are too small to benefit.
             os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
-        is_silent = (
-            name in INTERACTIVE_COMMANDS
-            or getattr(options, "quiet", False)
-            or getattr(options, "progress", None) is False
-        )
+        is_silent = name not in ACTIVITIES or options.progress is False or getattr(options, "quiet", False)
         with (
             nullcontext() if name in INTERACTIVE_COMMANDS else _unwind_on_sigterm(),
-            nullcontext() if is_silent else show_status_when_slow(f"running {name}"),
+            nullcontext() if is_silent else show_status_when_slow(ACTIVITIES[name]),
         ):
             import_module(f"oneleader.cli.{module}").run(options)
 

@@ -18,6 +18,7 @@ from oneleader.cli.console import (
     show_report,
 )
 from oneleader.cli.distribution import count_cluster_cores
+from oneleader.cli.nodes_option import resolve_sizes
 from oneleader.cli.options.checking import MutateOptions
 from oneleader.cli.resume import UnfinishedExit, open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
@@ -44,7 +45,8 @@ def run(request: MutateOptions) -> None:
     core_path = None if request.properties else find_abstract_spec(request.spec, protocol)
     core = None if core_path is None else read_checked(core_path)
     with exit_on_error():
-        checks = select_checks(protocol, request.checks, request.within)
+        within = resolve_sizes(protocol, request.nodes, request.within, request.checks)
+        checks = select_checks(protocol, request.checks if request.nodes is None else (), within)
         only = select_properties(protocol, request.properties)
     options = Options(
         Limits(memory_bytes=get_default_memory_limit()),

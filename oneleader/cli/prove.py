@@ -26,9 +26,11 @@ from oneleader.cli.console import (
     exit_on_error,
     fail,
     handle_output_errors,
+    measure_width,
     print_note,
     print_verdict,
     read,
+    show_context,
     show_trace,
 )
 from oneleader.cli.distribution import count_cluster_cores
@@ -36,13 +38,13 @@ from oneleader.cli.formats import CHART, TRACES
 from oneleader.cli.options.proving import ProveOptions
 from oneleader.cli.resume import open_run, refuse_inside
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.as_text import describe_announcement, describe_interim
+from oneleader.modelcheck.proof.as_text import describe_announcement, describe_interim, summarize_proof
 from oneleader.modelcheck.proof.findings import Announcement
 from oneleader.modelcheck.proof.verdict_json import UNKNOWN, VIOLATED
 
 
 def run(request: ProveOptions) -> None:
-    """Prove each spec, or show why it is failure or what the proof lacks."""
+    """Prove each spec, or show why it is wrong or what the proof lacks."""
     single_only = {
         "--out": request.out,
         "--invariant": request.invariant,
@@ -130,11 +132,19 @@ def _print(result: ProofResult, request: ProveOptions) -> None:
         for warning in result.warnings:
             print_note(warning)
         return
-    with handle_output_errors():
-        if result.failure is not None and result.failure.trace is not None:
-            show_trace(result.failure.trace, CHART)
-            print()
-    print_verdict(result.summarize(verbose=request.verbose))
+    trace, width = None if result.failure is None else result.failure.trace, measure_width()
+    if request.verbose:
+        if trace is not None:
+            with handle_output_errors():
+                show_trace(trace, CHART)
+                print()
+        print_verdict(result.summarize(verbose=True, width=width))
+        return
+    summary = summarize_proof(
+        result.proof, result.failure, result.warnings, result.found_count, str(request.spec), width
+    )
+    show_context(summary.context, trace)
+    print_verdict(summary.conclusion)
 
 
 def _validate_outputs(request: ProveOptions) -> None:

@@ -13,11 +13,12 @@ from oneleader.cli.console import fail, handle_output_errors, read, save_trace, 
 from oneleader.cli.distribution import exit_on_cluster_error
 from oneleader.cli.formats import CHART
 from oneleader.cli.generate import emit
+from oneleader.cli.nodes_option import resolve_sizes
 from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.cli.resume import open_run
 from oneleader.cli.simulation_options import parse_cluster_row, parse_given_values, parse_timer_durations
 from oneleader.cli.validate_trace import show_refusal, with_other
-from oneleader.modelcheck.render.labels import format_property_list
+from oneleader.modelcheck.render.labels import list_property_names
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.runtime.durations import DurationError, parse_duration_range
 from oneleader.runtime.simulation.world import Link
@@ -139,12 +140,13 @@ def build_world(protocol: Protocol, request: SimulateOptions, both: MixedCluster
         request.late,
         in_order=not network.reordering,
     )
-    row = parse_cluster_row(request.spec, protocol, request.within)
+    within = resolve_sizes(protocol, request.nodes, request.within, is_bounded=False, is_single=True)
+    row = parse_cluster_row(request.spec, protocol, within)
     sizes, founders = row.sizes[0], row.founders
     assert not isinstance(founders, frozenset)  # a parsed row holds a count, not a set
     timers = parse_timer_durations(protocol, request.timers)
     faults = _parse_faults(effective, request.faults, sizes, upgrades=both is not None)
-    if "members" in faults and request.within is None and founders is None:
+    if "members" in faults and within is None and founders is None:
         sizes, founders = (sizes[0] + SPARE_NODES,), sizes[0]
     every, lasting, asks = (time for time, _ in times)
     world = World(sizes, request.seconds, faults, every, lasting, asks, link, store, request.drift, timers, founders)
@@ -235,9 +237,9 @@ def _format_summary(protocol: Protocol, result: CampaignResult) -> str:
         if skipped := list_skipped_properties(protocol, world):
             reason = "they concern time or messages in flight, or exclude some faults"
             reason = reason if world.before is None else "they describe one spec, and this cluster runs two"
-            lines.append(f"  properties not evaluated, because {reason}: {format_property_list(protocol, skipped)}")
+            lines.append(f"  properties not evaluated, because {reason}: {list_property_names(skipped)}")
         if unchecked := list_non_safety_properties(protocol):
-            lines.append(f"  not checked: {format_property_list(protocol, unchecked)}")
+            lines.append(f"  not checked: {list_property_names(unchecked)}")
         lines.append(
             "  simulation only samples runs; use `oneleader check` or `oneleader prove` for exhaustive results"
         )

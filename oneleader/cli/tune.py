@@ -7,7 +7,7 @@ import json
 import math
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Literal
@@ -15,13 +15,15 @@ from typing import Literal
 from click.exceptions import Exit
 
 from oneleader import format_install_command
-from oneleader.cli.console import fail, handle_output_errors, read, write, write_bytes
+from oneleader.cli.console import fail, handle_output_errors, measure_width, read, write, write_bytes
 from oneleader.cli.distribution import exit_on_cluster_error
 from oneleader.cli.generate import EXIT_UNKNOWN, emit
+from oneleader.cli.nodes_option import resolve_sizes
 from oneleader.cli.options.nodes import TuneOptions
 from oneleader.cli.resume import open_run
 from oneleader.cli.simulation_options import parse_cluster_sizes, parse_given_values
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.render.layout import format_heading
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.tools.given import convert_for_nodes
@@ -30,8 +32,15 @@ from oneleader.tools.tune.export import to_csv, to_json
 from oneleader.tools.tune.measurements import Measurement
 from oneleader.tools.tune.pool import start_workers
 from oneleader.tools.tune.probe import SweepParameters
-from oneleader.tools.tune.report import describe_world, format_advice, format_table, wrap_paragraph
+from oneleader.tools.tune.report import (
+    describe_crash_detection,
+    describe_world,
+    format_advice,
+    format_table,
+    wrap_paragraph,
+)
 from oneleader.tools.tune.settings import Setting, list_settings
+from oneleader.tools.tune.summary import summarize_assumptions, summarize_recommendation
 from oneleader.tools.tune.sweep import Progress, explore, find_pareto_front
 from oneleader.tools.tune.timer_roles import Roles, TimerRolesError, infer_timer_roles
 from oneleader.tools.tune.validation import Verdict, choose_and_validate
@@ -96,10 +105,12 @@ def _tune(
         if request.as_json:
             document = to_json(protocol, ground, measurements, pareto_front, recommendation, request.false_elections)
             print(json.dumps(document, indent=2))
-        else:
+        elif request.verbose:
             print(
                 _format_report(protocol, ground, request, measurements, pareto_front, recommendation, elapsed), end=""
             )
+        else:
+            print(*_summarize(protocol, ground, request, measurements, pareto_front, recommendation), sep="\n")
 
 
 # Options -------------------------------------------------------------------------------------------------------------
@@ -192,11 +203,14 @@ def _parse_pauses(text: str) -> Pauses | None:
 
 
 def _parse_sizes(protocol: Protocol, request: TuneOptions) -> dict[str, int]:
-    counts = parse_cluster_sizes(request.spec, protocol, request.within)
+    within = resolve_sizes(protocol, request.nodes, request.within, is_bounded=False, is_single=True)
+    counts = parse_cluster_sizes(request.spec, protocol, within)
     sizes = {kind.name: size for kind, size in zip(protocol.kinds, counts, strict=True)}
     assert protocol.leader is not None
     if sizes[protocol.leader.kind] < 2:
-        fail(f"--within: failover needs at least two {protocol.leader.kind}s")
+        fail(
+            f"{'--within' if request.nodes is None else '--nodes'}: failover needs at least two {protocol.leader.kind}s"
+        )
     return sizes
 
 
@@ -236,6 +250,24 @@ def _format_sizes(ground: SweepParameters) -> str:
     return ", ".join(f"{size} {kind}{'' if size == 1 else 's'}" for kind, size in ground.sizes.items())
 
 
+def _summarize(
+    protocol: Protocol,
+    ground: SweepParameters,
+    request: TuneOptions,
+    measurements: tuple[Measurement, ...],
+    pareto_front: tuple[Measurement, ...],
+    recommendation: Verdict,
+) -> Iterator[str]:
+    own, allowed, width = measurements[0], request.false_elections, measure_width()
+    yield f"{format_heading(protocol)}: {len(measurements)} settings on {_format_sizes(ground)}"
+    if recommendation.again is not None and recommendation.choice.taken is not None:
+        yield from summarize_recommendation(ground, recommendation, own, allowed, width)
+        return
+    yield from summarize_assumptions(ground, width)
+    advice = format_advice(ground, recommendation, pareto_front, own, allowed, len(measurements))
+    yield from (wrap_paragraph(paragraph, width) for paragraph in advice)
+
+
 def _format_report(
     protocol: Protocol,
     ground: SweepParameters,
@@ -270,7 +302,7 @@ def _format_report(
     lines = [
         f"{protocol.name}: {len(measurements)} settings on {_format_sizes(ground)}, {done}",
         f"  spec {protocol.source.sha256[:12]}, seed {ground.seed}; {describe_world(ground.world)}",
-        f"  peers detect a crash {'immediately' if ground.world.seen else 'only by timeout, as when a host is lost'}",
+        f"  {describe_crash_detection(ground.world)}",
         f"  the election timer is `{ground.roles.election}`: {ground.roles.reason}",
         "",
     ]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 import signal
 import sys
 from collections.abc import Callable
@@ -19,11 +20,15 @@ from oneleader.cli.console import (
     exit_on_error,
     fail,
     handle_output_errors,
+    measure_width,
+    print_verdict,
     read_checked,
     save_trace,
+    show_context,
     show_report,
     write,
 )
+from oneleader.cli.nodes_option import resolve_sizes_for_both
 from oneleader.cli.options.comparing import UpgradeOptions
 from oneleader.cli.preflight import print_warnings
 from oneleader.cli.resume import open_run
@@ -38,7 +43,7 @@ from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.as_json import upgrade_to_json
 from oneleader.modelcheck.upgrades.as_text import report
-from oneleader.modelcheck.upgrades.check import check_upgrade
+from oneleader.modelcheck.upgrades.check import Upgrade, check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import (
     MixedCluster,
     World,
@@ -46,6 +51,7 @@ from oneleader.modelcheck.upgrades.mixed_cluster import (
     build_unchecked_cluster,
 )
 from oneleader.modelcheck.upgrades.proof import ProofAttempt, prove_upgrade
+from oneleader.modelcheck.upgrades.summary import summarize_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.constants import find_constant_quorum
 from oneleader.spec.overrides import parse_faults, parse_network
@@ -66,7 +72,7 @@ def run(request: UpgradeOptions) -> None:
         world = World(
             None if request.network is None else parse_network(request.network, new, "--network"),
             None if request.faults is None else parse_faults(request.faults, new, "--faults"),
-            request.within,
+            resolve_sizes_for_both(old, new, request.nodes, request.within),
             parse_initializers(request.begin, old, new),
         )
     with open_run(request, "upgrade", old.source.sha256, new.source.sha256) as context:
@@ -113,8 +119,10 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
     with handle_output_errors():
         if request.as_json:
             print(json.dumps(upgrade_to_json(result), indent=2))
-        else:
+        elif request.verbose:
             show_report(report(result, *names))
+        else:
+            show_summary(result, names, _format_bundle_command(request))
     if (
         result.violated_scenario is not None
         and result.violated_scenario.trace is not None
@@ -124,6 +132,21 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
         write(spec, result.violated_scenario.mixed.protocol.source.text)
         save_trace(result.violated_scenario.trace, request.trace, spec, "the run")
     raise Exit(EXIT_STATUS[result.answer])
+
+
+def show_summary(result: Upgrade, names: tuple[str, str], command: str = "") -> None:
+    """Print the short result, with the chart of a violation. `command` is suggested if the upgrade is safe."""
+    summary = summarize_upgrade(result, *names, command, measure_width())
+    trace = None if result.violated_scenario is None else result.violated_scenario.trace
+    show_context(summary.context, trace, cites_lines=False)
+    print_verdict(summary.conclusion)
+
+
+def _format_bundle_command(request: UpgradeOptions) -> str:
+    begin = (word for value in request.begin for word in ("--begin", value))
+    return shlex.join(
+        ["oneleader", "bundle", str(request.new), "--upgrades", str(request.old), *begin, "--out", "dist"]
+    )
 
 
 def choose_search_options(world: World, context: RunContext, resume: Path | None, seconds: float = 0.0) -> Options:

@@ -8,18 +8,19 @@ from contextlib import redirect_stdout
 from click.exceptions import Exit
 
 from oneleader.api.buildable import require_buildable
-from oneleader.cli.console import exit_on_error, fail, read_checked, show_report
+from oneleader.cli.console import exit_on_error, fail, read_checked
+from oneleader.cli.nodes_option import resolve_sizes_for_both
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.preflight import print_warnings
 from oneleader.cli.resume import open_run
-from oneleader.cli.upgrade import choose_display_names, choose_search_options, exit_if_incompatible
+from oneleader.cli.upgrade import choose_display_names, choose_search_options, exit_if_incompatible, show_summary
 from oneleader.codegen.python.package import Follows
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.needs import describe_needs
 from oneleader.modelcheck.render.labels import label_property
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.modelcheck.upgrades.as_text import describe_constants, report
+from oneleader.modelcheck.upgrades.as_text import describe_constants
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, World
 from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
@@ -48,7 +49,7 @@ def verify_upgrade(request: GenerateOptions | BundleOptions, new: Protocol) -> V
     Exit unless a rolling upgrade or a full-cluster restart is shown to be safe.
     """
     if request.upgrades is None:
-        for option in ("begin", "within", "resume"):
+        for option in ("begin", "nodes", "within", "resume"):
             if getattr(request, option) not in (None, ()):
                 fail(f"--{option} requires --upgrades OLD")
         return None
@@ -65,7 +66,10 @@ def _require_safe_upgrade(
     request: GenerateOptions | BundleOptions, old: Protocol, new: Protocol, run: RunContext
 ) -> VerifiedUpgrade:
     with exit_on_error():
-        world = World(within=request.within, begun=parse_initializers(request.begin, old, new))
+        world = World(
+            within=resolve_sizes_for_both(old, new, request.nodes, request.within),
+            begun=parse_initializers(request.begin, old, new),
+        )
         change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=False))
         require_buildable(new, change)
         options = choose_search_options(world, run, request.resume)
@@ -83,7 +87,7 @@ def _require_safe_upgrade(
         return VerifiedUpgrade((succession, False), False)
     names = choose_display_names(str(request.upgrades), str(request.spec))
     with redirect_stdout(sys.stderr):
-        show_report(report(result, *names))
+        show_summary(result, names)
         print(
             f"oneleader: nothing was written: {_describe_failure(result, *names)}; for more options, run: oneleader "
             f"upgrade {request.upgrades} {request.spec}{' --stop' if result.is_restart_only else ''}"

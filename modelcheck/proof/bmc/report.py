@@ -26,7 +26,7 @@ from oneleader.modelcheck.render.json_parts import (
     to_builtins,
     with_description,
 )
-from oneleader.modelcheck.render.labels import format_property_list
+from oneleader.modelcheck.render.labels import list_property_names
 from oneleader.modelcheck.render.report import describe_model_faults, describe_network, time_to_json
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.search.models import describe_sizes
@@ -165,9 +165,9 @@ def _describe_instance(instance: Instance) -> Iterator[str]:
         if outcome.ended is BmcStatus.CLEAN:
             yield f"  runs longer than {format_step_count(outcome.steps)} are not covered"
     names = [name for _, name in list_searched_properties(model)]
-    yield f"  looked for violations of: {format_property_list(protocol, names)}"
+    yield f"  looked for violations of: {list_property_names(names)}"
     if instance.not_decided:
-        yield f"  not decided: {format_property_list(protocol, instance.not_decided)}"
+        yield f"  not decided: {list_property_names(instance.not_decided)}"
 
 
 # JSON ----------------------------------------------------------------------------------------------------------------

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER
@@ -23,10 +22,18 @@ def describe_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[
 
 def summarize_recovery(proved: Sequence[tuple[str, int | None]]) -> str:
     """Summarize the proved goals by their sizes, which may be fewer than those of the safety proof."""
-    claims_by_sizes = Counter(map(_format_sizes, _group_sizes_by_goal(proved).values()))
     return "; ".join(
-        f"{claims} recovery claim{'s' * (claims > 1)} proved for {sizes}" for sizes, claims in claims_by_sizes.items()
+        f"{len(goals)} recovery claim{'s' * (len(goals) > 1)} proved for {sizes}"
+        for sizes, goals in group_goals_by_sizes(proved).items()
     )
+
+
+def group_goals_by_sizes(proved: Sequence[tuple[str, int | None]]) -> dict[str, list[str]]:
+    """Return the proved goals for each description of sizes, such as `2 or more nodes`."""
+    groups: dict[str, list[str]] = {}
+    for goal, sizes in _group_sizes_by_goal(proved).items():
+        groups.setdefault(_format_sizes(sizes), []).append(goal)
+    return groups
 
 
 def _group_sizes_by_goal(proved: Sequence[tuple[str, int | None]]) -> dict[str, list[int | None]]:

@@ -29,8 +29,8 @@ TYPES: dict[type, click.ParamType[Any]] = {
     Path: click.Path(path_type=Path),
 }
 
-SIZE_FLAGS = ("--within", "--sizes", "--nodes")
-"""The flags with which different commands take a cluster size."""
+SIZE_FLAGS = ("--within", "--sizes")
+"""The flags with which some commands take a cluster size, besides `--nodes`."""
 
 
 def parse_seconds(value: str | float) -> float:
@@ -91,10 +91,8 @@ class _Command(click.Command):
             return super().parse_args(ctx, args)
         except click.NoSuchOption as error:
             # Click suggests options with a similar spelling, which does not help with these synonyms.
-            options = [option for option in self.params if option.opts[0] in SIZE_FLAGS]
-            if error.option_name in SIZE_FLAGS and options:
-                usage = _format_size_example(options[0])
-                message = f"No such option '{error.option_name}'. To set the cluster size, pass {usage}."
+            if error.option_name in SIZE_FLAGS and any("--nodes" in option.opts for option in self.params):
+                message = f"No such option '{error.option_name}'. To set the cluster size, pass --nodes 3."
                 raise click.NoSuchOption(error.option_name, message, ctx=ctx) from None
             raise
 
@@ -104,13 +102,6 @@ class _Command(click.Command):
             with formatter.section("Arguments"):
                 formatter.write_dl(rows)
         super().format_options(ctx, formatter)
-
-
-def _format_size_example(option: click.Parameter) -> str:
-    flag = option.opts[0]
-    if flag != "--within":
-        return f"{flag} 3"
-    return "--within '3 nodes, term <= 2'" if option.metavar == "BOUNDS" else "--within '3 nodes'"
 
 
 def build_command(name: str, options: type, run: Callable[[Any], None]) -> click.Command:

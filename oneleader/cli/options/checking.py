@@ -14,6 +14,7 @@ from oneleader.cli.options.shared import (
     Jobs,
     MoreSpecs,
     Network,
+    Nodes,
     On,
     Properties,
     Resume,
@@ -38,7 +39,8 @@ class CheckOptions:
 
     Examples:
       oneleader check vote_forgotten
-      oneleader check raft --within '5 nodes, term <= 2'
+      oneleader check raft --nodes 5
+      oneleader check raft --within '3 nodes, term <= 4'
       oneleader check my.elect --for '2 min'
       oneleader check my.elect --property one_leader_per_token --faults 'crash up to 2'
       oneleader check specs/
@@ -57,6 +59,7 @@ class CheckOptions:
         ),
     ] = ()
     properties: Properties = ()
+    nodes: Nodes = None
     within: Annotated[
         str | None,
         Option(
@@ -178,7 +181,11 @@ class CheckOptions:
         int | None, Option("Limit the number of random walks. This needs --sample.", metavar="N", shown="no limit")
     ] = None
     verbose: Annotated[
-        bool, Option("Also print the statistics and reductions of each search.", ("--verbose", "-v"))
+        bool,
+        Option(
+            "Print the result of each property, the assumptions in full, and the statistics of each search.",
+            ("--verbose", "-v"),
+        ),
     ] = False
     as_json: Annotated[bool, json_option("verdict")] = False
     format: Format = CHART
@@ -195,11 +202,12 @@ class BmcOptions:
     `reachable` properties.
 
     Examples:
-      oneleader bmc half_is_enough --within '4 nodes'
+      oneleader bmc half_is_enough --nodes 4
       oneleader bmc my.elect --depth 6 --induction
     """
 
     spec: Spec
+    nodes: Nodes = None
     within: Annotated[
         str | None,
         Option("Use these cluster sizes, for example '3 nodes'.", metavar="SIZES", shown="the spec's first check"),
@@ -248,6 +256,7 @@ class MutateOptions:
             shown="all checks",
         ),
     ] = ()
+    nodes: Nodes = None
     within: Annotated[
         str | None,
         Option(

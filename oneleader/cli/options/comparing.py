@@ -12,6 +12,7 @@ from oneleader.cli.options.shared import (
     Begin,
     Faults,
     Network,
+    Nodes,
     Resume,
     json_option,
     spec_argument,
@@ -42,6 +43,7 @@ class DiffOptions:
 
     old: Annotated[Path, replace(spec_argument("The first spec."), metavar="OLD")]
     new: Annotated[Path, replace(spec_argument("The second spec. It must have the same process types."), metavar="NEW")]
+    nodes: Nodes = None
     within: Annotated[
         str | None,
         Option(
@@ -80,6 +82,7 @@ class UpgradeOptions:
         bool, Option("Check only an upgrade with downtime, in which all nodes stop before any of them starts again.")
     ] = False
     begin: Begin = ()
+    nodes: Nodes = None
     within: Annotated[
         str | None,
         Option(
@@ -120,5 +123,8 @@ class UpgradeOptions:
         ),
     ] = None
     resume: Resume = None
+    verbose: Annotated[
+        bool, Option("Print the assumptions in full, and the statistics of each search.", ("--verbose", "-v"))
+    ] = False
     as_json: Annotated[bool, json_option("upgrade")] = False
     progress: Annotated[bool | None, PROGRESS] = None

@@ -14,6 +14,7 @@ from oneleader.cli.options.shared import (
     Deployment,
     Given,
     Jobs,
+    NodeCount,
     On,
     Plot,
     Quiet,
@@ -22,6 +23,7 @@ from oneleader.cli.options.shared import (
     Spec,
     Store,
     Timers,
+    UpgradedNodes,
     UpgradedWithin,
     Upgrades,
     complete_files,
@@ -75,6 +77,7 @@ class GenerateOptions:
     refuse_unsafe: RefuseUnsafe = False
     upgrades: Upgrades = None
     begin: Begin = ()
+    nodes: UpgradedNodes = None
     within: UpgradedWithin = None
     resume: Resume = None
     with_deployment: Deployment = None
@@ -82,6 +85,7 @@ class GenerateOptions:
         Path | None, Option("Also write a test suite for the package to this directory.", metavar="DIR", shown="none")
     ] = None
     quiet: Quiet = False
+    progress: Annotated[bool | None, PROGRESS] = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -110,10 +114,12 @@ class BundleOptions:
     refuse_unsafe: RefuseUnsafe = False
     upgrades: Upgrades = None
     begin: Begin = ()
+    nodes: UpgradedNodes = None
     within: UpgradedWithin = None
     resume: Resume = None
     with_deployment: Deployment = None
     quiet: Quiet = False
+    progress: Annotated[bool | None, PROGRESS] = None
 
 
 @immutable
@@ -133,6 +139,7 @@ class DemoOptions:
         str, Option("Run these steps, for example 'kill leader; wait; restart all'.", metavar="STEPS", shown="none")
     ] = ""
     given: Given = ()
+    progress: Annotated[bool | None, PROGRESS] = None
 
 
 @immutable
@@ -266,6 +273,7 @@ class ValidateTraceOptions:
     ] = None
     begin: Begin = ()
     as_json: Annotated[bool, json_option("validate-trace")] = False
+    progress: Annotated[bool | None, PROGRESS] = None
 
 
 @immutable
@@ -276,13 +284,14 @@ class SimulateOptions:
     against the spec. Exit status: 0 no failure was found, 1 a run failed, 2 bad input.
 
     Examples:
-      oneleader simulate raft --within '5 nodes' --runs 20
+      oneleader simulate raft --nodes 5 --runs 20
       oneleader simulate raft --faults 'kill, partition' --every '1 s'
       oneleader simulate production_members --within '5 nodes, 3 founders' --faults members,kill
       oneleader simulate production --upgrades raft --faults upgrade,partition
     """
 
     spec: Spec
+    nodes: NodeCount = None
     within: Cluster = None
     runs: Annotated[int, Option("Simulate this many runs.", metavar="N")] = 100
     seconds: Annotated[float, Option("Set the simulated duration of each run.", metavar="SECONDS")] = 10.0
@@ -454,10 +463,11 @@ class TuneOptions:
     The command simulates generated nodes, and weighs the failover time against the rate of spurious elections.
 
     Examples:
-      oneleader tune --within '5 nodes' --round-trips measured.txt --plot timeouts.svg
+      oneleader tune --nodes 5 --round-trips measured.txt --plot timeouts.svg
     """
 
     spec: ToDeploy = PRODUCTION
+    nodes: NodeCount = None
     within: Cluster = None
     delay: Annotated[
         str,
@@ -520,6 +530,10 @@ class TuneOptions:
     given: Given = ()
     false_elections: Annotated[float, Option("Accept this many spurious elections per day.", metavar="N")] = 1.0
     seed: Annotated[int, Option("Set the random seed.", metavar="N")] = 1
+    verbose: Annotated[
+        bool,
+        Option("Also print all reasons for the recommendation, and a table of the best settings.", ("--verbose", "-v")),
+    ] = False
     jobs: Jobs = None
     on: On = None
     resume: Resume = None

@@ -37,7 +37,7 @@ class ProveOptions:
 
     Examples:
       oneleader prove raft --out certificate
-      oneleader prove my.elect --sizes 3,any --invariant my.invariant
+      oneleader prove my.elect --nodes 3,any --invariant my.invariant
       oneleader prove my.elect --clauses my.invariant
     """
 
@@ -46,7 +46,9 @@ class ProveOptions:
     sizes: Annotated[
         str,
         Option(
-            "Prove the spec for these cluster sizes: numbers from 1 to 15, and `any` for every size.", metavar="SIZES"
+            "Prove the spec for these cluster sizes: numbers from 1 to 15, and `any` for every size.",
+            ("--nodes", "--sizes"),
+            metavar="SIZES",
         ),
     ] = "3,4,5,any"
     out: Annotated[
@@ -95,7 +97,11 @@ class ProveOptions:
         False
     )
     verbose: Annotated[
-        bool, Option("Also print the inferred invariant and the formula of each property.", ("--verbose", "-v"))
+        bool,
+        Option(
+            "Print each property with its formula, the assumptions in full, and the inferred invariant.",
+            ("--verbose", "-v"),
+        ),
     ] = False
     progress: Annotated[bool | None, PROGRESS] = None
     quiet: Annotated[bool, Option("Do not print progress.", ("--quiet", "-q"))] = False
@@ -135,7 +141,7 @@ class RefinesOptions:
 
     Examples:
       oneleader refines production_members
-      oneleader refines my.elect --core core.elect --sizes 3,7
+      oneleader refines my.elect --core core.elect --nodes 3,7
     """
 
     spec: Spec
@@ -149,7 +155,12 @@ class RefinesOptions:
         ),
     ] = None
     sizes: Annotated[
-        str, Option("Prove refinement for these numbers of processes of each type, from 1 to 15.", metavar="SIZES")
+        str,
+        Option(
+            "Prove refinement for these numbers of processes of each type, from 1 to 15.",
+            ("--nodes", "--sizes"),
+            metavar="SIZES",
+        ),
     ] = "3,4,5"
     recovery: Annotated[bool, Option("Also try to prove the spec's `recovers` properties. This can take minutes.")] = (
         False

@@ -56,6 +56,18 @@ MoreSpecs = Annotated[
     ),
 ]
 
+Nodes = Annotated[
+    str | None,
+    Option(
+        "Use these cluster sizes, for example 5 or 3,5. The bounds come from the spec's closest check.",
+        metavar="SIZES",
+        shown="as for --within",
+    ),
+]
+NodeCount = Annotated[
+    str | None, Option("Use a cluster of this many nodes.", ("--nodes",), metavar="N", shown="as for --within")
+]
+
 # Options for checks and proofs
 Properties = Annotated[
     tuple[str, ...],
@@ -102,7 +114,7 @@ SavedTrace = Annotated[
 Cluster = Annotated[
     str | None,
     Option(
-        "Simulate a cluster of this size, for example '5 nodes'.",
+        "Set the number of processes of each type, for example '2 clients, 1 server' or '5 nodes, 3 founders'.",
         metavar="SIZES",
         shown="the smallest size in the spec's first check",
     ),
@@ -196,6 +208,12 @@ Upgrades = Annotated[
         metavar="OLD",
         shown="none",
         complete=complete_specs,
+    ),
+]
+UpgradedNodes = Annotated[
+    str | None,
+    Option(
+        "Check the upgrade with these cluster sizes, for example 5 or 3,5.", metavar="SIZES", shown="as for --within"
     ),
 ]
 UpgradedWithin = Annotated[

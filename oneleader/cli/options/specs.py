@@ -7,7 +7,7 @@ from typing import Annotated
 
 from oneleader.cli.formats import EXPORTERS
 from oneleader.cli.options.builder import Argument, Option
-from oneleader.cli.options.shared import Faults, Spec, Timed, spec_argument
+from oneleader.cli.options.shared import PROGRESS, Faults, NodeCount, Spec, Timed, spec_argument
 from oneleader.spec.immutable import immutable
 
 
@@ -92,6 +92,7 @@ class ExportOptions:
 
     spec: Spec
     to: Annotated[str, Option("Export to this language.", choices=EXPORTERS)]
+    nodes: NodeCount = None
     within: Annotated[
         str | None,
         Option(
@@ -109,6 +110,7 @@ class ExportOptions:
     inductive: Annotated[
         bool, Option("For TLA+, also write the files that check that the spec's invariant is inductive.")
     ] = False
+    progress: Annotated[bool | None, PROGRESS] = None
 
 
 @immutable

@@ -8,6 +8,8 @@ from typing import Annotated
 from oneleader.cli.formats import CHART, GRAPHS, TRACES
 from oneleader.cli.options.builder import Argument, Option
 from oneleader.cli.options.shared import (
+    PROGRESS,
+    NodeCount,
     Spec,
 )
 from oneleader.spec.immutable import immutable
@@ -27,6 +29,7 @@ class ReplayOptions:
     spec: Spec
     trace: Annotated[Path, Argument("A counterexample that `check --trace` saved.", "TRACE")]
     format: Annotated[str, Option("Print the run in this format.", choices=TRACES)] = CHART
+    progress: Annotated[bool | None, PROGRESS] = None
 
 
 @immutable
@@ -44,6 +47,7 @@ class ExploreOptions:
         tuple[Path, ...],
         Argument("A counterexample that `check --trace` saved, or traces that nodes recorded.", "TRACE...", "none"),
     ] = ()
+    nodes: NodeCount = None
     within: Annotated[
         str | None,
         Option(
@@ -75,6 +79,7 @@ class GraphOptions:
     """
 
     spec: Spec
+    nodes: NodeCount = None
     within: Annotated[
         str | None,
         Option(
@@ -86,3 +91,4 @@ class GraphOptions:
     to: Annotated[str, Option("Write the graph in this format.", choices=GRAPHS)] = "dot"
     out: Annotated[Path | None, Option("Write the graph to this file.", metavar="FILE", shown="standard output")] = None
     limit: Annotated[int, Option("Reject a model that has more than this many states.", metavar="N")] = 2000
+    progress: Annotated[bool | None, PROGRESS] = None

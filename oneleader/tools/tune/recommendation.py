@@ -29,7 +29,7 @@ def choose_setting(results: Sequence[Measurement], allowed: float) -> Choice:
     """Choose the fastest setting that has at most `allowed` spurious elections per day.
 
     Speed is judged by the upper bound of the p99 failover time. A setting that is not significantly slower is preferred
-    if it sends clearly fewer messages.
+    if it sends clearly fewer messages. The spec's own setting is kept unless the change is clearly an improvement.
     """
     acceptable = tuple(result for result in results if is_acceptable(result, allowed))
     if not acceptable:
@@ -43,4 +43,13 @@ def choose_setting(results: Sequence[Measurement], allowed: float) -> Choice:
     taken = min(alike, key=lambda result: (result.messages_per_second, result.slow.high))
     if taken.messages_per_second > MESSAGE_RATE_FRACTION * fastest.messages_per_second:
         taken = fastest
+    own = next((result for result in acceptable if result.setting.own), None)
+    if own is not None and own.slow.low <= fastest.slow.high and not _is_clearly_better(taken, own):
+        taken = own
     return Choice(taken, acceptable, alike)
+
+
+def _is_clearly_better(result: Measurement, own: Measurement) -> bool:
+    """Return whether a setting is faster beyond the margin of error, or sends clearly fewer messages."""
+    is_quieter = result.messages_per_second <= MESSAGE_RATE_FRACTION * own.messages_per_second
+    return result.slow.high < own.slow.low or is_quieter

@@ -41,6 +41,10 @@ def describe_world(world: World) -> str:
     return "; ".join(parts)
 
 
+def describe_crash_detection(world: World) -> str:
+    return f"peers detect a crash {'immediately' if world.seen else 'only by timeout, as when a host is lost'}"
+
+
 def format_table(rows: Sequence[tuple[str, Measurement]]) -> str:
     """Format (marker, result) pairs as a table, with times in milliseconds and confidence intervals in brackets."""
     cells = [("", *TITLES)] + [(mark, *_format_row(result)) for mark, result in rows]
@@ -72,11 +76,11 @@ def _format_setting(setting: Setting) -> str:
     return election if setting.heartbeat is None else f"{election} / {1000 * setting.heartbeat:g}"
 
 
-def wrap_paragraph(text: str) -> str:
-    """Wrap a paragraph or a list item to `MAX_COLUMNS`, without splitting an interval or a number from its unit."""
+def wrap_paragraph(text: str, width: int = MAX_COLUMNS) -> str:
+    """Wrap a paragraph or a list item to `width`, without splitting an interval or a number from its unit."""
     indent = " " * (len(text) - len(text.lstrip(" -")) or 2)
     glued = re.sub(r"\[[^]]*\]|\d (?:ms|s|%)", lambda match: match[0].replace(" ", "\0"), text)
-    return textwrap.fill(glued, MAX_COLUMNS, subsequent_indent=indent, break_on_hyphens=False).replace("\0", " ")
+    return textwrap.fill(glued, width, subsequent_indent=indent, break_on_hyphens=False).replace("\0", " ")
 
 
 def format_time_estimate(estimate: Estimate) -> str:
@@ -119,7 +123,7 @@ def format_number(value: float) -> str:
     return f"{value:.2g}" if value < 100 else f"{value:,.0f}"
 
 
-def _describe_rate(result: Measurement) -> str:
+def describe_rate(result: Measurement) -> str:
     """Return the rate of spurious elections as a noun phrase."""
     spurious = result.false_elections
     if spurious.how != NONE_SEEN:
@@ -154,7 +158,7 @@ def format_advice(
         return _explain_no_recommendation(verdict, front, allowed, count)
     taken, again = verdict.choice.taken, verdict.again
     lines = [
-        f"Recommended: election timeout {taken.setting}",
+        state_recommendation(taken.setting),
         *(f"    {line}" for line in format_configuration(ground, taken.setting)),
         "Reasons:",
     ]
@@ -171,6 +175,11 @@ def format_advice(
     ]
     lines += [f"  - {reason}" for reason in _describe_rejected(verdict)]
     return lines
+
+
+def state_recommendation(setting: Setting) -> str:
+    advice = "keep the spec's timers, with " if setting.own else ""
+    return f"Recommended: {advice}election timeout {setting}"
 
 
 def format_configuration(ground: SweepParameters, setting: Setting) -> list[str]:
@@ -191,7 +200,7 @@ def _explain_rate(again: Measurement, allowed: float) -> str:
     if spurious.how == NONE_SEEN:
         return "No spurious election was observed, and this environment has no rare event that could cause one."
     return (
-        f"It causes {_describe_rate(again)} ({describe_frequency(spurious.per_day.value)}). "
+        f"It causes {describe_rate(again)} ({describe_frequency(spurious.per_day.value)}). "
         f"The whole confidence interval is within the limit of {format_number(allowed)}."
     )
 
@@ -222,7 +231,7 @@ def _explain_speed(verdict: Verdict, front: Sequence[Measurement], allowed: floa
         nearest = min(quicker, key=lambda result: result.false_elections.per_day.value)
         lines.append(
             f"Faster settings cause more spurious elections. For example, {nearest.setting} has a p99 "
-            f"failover time of {format_time_estimate(nearest.slow)} and {_describe_rate(nearest)}."
+            f"failover time of {format_time_estimate(nearest.slow)} and {describe_rate(nearest)}."
         )
     return lines
 
@@ -247,7 +256,7 @@ def _describe_sensitivity(verdict: Verdict) -> list[str]:
         else:
             lines.append(
                 f"If latencies and pauses were {SLOWDOWN_FACTOR:g} times as long, the mean failover time would be "
-                f"{format_time_estimate(slower.failover)}, with {_describe_rate(slower)}."
+                f"{format_time_estimate(slower.failover)}, with {describe_rate(slower)}."
             )
     if (another := verdict.another_down) is not None and not another.is_unstable:
         lines.append(
@@ -266,7 +275,7 @@ def _describe_defaults(own: Measurement, taken: Measurement, allowed: float) -> 
     failovers = (
         f"a mean failover time of {format_time_estimate(own.failover)}, a p99 of {format_time_estimate(own.slow)}"
     )
-    false = _describe_rate(own)
+    false = describe_rate(own)
     if is_acceptable(own, allowed):
         verdict = "They are within the limit too."
     else:
@@ -279,7 +288,7 @@ def _describe_defaults(own: Measurement, taken: Measurement, allowed: float) -> 
 def _describe_rejected(verdict: Verdict) -> list[str]:
     return [
         f"{result.setting} looked better at first, but a second measurement shows that it may exceed the limit, "
-        f"with {_describe_rate(result)}."
+        f"with {describe_rate(result)}."
         for result in verdict.dropped
     ]
 
@@ -294,7 +303,7 @@ def _explain_no_recommendation(verdict: Verdict, front: Sequence[Measurement], a
     if front:
         best = front[-1]
         lines.append(
-            f"  - The most stable setting is {best.setting}, with {_describe_rate(best)} and a mean failover time "
+            f"  - The most stable setting is {best.setting}, with {describe_rate(best)} and a mean failover time "
             f"of {format_time_estimate(best.failover)}."
         )
         if best.limited:

@@ -15,10 +15,10 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.as_text import (
     FOR_OTHER_SPEC,
     NOTHING_CHECKED,
-    PARTITIONS,
     describe_proof,
     describe_recheck,
 )
+from oneleader.modelcheck.proof.caveats import PARTITIONS
 from oneleader.modelcheck.proof.certificate.consistency import is_about, verify_file_hashes
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.certificate.recheck import recheck

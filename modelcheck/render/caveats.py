@@ -1,0 +1,148 @@
+"""List what a verdict of `check` assumes, the conditions under which it holds, and what it does not cover."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from oneleader.modelcheck.base.outcome import bound_omission_probability, describe_probability
+from oneleader.modelcheck.liveness.results import BoundedResponseResult, LeadsToResult, StaysResult
+from oneleader.modelcheck.liveness.violations import describe_network_assumption
+from oneleader.modelcheck.render.columns import (
+    Columns,
+    collect_properties,
+    describe_sizes_without_given,
+    find_properties,
+    group_by_properties,
+    identify_columns,
+    list_explorations,
+    merge_sizes,
+)
+from oneleader.modelcheck.render.conditions import describe_risk
+from oneleader.modelcheck.render.environment import state_faults, state_timing
+from oneleader.modelcheck.render.facts import Fact
+from oneleader.modelcheck.render.labels import list_property_names, summarize_properties
+from oneleader.modelcheck.render.layout import count, join_words
+from oneleader.modelcheck.render.property_table import NOT_CHECKED
+from oneleader.modelcheck.render.report import describe_network, time_to_json, warn_of_small_sizes
+from oneleader.modelcheck.search.models import describe_fixed_constants
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict, collect_needs
+from oneleader.spec.constants import describe_assumptions
+from oneleader.spec.protocol import Protocol
+
+
+def list_assumptions(columns: Columns) -> Iterator[Fact]:
+    """Yield the assumptions. A column that lacks one of the faults says so itself."""
+    models = [searches[0].model for searches in columns.values()]
+    protocol = models[0].protocol
+    network_faults = dict.fromkeys(name for model in models for name in model.network.faults)
+    yield Fact(f"network: {', '.join(network_faults) or describe_network(models[0].network)}")
+    faults = dict.fromkeys(fault for model in models for fault in model.faults)
+    yield state_faults(list(faults), timed=protocol.clocks is not None)
+    yield from map(Fact, describe_assumptions(protocol))
+    yield from _list_excluded_faults(protocol, columns)
+    timings = {
+        column: time_to_json(model.protocol.clocks, model.faults) for column, model in zip(columns, models, strict=True)
+    }
+    for column, timing in timings.items():
+        for sentence in timing:
+            sharing = [other for other in columns if sentence in timings[other]]
+            scope = f"with {identify_columns(sharing, columns)}" if len(sharing) < len(columns) else ""
+            yield state_timing(sentence, scope)
+        for result in (result for exploration in columns[column] for result in exploration.liveness):
+            if isinstance(result, LeadsToResult):
+                yield Fact(f"fairness: {result.fairness.describe() or 'none'}")
+            elif isinstance(result, BoundedResponseResult | StaysResult):
+                yield from _list_own_assumptions(result, timing, column.sizes)
+
+
+def _list_excluded_faults(protocol: Protocol, columns: Columns) -> Iterator[Fact]:
+    names_by_faults: dict[str, list[str]] = {}
+    for name, result in collect_properties(columns).items():
+        if result.without:
+            names_by_faults.setdefault(" or ".join(result.without), []).append(name)
+    for faults, names in names_by_faults.items():
+        short = f"no {faults} for {summarize_properties(protocol, names, max_named=1)}"
+        yield Fact(f"no {faults} for {list_property_names(names)}", short)
+
+
+def _list_own_assumptions(
+    result: BoundedResponseResult | StaysResult, common: Sequence[str], sizes: str
+) -> Iterator[Fact]:
+    """Yield what one property assumes about time and the network, beyond the assumptions of its model."""
+    scope = f"for {result.claim.name}"
+    yield from (state_timing(sentence, scope) for sentence in result.timing if sentence not in common)
+    if isinstance(result, StaysResult) and result.spared:
+        assumption = describe_network_assumption(result.spared, result.claim)
+        has_quorum = result.claim.quorum_of is not None and not result.claim.one_is_enough
+        short = f"one process reaches a quorum within {result.claim.within} ms" if has_quorum else assumption
+        yield Fact(f"with {sizes}, {assumption}", short, scope)
+
+
+def list_conditions(explorations: Sequence[Exploration]) -> Iterator[Fact]:
+    """Yield the inputs and old messages on which a liveness property relies."""
+    needs_by_name = collect_needs(explorations)
+    deadlines = {
+        result.claim.name for search in explorations for result in search.liveness if result.claim.within is not None
+    }
+    for name, needs in needs_by_name.items():
+        for need in needs:
+            short = f"{name} holds {need.describe()}"
+            if need.is_certain:
+                yield Fact(f"{short}. {describe_risk(need, has_deadline=name in deadlines).capitalize()}.", short)
+            else:
+                without = "such a call" if need.inputs and not need.has_old_messages else "them"
+                long = f"{name} holds if {need.describe_aids()}. Whether it holds without {without} is unknown."
+                yield Fact(long, short)
+
+
+def list_gaps(verdicts: Sequence[Verdict], columns: Columns) -> Iterator[Fact]:
+    """Yield what the verdicts do not cover."""
+    explorations = list_explorations(columns)
+    outcomes = [exploration.outcome for exploration in explorations if exploration.outcome is not None]
+    is_bounded = any(outcome.reached for outcome in outcomes) or any(
+        result.bounds for exploration in explorations for result in exploration.liveness
+    )
+    yield Fact("other cluster sizes")
+    if is_bounded:
+        yield Fact("runs that exceed the bounds")
+    if chosen := describe_fixed_constants(explorations[0].model):
+        yield Fact(f"values other than {chosen} (see --given)")
+    reasons: dict[str, str] = {}
+    for exploration in explorations:
+        if exploration.model.for_proofs and exploration.answer is Answer.UNKNOWN:
+            reasons.setdefault(describe_sizes_without_given(exploration.model), exploration.reason)
+    for sizes, reason in reasons.items():
+        short = f"proof-only invariants with {' and with '.join(merge_sizes(reasons))}"
+        yield Fact(f"proof-only invariants with {sizes}: {reason}", short)
+    yield from _list_open_properties(verdicts, columns)
+    if skipped := [sizes for verdict in verdicts for sizes in _describe_skipped_models(verdict)]:
+        short = f"{' and '.join(merge_sizes(skipped))} (not explored)"
+        yield Fact(f"models that were not explored: {'; '.join(dict.fromkeys(skipped))}", short)
+    if walks := sum(outcome.sampled.walks for outcome in outcomes if outcome.sampled is not None):
+        yield Fact(f"every state that {count(walks, 'random walk')} did not visit")
+    if (chance := bound_omission_probability(outcomes)) is not None:
+        yield Fact(f"states that hash compaction may have missed: {describe_probability(chance)}")
+    yield from (Fact(warning) for verdict in verdicts for warning in warn_of_small_sizes(verdict))
+
+
+def _list_open_properties(verdicts: Sequence[Verdict], columns: Columns) -> Iterator[Fact]:
+    protocol, explorations = verdicts[0].protocol, list_explorations(columns)
+    violated = set(find_properties(explorations, Result.VIOLATED))
+    if violated and set(find_properties(explorations, Result.UNDECIDED)) - violated:
+        reason = "the search stops at the first violation"
+        yield Fact(f"properties marked unknown: {reason}", f"the other properties, because {reason}")
+    for names, omitting in group_by_properties(columns, None).items():
+        short = f"{summarize_properties(protocol, names)} with {identify_columns(omitting, columns)}"
+        yield Fact(f'properties marked "{NOT_CHECKED}": they were not checked in that column', short)
+    checked = collect_properties(columns)
+    if unchecked := dict.fromkeys(name for verdict in verdicts for name in verdict.not_decided if name not in checked):
+        short = f"{summarize_properties(protocol, unchecked)} (not checked)"
+        yield Fact(f"properties that were not checked: {list_property_names(unchecked)}", short)
+
+
+def _describe_skipped_models(verdict: Verdict) -> Iterator[str]:
+    started = {describe_sizes_without_given(search.model) for search in verdict.explorations}
+    for model in verdict.skipped_models:
+        sizes = describe_sizes_without_given(model)
+        names = join_words(dict.fromkeys(name for (_, name), _ in model.given))
+        yield f"{sizes} with other values of {names}" if model.given and sizes in started else sizes

@@ -1,0 +1,45 @@
+"""State the network, the faults and the timing that `check`, `prove` and `upgrade` assume."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+
+from oneleader.modelcheck.render.facts import Fact
+from oneleader.modelcheck.render.report import describe_faults
+from oneleader.spec.protocol import Fault
+
+TIMING_ABBREVIATIONS = (
+    (r"time advances in ticks", "ticks"),
+    (r"clocks do not drift", "no clock drift"),
+    (r"clocks drift by at most", "clock drift up to"),
+    (r"a message takes at most", "delays up to"),
+    (r"a message takes arbitrarily long", "unbounded delays"),
+    (r"a message takes no time", "no delays"),
+    (r"a pause lasts at most", "pauses up to"),
+    (r"a pause lasts arbitrarily long", "unbounded pauses"),
+    (r"^in real time, the timer (`[^`]+`) expires", r"timer \1"),
+    (r"(?<=`) after(?= \d)", ""),
+    (r"(\d+) (\w+) to (\d+) \2\b", r"\1..\3 \2"),
+    (r"^\s*\(the spec sets no `delay`, so (.*)\)$", r"\1"),
+)
+"""Results store their timing assumptions as the sentences of the JSON output. Any other text is kept as it is."""
+
+
+def state_faults(faults: Sequence[Fault], *, timed: bool) -> Fact:
+    """State the faults. The summary has their limits, but does not explain how they are modelled."""
+    names = (
+        (fault.kind.value if fault.of is None else f"{fault.kind.value} of any {fault.of}")
+        + ("" if fault.up_to is None else f" (up to {fault.up_to})")
+        for fault in faults
+    )
+    return Fact(f"faults: {describe_faults(tuple(faults), timed=timed)}", f"faults: {', '.join(names) or 'none'}")
+
+
+def state_timing(sentence: str, scope: str = "") -> Fact:
+    """State a timing assumption. The summary has every figure of the sentence."""
+    fact = Fact(sentence, sentence, scope)
+    for pattern, replacement in TIMING_ABBREVIATIONS:
+        fact = replace(fact, short=re.sub(pattern, replacement, fact.short))
+    return fact

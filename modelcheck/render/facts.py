@@ -1,0 +1,55 @@
+"""Assumptions, conditions and gaps, each with a long form for `--verbose` and a short form for the default output.
+
+Both outputs are formatted from the same facts, so the short one cannot omit what the long one states.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from oneleader.modelcheck.render.layout import format_section
+from oneleader.spec.immutable import immutable
+
+
+@immutable
+class Fact:
+    """A statement that qualifies a verdict.
+
+    Attributes:
+        long: The complete statement.
+        short: Its summary, if it has one. Similar facts may share a summary, which is then printed once.
+        scope: What the statement applies to, such as `for NAME`, if that is not the whole verdict.
+    """
+
+    long: str
+    short: str = ""
+    scope: str = ""
+
+    @property
+    def summary(self) -> str:
+        return self.short or self.long.strip()
+
+
+@immutable
+class Summary:
+    """The lines of a result. The chart of a counterexample belongs between `context` and `conclusion`."""
+
+    context: tuple[str, ...]
+    conclusion: tuple[str, ...]
+
+
+def format_in_full(label: str, facts: Iterable[Fact], width: int) -> Iterator[str]:
+    """Format a section with one entry for each fact."""
+    return format_section(label, (_add_scope(fact.scope, fact.long) for fact in facts), width)
+
+
+def format_briefly(label: str, facts: Iterable[Fact], width: int) -> Iterator[str]:
+    """Format a section with the summaries of the facts, in one entry for each scope."""
+    by_scope: dict[str, dict[str, None]] = {}
+    for fact in facts:
+        by_scope.setdefault(fact.scope, {})[fact.summary] = None
+    return format_section(label, (_add_scope(scope, "; ".join(texts)) for scope, texts in by_scope.items()), width)
+
+
+def _add_scope(scope: str, text: str) -> str:
+    return f"{scope}: {text.strip()}" if scope else text

@@ -1,0 +1,80 @@
+"""Suggest what to do after `check` has found a violation or could not decide."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.liveness.results import LeadsToResult, LivenessResult
+from oneleader.modelcheck.render.blocked_run import suggest_for_bound
+from oneleader.modelcheck.render.columns import find_properties
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict, collect_needs
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.time_assumptions import suggest_smaller_tick
+
+NEXT_STEPS = {
+    Status.TIME: "Allow more time with --time or --total-time, or check less with --within or --property.",
+    Status.MEMORY: "Allow more memory with --memory, spill to disk with --disk, or lower the bounds with --within.",
+    Status.DEPTH: "Raise or remove --depth.",
+    Status.DISK: "Free some disk space, or pass another directory to --disk.",
+    Status.LOST: "Check the Ray cluster, and run again with --resume.",
+    Status.CANCELLED: "Run again. With --resume, an interrupted search continues where it stopped.",
+}
+
+
+def select_blocked_results(explorations: Sequence[Exploration]) -> list[tuple[Model, LivenessResult]]:
+    """Return the first result of each property that is unknown because of a bound, unless another model violates it."""
+    violated = find_properties(explorations, Result.VIOLATED)
+    first: dict[str, tuple[Model, LivenessResult]] = {}
+    for exploration in explorations:
+        for result in exploration.liveness:
+            if result.stopped is None and result.bounds and not result.holds and result.claim.name not in violated:
+                first.setdefault(result.claim.name, (exploration.model, result))
+    return list(first.values())
+
+
+def list_next_steps(verdicts: Sequence[Verdict], blocked: Sequence[tuple[Model, LivenessResult]]) -> Iterator[str]:
+    """Yield what to try after a violation or an unknown result."""
+    for _, result in blocked:
+        yield from suggest_for_bound(result)
+    for verdict in verdicts:
+        if verdict.coverage.missing:
+            yield "Delete code that can never run, or mark it as `unreachable`. If it should run, raise the bounds."
+        if verdict.coverage.unwitnessed:
+            yield "Raise the bounds, or delete a `reachable` property that the spec is no longer meant to reach."
+        for exploration in verdict.explorations:
+            yield from _suggest_next_steps(exploration)
+
+
+def _suggest_next_steps(exploration: Exploration) -> Iterator[str]:
+    outcome = exploration.outcome
+    for result in exploration.liveness:
+        if isinstance(result, LeadsToResult) and result.is_violated and not str(result.fairness):
+            example = "`fairness: eventually calm, weak delivery, weak timeout`"
+            yield f"The spec has no fairness assumption, so a run may stop at any time. Add one, such as {example}."
+    if exploration.answer is Answer.VIOLATED and exploration.trace is not None:
+        yield from suggest_smaller_tick(exploration.model.protocol, exploration.model.faults)
+    if exploration.answer is not Answer.UNKNOWN:
+        return
+    if outcome is None:
+        yield "Raise the bound that the initial state exceeds."
+    elif outcome.sampled is not None:
+        yield "Random walks cannot show that a property holds. Run without --sample, or use `oneleader prove`."
+    elif exploration.python_limit is not None:
+        yield "Install a C compiler, or pass --engine python to search without a limit."
+    elif outcome.status in NEXT_STEPS:
+        yield NEXT_STEPS[outcome.status]
+    for result in exploration.liveness:
+        if result.stopped is Status.MEMORY:
+            yield "Liveness is checked in memory. Allow more with --memory, or lower the bounds with --within."
+        elif result.stopped is not None:
+            yield NEXT_STEPS[result.stopped]
+
+
+def suggest_for_conditions(explorations: Sequence[Exploration], *, verbose: bool) -> Iterator[str]:
+    """Yield how to see the dead end that a property avoids only with inputs or old messages."""
+    needs = [need for own in collect_needs(explorations).values() for need in own]
+    if any(need.run for need in needs):
+        yield from () if verbose else ["To see a run to the dead end that this condition excludes, pass --verbose."]
+    elif any(not need.inputs for need in needs):
+        yield "To look for a dead end, pass --network 'loss, reordering', under which a lost message is gone."

@@ -1,0 +1,78 @@
+"""The table of `check --verbose`: the result of each property in each column."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterator, Sequence
+from itertools import zip_longest
+
+from oneleader.modelcheck.render.columns import GROUPS, Column, Columns, classify, collect_properties, find_result
+from oneleader.modelcheck.render.labels import name_property, quote_description
+from oneleader.modelcheck.render.layout import format_table
+from oneleader.modelcheck.search.verdict import STANDARD, PropertyResult, Result
+from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.spec.protocol import Protocol
+
+NOT_CHECKED = "-"
+CELLS = {
+    Result.VIOLATED: "violated",
+    Result.UNDECIDED: "unknown",
+    Result.WITNESSED: "reached",
+    Result.NOT_WITNESSED: "not reached",
+    Result.HOLDS: "holds",
+    None: NOT_CHECKED,
+}
+DESCRIPTION_INDENT = " " * 4
+
+
+def list_common_limits(columns: Columns) -> list[str]:
+    """Return the bounds that all columns share, which the table does not repeat in its header."""
+    return [limit for limit in next(iter(columns)).limits if all(limit in column.limits for column in columns)]
+
+
+def format_property_table(protocol: Protocol, columns: Columns, width: int) -> Iterator[str]:
+    """Yield the lines of the table. Columns that do not fit in `width` continue in another table below."""
+    parts: list[list[Column]] = [[]]
+    for column in columns:
+        if parts[-1] and max(map(len, _format_part(columns, [*parts[-1], column]))) > width:
+            parts.append([])
+        parts[-1].append(column)
+    first, *others = parts
+    lines = _format_part(columns, first)
+    rows = _list_rows(columns)
+    yield from lines[: len(lines) - len(rows)]
+    for line, row in zip(lines[len(lines) - len(rows) :], rows, strict=True):
+        yield line
+        if isinstance(row, PropertyResult):
+            description = quote_description(protocol, row.name)
+            yield from textwrap.wrap(
+                description, width, initial_indent=DESCRIPTION_INDENT, subsequent_indent=DESCRIPTION_INDENT
+            )
+    for part in others:
+        yield ""
+        yield from _format_part(columns, part)
+
+
+def _list_rows(columns: Columns) -> list[str | PropertyResult]:
+    """Return the name of each group, followed by its properties."""
+    rows: list[str | PropertyResult] = []
+    for group in GROUPS:
+        members = [result for result in collect_properties(columns).values() if classify(result) == group]
+        members.sort(key=lambda result: (result.kind == STANDARD) == (result.name == FAILURE))
+        rows += [group, *members] if members else []
+    return rows
+
+
+def _format_part(columns: Columns, selected: Sequence[Column]) -> list[str]:
+    common = list_common_limits(columns)
+    titles = (
+        [*column.sizes.split(", "), *(limit for limit in column.limits if limit not in common)] for column in selected
+    )
+    cells = [["", *line] for line in zip_longest(*titles, fillvalue="")]
+    for row in _list_rows(columns):
+        if isinstance(row, PropertyResult):
+            results = (CELLS[find_result(row.name, columns[column])] for column in selected)
+            cells.append([f"  {name_property(row.name)}", *results])
+        else:
+            cells.append([row, *[""] * len(selected)])
+    return format_table(cells)
