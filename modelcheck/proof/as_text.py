@@ -154,7 +154,10 @@ def _summarize_recovery(proof: Proof) -> Iterator[str]:
         declared = [goal for goal in goals if goal not in ELECTION_CLAIMS]
         claims = [ELECTION_CLAIMS[goal] for goal in goals if goal in ELECTION_CLAIMS]
         if declared:
-            claims.append(summarize_properties(proof.original, declared, max_named=1))
+            subject = (
+                f"the goal of {declared[0]} stays" if len(declared) == 1 else f"{len(declared)} `recovers` goals stay"
+            )
+            claims.append(f"{subject} reachable")
         yield f"{sizes}, no deadline: {'; '.join(claims)}"
 
 
@@ -358,7 +361,7 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None, found_count: in
         if not part.is_part_proved and part.original.timed and lacks_invariant(part):
             yield from iter_clock_advice(part)
         if _lacks_only_any_size(part):
-            yield "If the fixed sizes are enough for you, leave out `any` with --sizes."
+            yield "If the fixed sizes are enough for you, leave out `any` with --nodes."
         if any(
             obligation.answer in UNDECIDED
             for size in part.sizes
@@ -378,7 +381,7 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None, found_count: in
         elif not part.is_part_proved and (line := _find_counted_majority(part.original)):
             yield f"If line {line} tests for a majority, collect the voters in a set and use `quorum(voters)`."
         if any(size.is_unsupported for size in part.sizes):
-            yield "Leave out the unsupported sizes with --sizes, or use `oneleader check`."
+            yield "Leave out the unsupported sizes with --nodes, or use `oneleader check`."
 
 
 def _lacks_only_any_size(part: Proof) -> bool:

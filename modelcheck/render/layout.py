@@ -12,8 +12,8 @@ from oneleader.spec.render import sanitize_line
 
 COLUMNS = 100
 LABEL_COLUMNS = 14
-UNBREAKABLE = re.compile(r" <= \d|\[[\d.][^]]{,30}\]|\d (?:ms|s|%)(?!\w)")
-"""A bound, a confidence interval, or a number with its unit."""
+UNBREAKABLE = re.compile(r"`oneleader [^`]*`| <= \d|\[[\d.][^]]{,30}\]|\d (?:ms|s|%)(?!\w)")
+"""A command, a bound, a confidence interval, or a number with its unit."""
 
 
 def format_heading(protocol: Protocol) -> str:

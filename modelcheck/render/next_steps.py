@@ -71,10 +71,10 @@ def _suggest_next_steps(exploration: Exploration) -> Iterator[str]:
             yield NEXT_STEPS[result.stopped]
 
 
-def suggest_for_conditions(explorations: Sequence[Exploration], *, verbose: bool) -> Iterator[str]:
+def suggest_for_conditions(explorations: Sequence[Exploration]) -> Iterator[str]:
     """Yield how to see the dead end that a property avoids only with inputs or old messages."""
     needs = [need for own in collect_needs(explorations).values() for need in own]
     if any(need.run for need in needs):
-        yield from () if verbose else ["To see a run to the dead end that this condition excludes, pass --verbose."]
+        yield "To see a run to the dead end that the caveat excludes, pass --verbose."
     elif any(not need.inputs for need in needs):
         yield "To look for a dead end, pass --network 'loss, reordering', under which a lost message is gone."

@@ -80,7 +80,7 @@ def describe_findings(findings: Findings, width: int = COLUMNS) -> list[str]:
         *format_in_full("Not covered", list_gaps(findings.verdicts, columns), width),
         *format_section("Larger bounds", findings.beyond, width),
         *format_section("Notes", [*_list_remarks(findings), *_explain_unreached_cells(findings, columns)], width),
-        *_explain_answer(findings, suggest_for_conditions(findings.explorations, verbose=True), width),
+        *_explain_answer(findings, suggest_for_conditions(findings.explorations), width),
     ]
 
 
@@ -101,7 +101,7 @@ def summarize_findings(findings: Findings, spec: str, width: int = COLUMNS) -> S
             *format_briefly("Caveats", list_conditions(findings.explorations), width),
             *format_briefly("Assumptions", list_assumptions(columns), width),
         ]
-        advice = list(suggest_for_conditions(findings.explorations, verbose=False))
+        advice = list(suggest_for_conditions(findings.explorations))
     if findings.answer is Answer.HOLDS:
         advice.append(f"To prove safety, run `oneleader prove {spec}`. For details, pass -v.")
     context = (

@@ -13,7 +13,6 @@ from oneleader.api.loading import reject_missing_suffix
 from oneleader.api.results import Result
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, print_json, print_note
 from oneleader.cli.resume import UnfinishedExit
-from oneleader.modelcheck.render.summary import state_answer
 from oneleader.spec.builtin import list_builtin_specs
 
 STATUS_BY_SEVERITY = (0, 3, 1, 2)
@@ -139,6 +138,8 @@ def _summarize(status: int, result: Result | None) -> str:
         return f"{result.answer}: {counterexample.violated_property}"
     findings = getattr(result, "findings", None)
     if findings is not None and status == 1 and findings.violated is None:
+        from oneleader.modelcheck.render.summary import state_answer  # `fmt` must not load the checker.
+
         return state_answer(findings)
     not_decided = getattr(result, "not_decided", ())
     return result.answer + (f" ({len(not_decided)} not decided)" if not_decided and status != 1 else "")

@@ -48,6 +48,7 @@ FLAGS = {
     "search_seconds": "--search-time",
     "recovery_seconds": "--recovery-time",
     "timers": "--timer",
+    "sizes": "--nodes/--sizes",
     "cluster": "--on",
 }
 """The flags whose names differ from those of the API's arguments."""

@@ -30,7 +30,7 @@ def run(request: RefinesOptions) -> None:
         fail("--time: expected more than 0 seconds")
     words = request.sizes.replace(",", " ").split()
     if not words or not all(word in map(str, range(1, MAX_SIZE + 1)) for word in words):
-        fail(f"--sizes: expected numbers from 1 to {MAX_SIZE}, such as 3,4,5")
+        fail(f"--nodes/--sizes: expected numbers from 1 to {MAX_SIZE}, such as 3,4,5")
     full = read_checked(request.spec)
     core_path = request.core or find_abstract_spec(request.spec, full)
     if core_path is None:

@@ -64,3 +64,12 @@ def test_unproved_recovery_mentions_inputs_only_if_the_spec_has_one(step: str) -
     proof = api.prove(api.parse(IDLE.format(step=step)), sizes=[2], recovery_seconds=0.001).proof
     lines = describe_proof(replace(proof, recovery_gap=RecoveryGap.NO_SCHEDULE), None, 0.0, ())
     assert any("`input`" in line for line in lines) == step.startswith("input")
+
+
+def test_unproved_recovery_points_to_the_property_that_the_spec_already_has() -> None:
+    text = IDLE.format(step="action rest") + "recovers elects with a quorum: exists n in node: n.leads\n"
+    proof = api.prove(api.parse(text), sizes=[2], recovery_seconds=0.001).proof
+    output = " ".join(
+        " ".join(describe_proof(replace(proof, recovery_gap=RecoveryGap.NO_SCHEDULE), None, 0.0, ())).split()
+    )
+    assert ("-p elects" in output, "recovers NAME" in output) == (True, False)

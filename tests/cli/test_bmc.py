@@ -69,7 +69,7 @@ def test_bmc_applies_size_network_fault_and_property_options() -> None:
     assert done.returncode == CLEAN
     assert "  2 nodes; no bound on terms" in done.stdout and "  4 nodes; no bound on terms" in done.stdout
     assert "network: reliable, in order on each link; faults: crash (at most once in a run)" in done.stdout
-    assert "violations of: no runtime errors, one_leader_per_token" in done.stdout
+    assert "violations of: no_runtime_errors, one_leader_per_token" in done.stdout
 
 
 @pytest.mark.parametrize(

@@ -183,7 +183,7 @@ def test_check_import_does_not_load_liveness_dependencies() -> None:
 
 @pytest.mark.parametrize(
     ("command", "wrong", "right"),
-    [("check", "--nodes", "--within"), ("prove", "--nodes", "--sizes"), ("compare", "--sizes", "--nodes")],
+    [("check", "--sizes", "--nodes"), ("prove", "--within", "--nodes"), ("compare", "--sizes", "--nodes")],
 )
 def test_wrong_size_option_suggests_the_size_option_of_the_command(command: str, wrong: str, right: str) -> None:
     result = run_cli(command, "raft", wrong, "3")

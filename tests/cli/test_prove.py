@@ -110,7 +110,7 @@ def test_counterexample_to_induction_is_shown_as_unknown(tmp_path: Path) -> None
     spec.write_text(weak)
     found = run("prove", str(spec), "--no-search", "--sizes", "3", "--time", "1", "--quiet")
     assert found.returncode == 3, found.stderr
-    assert found.stdout.splitlines()[1].startswith("not inductive: ")
+    assert found.stdout.partition("\n\n")[2].splitlines()[1].startswith("not inductive: ")
     assert "necessarily reachable" in found.stdout
     assert "raft: unknown" in found.stdout
 

@@ -1,4 +1,4 @@
-"""The default output of `check`, `prove` and `recheck`: a table, what is not covered, and the verdict last."""
+"""The output of `check`, `prove` and `recheck`: the results, what is not covered, and the verdict last."""
 
 from __future__ import annotations
 
@@ -61,38 +61,37 @@ def unwrap(output: str) -> str:
 
 
 def test_check_prints_one_column_per_model_and_the_verdict_last(counter: Path) -> None:
-    result = run_cli("check", counter)
+    result = run_cli("check", counter, "--verbose")
     assert result.returncode == HOLDS
-    lines = result.stdout.splitlines()
-    assert [re.split(" {2,}", line.strip()) for line in lines[1:7]] == [
+    lines = result.stdout.partition("\ncounter (spec ")[2].splitlines()
+    assert [re.split(" {2,}", line.strip()) for line in lines[1:10]] == [
         ["1 node", "2 nodes"],
         ["count <= 2", "count <= 1"],
-        ["safety", "small", "holds", "holds"],
-        ["liveness", "counts", "holds", "holds"],
-        ["sanity", "no runtime errors", "holds", "holds"],
+        ["safety"],
+        ["small", "holds", "holds"],
+        ["liveness"],
+        ["counts", "holds", "holds"],
+        ["sanity"],
+        ["no_runtime_errors", "holds", "holds"],
         ["counted", "reached", "reached"],
     ]
     assert "Assumptions:  network: " in result.stdout
-    assert lines[-2:] == [
-        "Not covered:  other cluster sizes, and runs that exceed the bounds",
-        "counter: holds within bounds",
-    ]
+    assert unwrap(result.stdout).endswith(
+        "Not covered: other cluster sizes runs that exceed the bounds counter: holds within bounds"
+    )
 
 
-def test_check_shows_a_description_and_names_the_property_only_if_needed(counter: Path) -> None:
+def test_check_shows_a_description_below_the_name(counter: Path) -> None:
     counter.write_text(COUNTER.replace("safety small", 'safety small "the count stays low"'), encoding="utf-8")
-    described = run_cli("check", counter).stdout
-    assert '"the count stays low" holds holds' in unwrap(described)
-    assert "small" not in described
-    for options, result in ((("--property", "small"), "holds holds"), (("--within", "1 node, count <= 6"), "violated")):
-        assert f'small {result} "the count stays low"' in unwrap(run_cli("check", counter, *options).stdout)
+    for options, result in (((), "holds holds"), (("--within", "1 node, count <= 6"), "violated")):
+        assert f'small {result} "the count stays low"' in unwrap(run_cli("check", counter, "-v", *options).stdout)
 
 
 def test_check_explains_a_sanity_check_that_only_some_models_reach(counter: Path) -> None:
     note = "A sanity check does not have to be reached in every column."
-    assert note not in run_cli("check", counter).stdout
+    assert note not in run_cli("check", counter, "-v").stdout
     counter.write_text(COUNTER + "reachable has_peers: size(node) > 1\n", encoding="utf-8")
-    result = run_cli("check", counter, "--within", "1, 2 nodes, count <= 2")
+    result = run_cli("check", counter, "-v", "--within", "1, 2 nodes, count <= 2")
     assert (result.returncode, note in result.stdout) == (HOLDS, True)
 
 
@@ -100,8 +99,8 @@ def test_check_discloses_a_property_that_only_some_models_check(tmp_path: Path) 
     spec = tmp_path / "alarm.elect"
     spec.write_text(TIMED.replace("recovers rings within 5 s", "stays rings"), encoding="utf-8")
     gap = 'properties marked "-"'
-    assert gap not in run_cli("check", spec, "--within", "2, 3 nodes").stdout
-    result = run_cli("check", spec, "--within", "3, 4 nodes")
+    assert gap not in run_cli("check", spec, "-v", "--within", "2, 3 nodes").stdout
+    result = run_cli("check", spec, "-v", "--within", "3, 4 nodes")
     assert result.returncode == HOLDS
     assert "rings holds -" in unwrap(result.stdout)
     assert gap in result.stdout.partition("Not covered:")[2]
@@ -110,24 +109,24 @@ def test_check_discloses_a_property_that_only_some_models_check(tmp_path: Path) 
 def test_check_explains_timers_with_their_comments(tmp_path: Path) -> None:
     spec = tmp_path / "alarm.elect"
     spec.write_text(re.sub(r"timer (\w+):.*", r"\g<0>  # time until it rings", TIMED), encoding="utf-8")
-    assert re.search(r"Timers: \w+: time until it rings", unwrap(run_cli("check", spec).stdout))
+    assert re.search(r"Timers: \w+: time until it rings", unwrap(run_cli("check", spec, "-v").stdout))
 
 
 def test_check_prints_engine_statistics_only_with_verbose(counter: Path) -> None:
     brief, verbose = run_cli("check", counter).stdout, run_cli("check", counter, "--verbose").stdout
     assert "engine:" not in brief
     assert "engine:" in verbose
-    assert verbose.endswith(brief)
+    assert verbose.splitlines()[-1] == brief.splitlines()[-1]
 
 
 @pytest.mark.parametrize(
     ("options", "status", "disclosure"),
     [
-        (("--property", "small"), HOLDS, "properties that were not checked: counts, counted"),
+        (("--property", "small"), HOLDS, "counts, counted (not checked)"),
         (("--sample", "--walks", "3"), UNKNOWN, "every state that 6 random walks did not visit"),
         (("--depth", "1"), UNKNOWN, "Next step: Raise or remove --depth."),
-        (("--within", "1 node, count <= 6"), VIOLATED, "properties marked unknown: the search stops at the first"),
-        (("--within", "1, 2 nodes, count <= 6"), VIOLATED, "models that were not explored: 2 nodes"),
+        (("--within", "1 node, count <= 6"), VIOLATED, "the other properties, because the search stops"),
+        (("--within", "1, 2 nodes, count <= 6"), VIOLATED, "2 nodes (not explored)"),
     ],
     ids=["property", "sample", "depth", "violation", "skipped model"],
 )
@@ -150,7 +149,7 @@ def test_check_discloses_that_a_deadline_excludes_message_latency(tmp_path: Path
     (tmp_path / "alarm.elect").write_text(TIMED, encoding="utf-8")
     output = unwrap(run_cli("check", tmp_path / "alarm.elect").stdout)
     assert "rings, 1 node: the goal is reached within 2 s" in output
-    assert "for rings: (the spec sets no `delay`, so add your message latency to this time)" in output
+    assert "add your message latency to this time" in output.partition("for rings: ")[2]
 
 
 def test_check_suggests_fairness_if_the_spec_has_none(counter: Path) -> None:
@@ -177,17 +176,18 @@ def test_check_states_the_condition_of_fair_delivery(tmp_path: Path) -> None:
 def test_check_names_every_violated_property(counter: Path) -> None:
     properties = 'safety first "it is zero": count == 0\nsafety second "it is below one": count < 1\n'
     counter.write_text(COUNTER + properties, encoding="utf-8")
-    assert re.findall(r"(\w+) +violated$", run_cli("check", counter).stdout, re.MULTILINE) == ["first", "second"]
+    assert re.findall("first|second", run_cli("check", counter).stdout.splitlines()[-1]) == ["first", "second"]
+    assert re.findall(r"(?m)^  (\w+) +violated$", run_cli("check", counter, "-v").stdout) == ["first", "second"]
 
 
 def test_check_names_properties_that_share_a_description(counter: Path) -> None:
     properties = 'safety first "it is small": count <= 3\nsafety second "it is small": count <= 4\n'
     counter.write_text(COUNTER + properties, encoding="utf-8")
-    assert re.findall(r"(first|second) +holds", run_cli("check", counter).stdout) == ["first", "second"]
+    assert re.findall(r"(first|second) +holds  ", run_cli("check", counter, "-v").stdout) == ["first", "second"]
 
 
 def test_check_describes_limited_faults_in_words(counter: Path) -> None:
-    output = unwrap(run_cli("check", counter, "--faults", "crash of node up to 1, restart up to 2").stdout)
+    output = unwrap(run_cli("check", counter, "-v", "--faults", "crash of node up to 1, restart up to 2").stdout)
     assert "crash of any node (at most once in a run)" in output
     assert "restart (crash and restart in one step; at most 2 times in a run)" in output
 
@@ -204,7 +204,7 @@ def test_recheck_lists_properties_with_their_descriptions(counter: Path, tmp_pat
 def test_prove_and_recheck_end_with_the_verdict(counter: Path, tmp_path: Path) -> None:
     counter.write_text(COUNTER.replace("count <= 5", "count >= 0"), encoding="utf-8")
     proved = run_cli("prove", counter, "--sizes", "2", "--no-search", "--out", tmp_path / "certificate").stdout
-    assert "which need `oneleader check`: counted" in unwrap(proved)
+    assert "counted (use `oneleader check`)" in unwrap(proved)
     assert proved.endswith("counter: proved the safety properties for 2 nodes; 1 recovery claim proved for 2 nodes\n")
     rechecked = run_cli("recheck", tmp_path / "certificate").stdout
     assert "which need `oneleader check`: counted" in unwrap(rechecked).partition("Not claimed:")[2]

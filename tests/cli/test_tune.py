@@ -67,11 +67,13 @@ def test_tune_is_deterministic_and_writes_text_and_png(tmp_path: Path) -> None:
     text = run(RAFT, *HARMLESS, "--json").stdout
     assert run(RAFT, *HARMLESS, "--json", "--jobs", "1").stdout == text
     assert run(RAFT, *HARMLESS, "--json", "--seed", "2").stdout != text
-    done = run(RAFT, *HARMLESS, "--plot", str(tmp_path / "all.png"), "--progress")
+    done = run(RAFT, *HARMLESS, "--plot", str(tmp_path / "all.png"), "--progress", "--verbose")
     assert done.stdout.startswith("Recommended: election timeout 50 ms .. 100 ms, heartbeat 20 ms\n    [timers]\n")
     assert max(map(len, done.stdout.splitlines())) <= 120
     assert "No spurious election was observed" in done.stdout
     assert "(round 1, " in done.stderr
+    brief = run(RAFT, *HARMLESS).stdout.splitlines()
+    assert (len(brief) <= 16, brief[-4:]) == (True, done.stdout.splitlines()[:4])
     assert (tmp_path / "all.png").read_bytes().startswith(b"\x89PNG")
 
 

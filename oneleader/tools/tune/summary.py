@@ -26,7 +26,8 @@ def summarize_recommendation(
     taken, again = verdict.choice.taken, verdict.again
     assert taken is not None
     assert again is not None
-    yield from format_section("Measured", [f"{_describe_figures(again)} (limit {format_number(allowed)})"], width)
+    remark = f"the limit is {format_number(allowed)}, and brackets are 95 % intervals"
+    yield from format_section("Measured", [f"{_describe_figures(again)}; {remark}"], width)
     if not taken.setting.own:
         yield from format_section("Before", [f"{own.setting}: {_describe_figures(own)}"], width)
     yield from format_section("Under stress", _describe_stress(verdict), width)
@@ -43,7 +44,9 @@ def summarize_assumptions(ground: SweepParameters, width: int) -> Iterator[str]:
     roles += "" if ground.roles.heartbeat is None else f", and `{ground.roles.heartbeat}` the heartbeat"
     assumptions = "; ".join((describe_world(ground.world), describe_crash_detection(ground.world), roles))
     yield from format_section("Assumptions", [assumptions], width)
-    yield from format_section("Not covered", ["other sizes and environments; brackets are 95 % intervals"], width)
+    yield from format_section(
+        "Not covered", ["other sizes and environments; the time that sockets, TLS and Python take"], width
+    )
 
 
 def _describe_figures(result: Measurement) -> str:

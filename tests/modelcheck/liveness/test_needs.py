@@ -231,7 +231,7 @@ def test_upgrade_names_the_input_as_the_specs_do(options: tuple[str, ...], tmp_p
     result = run_cli("upgrade", old, new, *options, "--json")
     assert result.returncode == HOLDS
     assert json.loads(result.stdout)["needs"] == [{"inputs": ["cordon"], "old_messages": False, "certain": True}]
-    assert "`cordon`" in run_cli("upgrade", old, new, *options).stdout.splitlines()[0]
+    assert "`cordon`" in run_cli("upgrade", old, new, *options).stdout.splitlines()[-1]
 
 
 def test_compare_names_the_input(tmp_path: Path) -> None:

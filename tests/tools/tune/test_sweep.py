@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from random import Random
 from typing import Any
 
@@ -111,6 +112,17 @@ def test_tie_is_broken_by_clearly_fewer_messages() -> None:
     assert choose_setting(found, 1.0).taken is found[1]
     alike = [measured(1.0, 0.5, 0.1, messages=100), measured(2.0, 0.5, 0.1, messages=95)]
     assert choose_setting(alike, 1.0).taken is min(alike, key=lambda one: one.slow.high)
+
+
+def test_own_setting_is_kept_unless_another_is_clearly_better() -> None:
+    def choose(seconds: float, messages: int) -> bool:
+        own = measured(2.0, seconds, 0.1, messages=messages)
+        own = Measurement(replace(own.setting, own=True), own.sample)
+        return choose_setting([measured(1.0, 0.5, 0.1, messages=100), own], 1.0).taken is own
+
+    assert choose(0.50001, 100)
+    assert not choose(1.0, 100)
+    assert not choose(0.50001, 200)
 
 
 def test_undersampled_setting_is_not_acceptable() -> None:
