@@ -44,8 +44,8 @@ def choose_setting(results: Sequence[Measurement], allowed: float) -> Choice:
     if taken.messages_per_second > MESSAGE_RATE_FRACTION * fastest.messages_per_second:
         taken = fastest
     own = next((result for result in acceptable if result.setting.own), None)
-    if own is not None and own.slow.low <= fastest.slow.high and not _is_clearly_better(taken, own):
-        taken = own
+    if own is not None and not _is_clearly_better(taken, own):
+        taken = fastest if _is_clearly_better(fastest, own) else own
     return Choice(taken, acceptable, alike)
 
 
