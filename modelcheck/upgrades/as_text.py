@@ -127,7 +127,7 @@ def list_assumptions(upgrade: Upgrade, old: str, new: str) -> Iterator[Fact]:
         Fact, dict.fromkeys(line for spec in (upgrade.old, upgrade.new) for line in describe_assumptions(spec))
     )
     timing = describe_timing(upgrade.rolling.mixed.succession, old, new, checks_rollback=upgrade.back is not None)
-    yield from (Fact(line.strip()) for line in timing)
+    yield from (Fact(line, line.removeprefix("timing: "), "timing") for line in map(str.strip, timing))
 
 
 def list_gaps(upgrade: Upgrade) -> Iterator[Fact]:
