@@ -183,8 +183,10 @@ def describe_interim(proof: Proof, failure: ProofFailure | None, found_count: in
             for name in extract_claim_names(describe_proof_claims(part)):
                 if sizes := [size.description for size in part.sizes if (name in proved[size.size]) == is_proved]:
                     scope = join_sizes(sizes) + describe_restriction(part)
-                    names_by_scope.setdefault(scope, []).append(name_property(name))
-        return (f"for {scope}: {', '.join(names)}" for scope, names in names_by_scope.items())
+                    names_by_scope.setdefault(scope, []).append(name)
+        return (
+            f"for {scope}: {summarize_properties(proof.original, names)}" for scope, names in names_by_scope.items()
+        )
 
     yield from format_section("Proved", list(list_properties(is_proved=True)) or ["nothing yet"])
     yield from format_section("Open", list_properties(is_proved=False))
