@@ -136,6 +136,11 @@ def _summarize(status: int, result: Result | None) -> str:
     counterexample = getattr(result, "counterexample", None)
     if counterexample is not None and counterexample.violated_property:
         return f"{result.answer}: {counterexample.violated_property}"
+    findings = getattr(result, "findings", None)
+    if findings is not None and status == 1 and findings.violated is None:
+        from oneleader.modelcheck.render.summary import state_answer  # `fmt` must not load the checker.
+
+        return state_answer(findings)
     not_decided = getattr(result, "not_decided", ())
     return result.answer + (f" ({len(not_decided)} not decided)" if not_decided and status != 1 else "")
 
