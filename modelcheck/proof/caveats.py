@@ -27,7 +27,7 @@ RUN_TIME_SUMMARIES = dict(
         (assumption for assumptions in claims.ASSUMPTIONS.values() for assumption in assumptions),
         (
             "all run with `exclusive` and within `clock-drift`",
-            "leaders stop within `cleanup`, even if paused",
+            "leaders stop within `cleanup`, which a paused one may not",
             *["an emptied or restored node meets peers that remember its writes within 1 s"] * 2,
             "no name is in use twice",
         ),
