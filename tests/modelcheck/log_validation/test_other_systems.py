@@ -71,9 +71,9 @@ def test_identifier_without_an_address_is_not_another_node(tmp_path):
 
 def test_nats_leader_without_votes_is_rejected(tmp_path):
     logs = read_recording("nats-3")
-    votes = {(node, index + 1) for node, index, _ in find_lines(logs, r"Received a voteRequest &\{term:1 ")}
+    votes = {(node, index + 1) for node, index, _ in find_lines(logs, r"Received a voteRequest &\{term:9 ")}
     verdict = validate("nats", write_logs(tmp_path, delete_lines(logs, votes))).to_json()
-    assert (verdict["answer"], verdict["rejection"]["counter"]) == ("not explained", 1)
+    assert (verdict["answer"], verdict["rejection"]["counter"]) == ("not explained", 9)
 
 
 def test_repeated_zookeeper_epoch_is_rejected(tmp_path):
