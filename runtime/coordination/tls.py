@@ -27,7 +27,7 @@ def context_for(files: TlsFiles | None, *, host_names: bool = True) -> ssl.SSLCo
     Raises:
         TlsFilesError: The files cannot be loaded.
     """
-    context = ReloadingContext(ssl.PROTOCOL_TLS_CLIENT)
+    context = _derive_context_class(ssl.SSLContext)(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = host_names
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
@@ -36,6 +36,18 @@ def context_for(files: TlsFiles | None, *, host_names: bool = True) -> ssl.SSLCo
     else:
         context.follow(files)
     return context
+
+
+@functools.cache
+def _derive_context_class(current: type[ssl.SSLContext]) -> type[ReloadingContext]:
+    """Return a `ReloadingContext` that also derives from `current`.
+
+    gevent and eventlet replace `ssl.SSLContext`, perhaps after this module was imported. The setters of the original
+    class then call themselves forever.
+    """
+    if issubclass(ReloadingContext, current):
+        return ReloadingContext
+    return type(ReloadingContext.__name__, (ReloadingContext, current), {})
 
 
 def get_redis_context(files: TlsFiles | None, options: Mapping[str, str]) -> ssl.SSLContext:
@@ -58,7 +70,7 @@ def _create_redis_context(files: TlsFiles | None, pairs: tuple[tuple[str, str], 
     requirement = options.get("ssl_cert_reqs", "required").lower().removeprefix("ssl.").removeprefix("cert_")
     if requirement not in ("required", "optional", "none"):
         raise ValueError("ssl_cert_reqs: expected required, optional or none")
-    checks_name = options.get("ssl_check_hostname", "true").lower() not in ("0", "f", "false", "n", "no")
+    checks_name = options.get("ssl_check_hostname", "true").lower() not in ("0", "f", "false", "n", "no", "off")
     context = context_for(files, host_names=checks_name and requirement != "none")
     if requirement == "none":
         context.verify_mode = ssl.CERT_NONE

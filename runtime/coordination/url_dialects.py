@@ -6,10 +6,15 @@ Functions raise `ValueError` with a message that quotes no value, because any of
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
-from urllib.parse import quote, urlencode
+from collections.abc import Iterable
+from urllib.parse import parse_qsl, quote, urlencode
 
-Pairs = Sequence[tuple[str, str]]
+from oneleader.runtime.coordination.url_security import (
+    Pairs,
+    asks_for_redis_tls,
+    check_redis_tls,
+    translate_postgresql_tls,
+)
 
 SENTINEL_AND_CLUSTER = (
     "Redis Sentinel and Cluster are not supported, because two servers can grant the same lock after a failover; "
@@ -43,15 +48,9 @@ LIBPQ_PARAMETERS = frozenset(
 POSTGRESQL_ALIASES = {
     "database": "dbname",
     "username": "user",
-    "ssl": "sslmode",
     "ApplicationName": "application_name",
     "connectTimeout": "connect_timeout",
     "currentSchema": "schema",
-}
-SSL_MODES = {
-    **dict.fromkeys(("true", "1", "yes", "on", "no-verify"), "require"),
-    **dict.fromkeys(("false", "0", "no", "off"), "disable"),
-    **{mode: mode for mode in ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")},
 }
 SERVER_SETTINGS = (
     *("search_path", "timezone", "statement_timeout", "lock_timeout", "idle_in_transaction_session_timeout", "jit"),
@@ -61,7 +60,7 @@ SERVER_SETTINGS = (
 IGNORED_BY_POSTGRESQL = re.compile(
     r"pgbouncer|supa|pool(_\w+)?|connection_limit|(min|max)_?size|max_\w+_lifetime|(socket_?|command_|login)?timeout"
     r"|(prepared_)?statement_cache_size|prepare_?threshold|async_fallback|charset|conn_max_age|conn_health_checks"
-    r"|atomic_requests|autocommit|engine|disable_server_side_cursors|server_side_binding|uselibpqcompat"
+    r"|atomic_requests|autocommit|engine|disable_server_side_cursors|server_side_binding"
     r"|targetServerType|reWriteBatchedInserts|tcpKeepAlive|stringtype",
     re.IGNORECASE,
 )
@@ -109,46 +108,32 @@ def translate_url(text: str) -> str:
     scheme = next((name for pattern, name in SCHEME_ALIASES.items() if re.fullmatch(pattern, scheme)), scheme)
     if scheme in ("redis", "rediss") and re.search(r"[;,]\s*(redis|valkey)s?://", rest):
         raise ValueError("the URL lists several Redis servers, each of which could grant the lock; use one of them")
-    if scheme == "redis" and re.search(r"[?&]ssl=(true|1)(&|$)", rest, re.IGNORECASE):
+    if scheme == "redis" and asks_for_redis_tls(parse_qsl(rest.partition("?")[2])):
         scheme = "rediss"
     return f"{scheme}://{rest}"
 
 
-def translate_redis_options(pairs: Pairs) -> Pairs:
-    return [
-        (REDIS_ALIASES.get(name, name), value)
-        for name, value in pairs
-        if not IGNORED_BY_REDIS.fullmatch(name) and not (name == "ssl" and value.lower() in SSL_MODES)
-    ]
+def translate_redis_options(scheme: str, pairs: Pairs) -> Pairs:
+    """Return the options of `urls` for those of redis-py, Celery and Django."""
+    check_redis_tls(scheme, pairs)
+    kept = [(name, value) for name, value in pairs if name != "ssl" and not IGNORED_BY_REDIS.fullmatch(name)]
+    return [(REDIS_ALIASES.get(name, name), value) for name, value in kept]
 
 
-def translate_postgresql_options(pairs: Pairs) -> Pairs:
+def translate_postgresql_options(pairs: Pairs, *, is_jdbc: bool) -> Pairs:
     """Return libpq's parameters for the options of SQLAlchemy, asyncpg, Prisma, Django and JDBC."""
-    given = {name for name, _ in pairs}
     translated, settings = [], []
-    for original, value in pairs:
+    for original, value in translate_postgresql_tls(pairs, is_jdbc=is_jdbc):
         name = POSTGRESQL_ALIASES.get(original, original)
-        if name == "sslidentity":
-            raise ValueError(
-                "libpq cannot read the PKCS #12 file in ?sslidentity=; use ?sslcert= and ?sslkey= with PEM"
-            )
-        if name == "host" or IGNORED_BY_POSTGRESQL.fullmatch(name) or (original == "ssl" and "sslmode" in given):
+        if name == "host" or IGNORED_BY_POSTGRESQL.fullmatch(name):
             continue
         if name == "schema":
             if value != "public":  # which is on the default path. A pooler would reject the setting
                 settings.append(("search_path", '"' + value.replace('"', '""') + '"' if original == name else value))
         elif name in SERVER_SETTINGS:
             settings.append((name, value))
-        elif name == "sslmode":
-            if value.lower() not in SSL_MODES:
-                raise ValueError("invalid sslmode; expected disable, allow, prefer, require, verify-ca or verify-full")
-            translated.append((name, SSL_MODES[value.lower()]))
-        elif name == "sslcert" and "sslkey" not in given and given & {"sslaccept", "schema"}:
-            translated.append(("sslrootcert", value))  # Prisma's name for the server's CA
-        elif name != "sslaccept":
+        else:
             translated.append((name, value))
-    if ("sslaccept", "strict") in pairs:
-        translated = list({"sslrootcert": "system", **dict(translated), "sslmode": "verify-full"}.items())
     if settings:
         words = ("-c" + re.sub(r"([\s\\])", r"\\\1", f"{name}={value}") for name, value in settings)
         earlier = [value for name, value in translated if name == "options"]

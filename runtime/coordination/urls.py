@@ -181,6 +181,7 @@ def suggest_leading_slash(key: str) -> str:
 
 @functools.lru_cache(maxsize=256)
 def _translate_and_parse(text: str, lock: str | None) -> LockUrl:
+    is_jdbc = text.lstrip().lower().startswith("jdbc:")
     try:
         text.encode()
         text = translate_url(text)
@@ -196,7 +197,7 @@ def _translate_and_parse(text: str, lock: str | None) -> LockUrl:
     if parts.scheme in SCHEMES and parts.scheme not in ("file", "unix") and not re.match(r"\w+://", text):
         raise CoordinationUrlError(f"expected two slashes after the scheme: {SCHEMES[parts.scheme].form}")
     try:
-        return _parse(parts, lock)
+        return _parse(parts, lock, is_jdbc=is_jdbc)
     except ValueError as problem:
         if parts.netloc and "@" in parts.path + parts.query + parts.fragment:
             # An unescaped character may have split a password, and the message could quote a part of it.
@@ -206,7 +207,7 @@ def _translate_and_parse(text: str, lock: str | None) -> LockUrl:
         raise CoordinationUrlError(str(problem)) from None
 
 
-def _parse(parts: SplitResult, lock: str | None) -> LockUrl:
+def _parse(parts: SplitResult, lock: str | None, *, is_jdbc: bool) -> LockUrl:
     if not parts.scheme and parts.path.startswith("/"):
         raise CoordinationUrlError("not the URL of a lock service; for a directory, put file:// before its path")
     if parts.scheme not in SCHEMES:
@@ -216,7 +217,7 @@ def _parse(parts: SplitResult, lock: str | None) -> LockUrl:
         raise CoordinationUrlError("the URL cannot have a fragment; write `#` in a password as %23")
     credentials, at, _ = parts.netloc.rpartition("@")
     hosts = _split_hosts(parts)
-    options = _parse_options(parts)
+    options = _parse_options(parts, is_jdbc=is_jdbc)
     if "lock" in options and lock not in (None, options["lock"]):
         raise CoordinationUrlError("`lock` and ?lock= name different locks; remove one of them")
     lock = options.pop("lock", lock)
@@ -252,15 +253,15 @@ def _split_hosts(parts: SplitResult) -> tuple[str, ...]:
     return tuple(hosts.split(","))
 
 
-def _parse_options(parts: SplitResult) -> dict[str, str]:
+def _parse_options(parts: SplitResult, *, is_jdbc: bool) -> dict[str, str]:
     is_libpq = parts.scheme in POSTGRESQL  # libpq does not read `+` as a space
     query = parts.query.replace("+", "%2B") if is_libpq else parts.query
     written = parse_qsl(query, keep_blank_values=True, errors="strict")
     known = ("lock", *(LIBPQ_PARAMETERS if is_libpq else SCHEMES[parts.scheme].options))
     if is_libpq:
-        pairs = translate_postgresql_options(written)
+        pairs = translate_postgresql_options(written, is_jdbc=is_jdbc)
     else:
-        pairs = translate_redis_options(written) if parts.scheme in (*_REDIS, "unix") else written
+        pairs = translate_redis_options(parts.scheme, written) if parts.scheme in (*_REDIS, "unix") else written
     if (unknown := next((name for name, _ in pairs if name not in known), None)) is not None:
         if parts.scheme == "redis" and unknown in REDIS_TLS_OPTIONS:
             raise CoordinationUrlError(f"?{unknown}= needs TLS; start the URL with rediss://")

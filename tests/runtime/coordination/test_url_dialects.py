@@ -27,6 +27,13 @@ from tests.support.commands import run_cli
         ("postgresql://db?sslaccept=strict&sslcert=ca.pem", "host=db sslmode=verify-full sslrootcert=ca.pem"),
         ("postgres://db?sslmode=no-verify&supa=base-pooler.x", "host=db sslmode=require"),
         ("jdbc:postgresql://db/app?user=me%40x&ApplicationName=a", "host=db dbname=app user=me@x application_name=a"),
+        ("jdbc:postgresql://db?ssl=true", "host=db sslmode=verify-full"),
+        ("JDBC:postgresql://db?ssl&sslrootcert=ca.pem", "host=db sslmode=verify-full sslrootcert=ca.pem"),
+        ("jdbc:postgresql://db?ssl=false", "host=db sslmode=prefer"),
+        ("jdbc:postgresql://db?ssl=true&sslmode=require", "host=db sslmode=require"),
+        ("postgresql://db?ssl=true&sslmode=require&uselibpqcompat=true", "host=db sslmode=require"),
+        ("postgresql://db?ssl=false", "host=db sslmode=disable"),
+        ("postgresql://db?sslaccept=strict&sslmode=require", "host=db sslmode=verify-full sslrootcert=system"),
         *[(text, text) for text in (r"host=a,b port = 1,2 password='a b\'@&+' dbname=app", "service=app")],
     ],
 )
@@ -46,6 +53,8 @@ def test_postgresql_url_gives_libpq_its_parameters(url: str, conninfo: str) -> N
         ("rediscache://cache/1?client_class=django_redis.client.DefaultClient", "redis://cache/1"),
         ("valkeys://cache?username=me&password=pw", "rediss://me:pw@cache"),
         ("redis://cache?ssl=true&ssl_cert_reqs=none", "rediss://cache?ssl_cert_reqs=none"),
+        *[(f"redis://cache?ssl={value}", "rediss://cache") for value in ("on", "YES", "1", "%74rue")],
+        ("redis://cache?ssl=False", "redis://cache"),
         ("redis+socket://:pw@/run/redis.sock?virtual_host=2", "unix:///run/redis.sock?db=2&password=pw"),
     ],
 )
@@ -66,6 +75,23 @@ def test_redis_url_equals_its_standard_form(url: str, standard: str) -> None:
         ("redis://127.0.0.1:1?ssl_cert_reqs=required", "rediss://"),
         ("rediss://127.0.0.1:1?ssl_cert_reqs=always", "ssl_cert_reqs"),
         ("rediss://127.0.0.1:1?ssl_ca_certs=/missing", "ssl_ca_certs"),
+        ("redis://127.0.0.1:1?ssl=verify-full", "rediss://"),
+        ("redis://127.0.0.1:1?ssl=true&ssl=false", "contradicts"),
+        ("unix:///missing?ssl=true", "contradicts"),
+        *[
+            (f"postgresql://me:hunter2@127.0.0.1:1/app?{query}", "sslmode=verify-full")
+            for query in (
+                *("ssl=true", "ssl=1&sslmode=prefer", "ssl=verify-full&sslmode=require", "ssl=maybe"),
+                *("sslmode=verify-full&requiressl=0", "sslmode=require&uselibpqcompat=false"),
+                "sslaccept=strict&sslmode=disable",
+            )
+        ],
+        ("postgresql://127.0.0.1:1?sslaccept=Strict", "sslaccept"),
+        ("postgresql://127.0.0.1:1?sslmode=true", "sslmode"),
+        ("postgresql://127.0.0.1:1?sslmode=verify-full&sslmode=disable", "twice"),
+        ("jdbc:postgresql://127.0.0.1:1?ssl=1", "JDBC"),
+        ("jdbc:postgresql://127.0.0.1:1?ssl=true&sslcert=", "sslcertmode"),
+        ("jdbc:postgresql://127.0.0.1:1?sslfactory=org.example.Factory", "`sslfactory`"),
         ("prisma+postgres://127.0.0.1:1/?api_key=hunter2", "direct"),
         ("postgresql://me:hunter2@127.0.0.1:1/app?sslmod=require", "`sslmod`"),
         ("postgresql://me:hunter2@127.0.0.1:1/app?sslmode=yes-please", "sslmode"),
