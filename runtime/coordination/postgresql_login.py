@@ -1,32 +1,31 @@
 """Find the SQLSTATE of a failed login to PostgreSQL, whose message may be in any language.
 
-libpq reveals it only in verbose messages. psycopg does not wrap the function that turns those on.
+libpq reveals it only in its messages, which can be reduced to the SQLSTATE. psycopg does not wrap that setting.
 """
 
 from __future__ import annotations
 
 import asyncio
 import ctypes
-import functools
 import re
-import sys
-from collections.abc import Callable
 from contextlib import suppress
 
 from psycopg import Error, pq
 
-VERBOSE = 2
+from oneleader.runtime.coordination.postgresql_library import load_function
+
+ONLY_SQLSTATE = 3
 TIMEOUT_SECONDS = 5.0
-_SQLSTATE = re.compile(rb":  ([0-9A-Z]{5}): ")
+_SQLSTATE = re.compile(rb":  ([0-9A-Z]{5})\n")
 
 
 async def find_login_state(conninfo: str) -> str | None:
     """Log in again, and return the SQLSTATE with which the server refuses that, if it does."""
-    if (set_verbosity := _load_set_verbosity()) is None:
+    if (set_verbosity := load_function("PQsetErrorVerbosity", ctypes.c_int, ctypes.c_void_p, ctypes.c_int)) is None:
         return None
     pgconn = pq.PGconn.connect_start(conninfo.encode())
     try:
-        set_verbosity(pgconn.pgconn_ptr, VERBOSE)
+        set_verbosity(pgconn.pgconn_ptr, ONLY_SQLSTATE)
         with suppress(TimeoutError, Error):
             async with asyncio.timeout(TIMEOUT_SECONDS):
                 status: int = pq.PollingStatus.WRITING
@@ -48,14 +47,3 @@ async def _wait_until_ready(descriptor: int, *, is_reading: bool) -> None:
         await ready.wait()
     finally:
         (loop.remove_reader if is_reading else loop.remove_writer)(descriptor)
-
-
-@functools.cache
-def _load_set_verbosity() -> Callable[[int | None, int], int] | None:
-    """Return `PQsetErrorVerbosity` of the copy of libpq that psycopg uses, or None if it cannot be found."""
-    module = sys.modules[pq.PGconn.__module__]
-    try:
-        library = module.impl.pq if pq.__impl__ == "python" else ctypes.CDLL(module.__file__)
-        return ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p, ctypes.c_int)(("PQsetErrorVerbosity", library))
-    except (OSError, AttributeError):
-        return None

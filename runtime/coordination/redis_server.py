@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import logging
+import re
 import ssl
 import threading
 from collections.abc import Callable, Hashable
@@ -38,10 +39,16 @@ FORGETS = (
     "`CONFIG SET no-appendfsync-on-rewrite no` and `CONFIG REWRITE`, and let the client run `CONFIG GET`. Do not just "
     "restart Redis with `appendonly yes`, because it would discard its snapshot"
 )
-PERMANENT_ERRORS = ("WRONGPASS", "NOAUTH", "NOPERM", "WRONGTYPE", "DENIED", "ERR")
-"""The codes of the error replies that waiting does not cure, except for `TEMPORARY_ERRORS`."""
-TEMPORARY_ERRORS = ("max number of clients", "OOM", "READONLY", "MISCONF", "NOREPLICAS", "Script killed", "imeout")
-"""Before Redis 7, a script reports all errors with the code ERR."""
+PERMANENT_CODES = ("WRONGPASS", "NOAUTH", "NOPERM", "WRONGTYPE", "DENIED", "ERR")
+"""The codes of the error replies that waiting does not cure, except for `TEMPORARY_ERROR`."""
+TEMPORARY_ERROR = re.compile(
+    r"ERR (Error running script \(call to \w+\): (@?user_script: ?\d+: )*)?"
+    r"(-?(OOM|READONLY|MISCONF|NOREPLICAS) |max number of clients|Script killed|(?i:[a-z/ ]*time(d )?out)$)"
+)
+"""Matches from the start of a reply, because the rest may quote a user or a key.
+
+Before Redis 7, a script reports all errors with the code ERR, as proxies do with their timeouts.
+"""
 
 
 @dataclass(frozen=True)
@@ -188,7 +195,8 @@ class Server:
         server, connection = self._endpoint.server, await self._connect(peer)
         try:
             info = dict(line.partition(":")[::2] for line in str(await connection.ask("INFO")).splitlines())
-            if "sentinel" in (info.get("redis_mode"), info.get("server_mode")):
+            modes = {info.get("redis_mode"), info.get("server_mode")}
+            if modes & {"sentinel", "cluster"} or info.get("cluster_enabled") == "1":
                 raise RejectedError(f"{server}: {SENTINEL_AND_CLUSTER}")
             if info.get("maxmemory", "0") != "0" and info.get("maxmemory_policy", "").startswith("allkeys"):
                 raise RejectedError(f"{server}: {EVICTS}")
@@ -237,7 +245,7 @@ class Server:
 def _classify(error: RedisReplyError) -> UnavailableError:
     if error.code in ("MOVED", "ASK"):
         return RejectedError(SENTINEL_AND_CLUSTER)
-    if error.code in PERMANENT_ERRORS and not any(text in str(error) for text in TEMPORARY_ERRORS):
+    if error.code in PERMANENT_CODES and not TEMPORARY_ERROR.match(error.reply):
         return RejectedError(str(error))
     return error
 
@@ -246,7 +254,7 @@ async def _log_in(connection: Connection, name: str, password: str) -> None:
     try:
         await connection.ask("AUTH", *([name] if name else []), password)
     except RedisReplyError as problem:
-        if "unknown command" in str(problem):  # this reply quotes the password
+        if problem.reply.startswith("ERR unknown command"):  # this reply quotes the password
             raise RejectedError("Redis: the server has no AUTH command; remove the password") from None
         raise
 

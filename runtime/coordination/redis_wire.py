@@ -28,7 +28,7 @@ class RedisReplyError(UnavailableError):
 
     def __init__(self, reply: str) -> None:
         super().__init__(f"Redis: {reply}")
-        self.code = reply.partition(" ")[0]
+        self.reply, self.code = reply, reply.partition(" ")[0]
 
 
 class _BlockingStream:
