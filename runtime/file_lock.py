@@ -29,18 +29,24 @@ class FileLock:
 
     def __init__(self, descriptor: int) -> None:
         self._descriptor = descriptor
+        self._pid = os.getpid()
+
+    @property
+    def is_inherited(self) -> bool:
+        """Whether this is a copy in a forked child."""
+        return os.getpid() != self._pid
 
     def read_start(self, length: int) -> bytes:
         """Return the first bytes of the file."""
         return os.pread(self._descriptor, length, 0)
 
-    def release(self, *, unlocks: bool = True) -> None:
-        """Release the lock, or without `unlocks`, only this process's share in it. Safe to call more than once."""
+    def release(self) -> None:
+        """Release the lock, or in a forked child only that process's share in it. Safe to call more than once."""
         with _fork_guard:
             if self in _held:
                 _held.remove(self)
                 try:
-                    if unlocks:  # A child that has not run `exec` yet still has the descriptor.
+                    if not self.is_inherited:  # A child that has not run `exec` yet still has the descriptor.
                         _set_lock(self._descriptor, fcntl.F_UNLCK)
                 finally:
                     os.close(self._descriptor)
@@ -62,6 +68,7 @@ def lock_database(path: Path) -> FileLock | None:
     if SET_LOCK is None:
         return None
     with _fork_guard:
+        _release_inherited()  # uWSGI forks without running the hook below
         descriptor = os.open(path, os.O_RDWR)
         try:
             _set_lock(descriptor, fcntl.F_WRLCK)
@@ -74,10 +81,15 @@ def lock_database(path: Path) -> FileLock | None:
     return lock
 
 
-def _release_in_child() -> None:
+def _release_inherited() -> None:
     """Close the inherited descriptors, which would keep the files locked after the parent has died."""
     for lock in tuple(_held):
-        lock.release(unlocks=False)
+        if lock.is_inherited:
+            lock.release()
+
+
+def _release_in_child() -> None:
+    _release_inherited()
     _fork_guard.release()
 
 

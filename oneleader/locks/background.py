@@ -6,15 +6,15 @@ import asyncio
 import atexit
 import contextlib
 import contextvars
-import ctypes
 import math
 import os
 import time
 from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
-from oneleader.locks.threads import BackgroundLoop, Outcome, create_mutex, start_daemon_thread
+from oneleader.locks.forks import ProcessLocal, will_fork_without_hooks
 from oneleader.runtime.coordination.sharing import Registry, share_resources
+from oneleader.runtime.coordination.threads import BackgroundLoop, Outcome, create_mutex, start_daemon_thread
 
 LINGER_SECONDS = 1.0
 """How long an unused connection stays open. PostgreSQL waits 5 s for a connection before `DROP DATABASE` fails."""
@@ -26,11 +26,6 @@ EXITING = "the process is exiting"
 
 ValueT = TypeVar("ValueT")
 ResultT = TypeVar("ResultT")
-
-
-def keep_forever(value: object) -> None:
-    """Keep a forked child from finalizing `value`, even at exit, because that would act on its parent's sockets."""
-    ctypes.pythonapi.Py_IncRef(ctypes.py_object(value))
 
 
 class _Worker:
@@ -48,7 +43,7 @@ class _Worker:
         self._is_exiting = False
         self._woken = asyncio.Event()
         self._started.acquire()
-        start_daemon_thread(self._run, "oneleader")
+        self._thread = start_daemon_thread(self._run, "oneleader")
         self._started.acquire()
         if self._failure is not None:
             raise self._failure
@@ -77,9 +72,16 @@ class _Worker:
             keeper.stop()
         for keeper in keepers:
             keeper.finished.wait()
-        self._is_exiting = True
-        self.call_soon(self._woken.set)
-        self._finished.wait(CLEANUP_SECONDS)
+        self.end_if_idle()
+
+    def end_if_idle(self) -> None:
+        """Close the connections and end the thread now, unless a keeper needs them."""
+        if not self.keepers:
+            self._is_exiting = True
+            self.call_soon(self._woken.set)
+            self._finished.wait(CLEANUP_SECONDS)
+            if self._thread is not None and self._finished.is_done:
+                self._thread.join(CLEANUP_SECONDS)
 
     def _run(self) -> None:
         try:
@@ -94,36 +96,32 @@ class _Worker:
         self._finished.set(None)
 
     async def _serve(self, registry: Registry) -> None:
-        global _worker
+        process = _process.get()
         while True:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(LINGER_SECONDS):
                     await self._woken.wait()
             self._woken.clear()
             registry.close_unused(0 if self._is_exiting else LINGER_SECONDS)
-            with _mutex:
+            with process.mutex:
                 if not self.keepers and (self._is_exiting or not registry.entries):
-                    _worker = None if _worker is self else _worker
+                    process.worker = None
                     break
         deadline = time.monotonic() + 10 * CLEANUP_SECONDS
         while (tasks := asyncio.all_tasks() - {asyncio.current_task()}) and time.monotonic() < deadline:
             await asyncio.wait(tasks, timeout=CLEANUP_SECONDS)  # such as the cancellation of a query
 
 
-_worker: _Worker | None = None
-_mutex = create_mutex()
+class _Process:
+    """The worker of one process, if it has one."""
+
+    def __init__(self) -> None:
+        self.worker: _Worker | None = None
+        self.mutex = create_mutex()
 
 
-def _forget_worker() -> None:
-    global _worker, _mutex
-    if _worker is not None:
-        keep_forever(_worker)
-    _worker = None
-    _mutex = create_mutex()
-
-
-os.register_at_fork(after_in_child=_forget_worker)
-atexit.register(lambda: None if (worker := _worker) is None else worker.close())
+_process = ProcessLocal(_Process)
+atexit.register(lambda: None if (worker := _process.get().worker) is None else worker.close())
 
 
 class Keeper(Generic[ValueT]):
@@ -151,9 +149,9 @@ class Keeper(Generic[ValueT]):
 
     def start(self, *, may_block: bool = False) -> asyncio.AbstractEventLoop:
         """Start the task, and return its loop. It is stopped at the latest when the interpreter exits."""
-        global _worker
-        with _mutex:
-            worker = _worker = _worker or _Worker()
+        process = _process.get()
+        with process.mutex:
+            worker = process.worker = process.worker or _Worker()
             worker.keepers.add(self)
             self._worker = worker
         if may_block and self._obtain_directly(worker.loop):
@@ -192,6 +190,7 @@ class Keeper(Generic[ValueT]):
         self.stop()
         if self._worker is not None and not self.is_forked and not self.finished.is_done:
             self.finished.wait(math.inf if self.is_used else CLEANUP_SECONDS)
+        self._prepare_for_fork()
 
     async def aclose(self) -> None:
         """Stop the task and wait for it. A cancellation takes effect only after that."""
@@ -203,6 +202,7 @@ class Keeper(Generic[ValueT]):
                 break
             except asyncio.CancelledError as error:
                 cancellation = error
+        self._prepare_for_fork()
         if cancellation is not None:
             raise cancellation
 
@@ -219,6 +219,11 @@ class Keeper(Generic[ValueT]):
 
         self._worker.call_soon(lambda: self._tasks.append(asyncio.create_task(run())))
         return outcome
+
+    def _prepare_for_fork(self) -> None:
+        """End an idle thread that could hold the GIL during a fork, after which nothing would release it."""
+        if self._worker is not None and not self.is_forked and will_fork_without_hooks():
+            self._worker.end_if_idle()
 
     def _obtain_directly(self, loop: asyncio.AbstractEventLoop) -> bool:
         """Try to set `obtained` in the calling thread. A short block then never has to wait for the background."""

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import sys
 import threading
 from dataclasses import dataclass
 from types import FrameType
 from typing import Generic, TypeVar
+
+from oneleader.locks.reentry import find_current_task
 
 ValueT = TypeVar("ValueT")
 
@@ -61,8 +62,4 @@ class OpenBlocks(Generic[ValueT]):
 
 
 def _identify_caller() -> object:
-    try:
-        task = asyncio.current_task()
-    except RuntimeError:
-        task = None
-    return os.getpid(), task or threading.current_thread()
+    return os.getpid(), find_current_task() or threading.current_thread()

@@ -13,6 +13,7 @@ from oneleader.locks import termination
 from oneleader.locks.blocks import OpenBlocks
 from oneleader.locks.durations import Duration, convert_to_seconds
 from oneleader.locks.lease_client import LeaseClient, compute_call_timeout
+from oneleader.locks.reentry import identify_store, record_hold, would_wait_for_itself
 from oneleader.runtime.coordination.addresses import ClientSettings
 from oneleader.runtime.coordination.urls import parse_lock_url
 from oneleader.runtime.transport.tls import TlsFiles
@@ -23,6 +24,10 @@ MIN_TTL_SECONDS = 0.1
 
 class LockLostError(Exception):
     """The lock was lost before its block ended, so another holder may have overlapped with the block."""
+
+
+class ReentryWithinTimeoutError(RuntimeError, TimeoutError):
+    """A lock with a timeout would wait for its own holder. Programs for release 0.3.0 catch a `TimeoutError`."""
 
 
 class Lease:
@@ -67,7 +72,8 @@ class Lock:
         ValueError: An argument is invalid.
         ModuleNotFoundError: The service needs a library that is not installed.
 
-    Entering raises `RejectedError` if the service cannot be used as it is configured. An outage is retried.
+    Entering raises `RejectedError` if the service cannot be used as it is configured. An outage is retried. A lock
+    is not reentrant: a thread or task that would wait for itself gets a `RuntimeError`.
     """
 
     def __init__(
@@ -82,6 +88,7 @@ class Lock:
     ) -> None:
         self.name = name
         self._url = parse_lock_url(url, name)
+        self._identity = identify_store(self._url), self._url.key
         self._ttl = convert_to_seconds(ttl, "ttl", MIN_TTL_SECONDS)
         self._timeout = None if timeout is None else convert_to_seconds(timeout, "timeout", 0)
         self._tls, self._insecure = tls, insecure
@@ -90,7 +97,7 @@ class Lock:
         self._create_settings().create_client()  # validates the URL's options without connecting
 
     def __enter__(self) -> Lease:
-        self._require_not_entered()
+        self._require_not_entered(blocks_thread=True)
         block = self._hold()
         lease = block.__enter__()
         self._blocks.add(block)
@@ -102,7 +109,7 @@ class Lock:
         self._blocks.pop().__exit__(kind, error, trace)
 
     async def __aenter__(self) -> Lease:
-        self._require_not_entered()
+        self._require_not_entered(blocks_thread=False)
         block = self._hold_async()
         lease = await block.__aenter__()
         self._async_blocks.add(block)
@@ -113,9 +120,14 @@ class Lock:
     ) -> None:
         await self._async_blocks.pop().__aexit__(kind, error, trace)
 
-    def _require_not_entered(self) -> None:
+    def _require_not_entered(self, *, blocks_thread: bool) -> None:
         for blocks in (self._blocks, self._async_blocks):
             blocks.require_not_entered(f"the lock {self.name!r}")
+        if self._timeout != 0 and would_wait_for_itself(self._identity, blocks_thread=blocks_thread):
+            raise (RuntimeError if self._timeout is None else ReentryWithinTimeoutError)(
+                f"the lock {self.name!r} is not reentrant, and this thread or task already holds it; pass the lease to "
+                "the inner code, or use `async with` if another task of this event loop holds it"
+            )
 
     def _create_settings(self) -> ClientSettings:
         identity = f"{socket.gethostname()}.{os.getpid()}"
@@ -137,7 +149,8 @@ class Lock:
             try:
                 block.watch_from(client.start(may_block=True))
                 lease = Lease(client, client.take())
-                yield lease
+                with record_hold(self._identity, client.holds):
+                    yield lease
                 self._require_not_lost(client, lease)
             finally:
                 block.must_exit = False
@@ -171,7 +184,8 @@ class Lock:
             try:
                 block.watch_from(client.start())
                 lease = Lease(client, await client.take_async())
-                yield lease
+                with record_hold(self._identity, client.holds):
+                    yield lease
                 self._require_not_lost(client, lease)
             except asyncio.CancelledError:
                 if cancelled_for_loss and task.cancelling() <= earlier_cancellations + 1:

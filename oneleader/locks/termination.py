@@ -9,20 +9,19 @@ watches that pipe. A Python handler is added only to raise `SystemExit` in a blo
 
 from __future__ import annotations
 
-import array
 import asyncio
 import contextlib
 import ctypes
 import faulthandler
-import fcntl
 import os
 import signal
-import termios
 import threading
 from collections.abc import Callable
 from typing import NoReturn
 
-from oneleader.locks.threads import create_mutex
+from oneleader.locks.forks import ProcessLocal
+from oneleader.locks.signal_pipe import SignalPipe
+from oneleader.runtime.coordination.threads import create_mutex
 
 GRACE_SECONDS = 5.0
 """Seconds after which the process terminates even if a block is still running. That lock then expires."""
@@ -48,12 +47,12 @@ class Block:
         """Whether `SystemExit` is still to be raised. The owner clears this before it cleans up."""
 
     def __enter__(self) -> Block:
-        self._state = _state
+        self._state = _state.get()
         self._state.add(self)
         return self
 
     def __exit__(self, *_: object) -> None:
-        if self._state is _state:  # not in a forked child
+        if self._state is _state.get():  # not in a forked child
             self._state.remove(self)
 
     def watch_from(self, loop: asyncio.AbstractEventLoop) -> None:
@@ -68,8 +67,8 @@ class _State:
         self.blocks: set[Block] = set()
         self.handler: int | None = None
         """The address of the C handler while it is installed."""
-        self.pipe: tuple[int, int] | None = None
-        """Never read, so it stays readable once SIGTERM has arrived."""
+        self.pipe: SignalPipe | None = None
+        self._python_handler: int | None = None
         self._mutex = create_mutex()
         self._loop: asyncio.AbstractEventLoop | None = None
         self._is_terminating = False
@@ -90,18 +89,19 @@ class _State:
                 self.uninstall()
                 if self.blocks:
                     self._install(False)
-            if was_installed and not self.blocks and self._has_received_signal():
+            if was_installed and not self.blocks and self.pipe is not None and self.pipe.has_signal():
                 _terminate()
 
     def watch_from(self, loop: asyncio.AbstractEventLoop) -> None:
         if self.pipe is not None and loop is not self._loop:
             self._loop = loop
-            loop.call_soon_threadsafe(loop.add_reader, self.pipe[0], self._begin_termination, loop)
+            loop.call_soon_threadsafe(loop.add_reader, self.pipe.reader, self._begin_termination, loop)
 
     def uninstall(self) -> None:
         """Remove the handlers, and keep any that the application has installed in the meantime."""
         current = _get_handler(signal.SIGTERM)
         is_ours = self.handler is not None and current == self.handler
+        is_foreign = self.handler is not None and current not in (self.handler, self._python_handler)
         if self.handler is not None:
             faulthandler.unregister(signal.SIGTERM)
             self.handler = None
@@ -112,31 +112,28 @@ class _State:
                 signal.signal(signal.SIGTERM, signal.SIG_DFL)
             except ValueError:  # the block has moved to another thread
                 _set_handler(signal.SIGTERM, None)
+            if is_foreign:  # installed from C, as in a worker of uWSGI
+                _set_handler(signal.SIGTERM, current)
 
     def _install(self, for_main_thread: bool) -> None:
         self.uninstall()
         if _get_handler(signal.SIGTERM) is not None:
             return
-        if self.pipe is None:
-            self.pipe = os.pipe()
-            os.set_blocking(self.pipe[1], False)
+        self.pipe = self.pipe or SignalPipe()
         if for_main_thread:
             with contextlib.suppress(ValueError):  # a subinterpreter
                 signal.signal(signal.SIGTERM, _raise_exit)
-        has_python_handler = _get_handler(signal.SIGTERM) is not None
-        faulthandler.register(signal.SIGTERM, self.pipe[1], all_threads=False, chain=has_python_handler)
+        self._python_handler = _get_handler(signal.SIGTERM)
+        has_python_handler = self._python_handler is not None
+        faulthandler.register(signal.SIGTERM, self.pipe.writer, all_threads=False, chain=has_python_handler)
         signal.siginterrupt(signal.SIGTERM, has_python_handler)
         self.handler = _get_handler(signal.SIGTERM)
 
-    def _has_received_signal(self) -> bool:
-        assert self.pipe is not None
-        count = array.array("i", [0])
-        fcntl.ioctl(self.pipe[0], termios.FIONREAD, count)
-        return count[0] > 0
-
     def _begin_termination(self, loop: asyncio.AbstractEventLoop) -> None:
         assert self.pipe is not None
-        loop.remove_reader(self.pipe[0])
+        if not self.pipe.has_signal():
+            return
+        loop.remove_reader(self.pipe.reader)
         loop.call_later(GRACE_SECONDS, _terminate)
         loop.call_later(REPEAT_SECONDS, self._repeat_signal)
         self._is_terminating = True
@@ -156,22 +153,23 @@ def _terminate() -> NoReturn:
 
 
 def _raise_exit(*_: object) -> None:
-    if _state.pipe is None or not _state.blocks:  # the application saved this handler and restored it later
+    state = _state.get()
+    if state.pipe is None or not state.blocks:  # a child inherited this handler, or the application restored it
         _terminate()
     with contextlib.suppress(BlockingIOError):
-        os.write(_state.pipe[1], b"!")
-    if exiting := [block for block in _state.blocks.copy() if block.must_exit]:
+        state.pipe.writer.send(b"!")
+    if exiting := [block for block in state.blocks.copy() if block.must_exit]:
         for block in exiting:
             block.must_exit = False
         raise SystemExit(EXIT_STATUS)
 
 
-_state = _State()
+_state = ProcessLocal(_State, abandon=_State.uninstall)
 _forking = threading.local()
 
 
 def _block_before_fork() -> None:
-    """Hold SIGTERM back, because a child that got it before its handlers are removed would tell the parent."""
+    """Hold SIGTERM back, because a child would lose it if it came before the handlers are removed."""
     _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
 
 
@@ -181,12 +179,5 @@ def _unblock_after_fork() -> None:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
 
-def _reset_in_child() -> None:
-    global _state
-    inherited = _state
-    _state = _State()
-    inherited.uninstall()
-    _unblock_after_fork()
-
-
-os.register_at_fork(before=_block_before_fork, after_in_parent=_unblock_after_fork, after_in_child=_reset_in_child)
+# The child's hook runs after that of `_state`, which was registered first.
+os.register_at_fork(before=_block_before_fork, after_in_parent=_unblock_after_fork, after_in_child=_unblock_after_fork)

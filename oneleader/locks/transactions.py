@@ -16,9 +16,9 @@ import secrets
 from collections.abc import AsyncIterator, Iterator
 from typing import Any, NoReturn
 
-from oneleader.locks.background import keep_forever
 from oneleader.locks.claim_client import ClaimClient, ClaimLostError
 from oneleader.locks.claims import JobClaims
+from oneleader.locks.forks import keep_forever
 from oneleader.locks.postgresql_claims import UPDATE, PostgresRecord
 from oneleader.runtime.coordination.postgresql_connection import Row
 from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, convert_to_milliseconds
@@ -27,6 +27,8 @@ from oneleader.runtime.coordination.records import Snapshot
 # isort: split
 import psycopg  # after `postgresql_connection`, which explains how to install it
 from psycopg.rows import tuple_row
+
+from oneleader.runtime.coordination.postgresql_cancel import AsyncCancellableConnection, CancellableConnection
 
 FIND_TABLE = "SELECT to_regclass('oneleader_jobs')::oid"
 BEGIN = "SHOW transaction_isolation"
@@ -48,7 +50,7 @@ def _refuse(*_: object, **__: object) -> NoReturn:
     raise psycopg.ProgrammingError("Once ends the transaction of an exactly-once job; to roll it back, raise an error")
 
 
-class _JobConnection(psycopg.Connection[Any]):
+class _JobConnection(CancellableConnection):
     """A connection on which the job can neither end the transaction nor work outside it."""
 
     commit = rollback = set_autocommit = tpc_begin = _refuse
@@ -60,7 +62,7 @@ class _JobConnection(psycopg.Connection[Any]):
             yield transaction
 
 
-class _AsyncJobConnection(psycopg.AsyncConnection[Any]):
+class _AsyncJobConnection(AsyncCancellableConnection):
     commit = rollback = set_autocommit = tpc_begin = _refuse
 
     @contextlib.asynccontextmanager

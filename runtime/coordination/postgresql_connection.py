@@ -18,6 +18,10 @@ if TYPE_CHECKING:
 else:
     psycopg = import_optional("psycopg", "postgresql")
 
+# These come after the import that explains how to install psycopg.
+from oneleader.runtime.coordination.postgresql_cancel import AsyncCancellableConnection
+from oneleader.runtime.coordination.postgresql_login import find_login_state
+
 MAX_HOST_DELAY_SECONDS = 1.0
 """How long a host may be silent before the next one is tried as well."""
 CANCEL_TIMEOUT_SECONDS = 5.0
@@ -134,7 +138,7 @@ async def _connect_to_host(parameters: Mapping[str, Any]) -> Connection:
     own = {"fallback_application_name": "oneleader", **parameters, "client_encoding": "UTF8"}
     conninfo = ""
     try:
-        raw = await psycopg.AsyncConnection.connect(
+        raw = await AsyncCancellableConnection.connect(
             conninfo := psycopg.conninfo.make_conninfo("", **own),
             autocommit=True,
             prepare_threshold=None,
@@ -143,8 +147,6 @@ async def _connect_to_host(parameters: Mapping[str, Any]) -> Connection:
     except psycopg.Error as error:
         failure = convert_error(error)
         if not isinstance(failure, RejectedError) and error.pgconn is not None:
-            from oneleader.runtime.coordination.postgresql_login import find_login_state  # it needs psycopg
-
             failure = convert_error(error, await find_login_state(conninfo))
         raise failure from None
     return Connection(raw, parameters)

@@ -7,6 +7,7 @@ import contextlib
 import os
 import signal
 import subprocess
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
@@ -21,7 +22,7 @@ from oneleader.runtime.coordination.file import FileRecord
 from oneleader.runtime.coordination.sharing import POOL_SIZE
 from tests.locks.stores_support import STORES, Store, start_python
 from tests.support.processes import wait_until_blocked
-from tests.support.waiting import eventually, eventually_async
+from tests.support.waiting import TIMEOUT_SECONDS, eventually, eventually_async
 
 NOON = datetime(2020, 1, 1, 12, tzinfo=UTC)
 PROLOGUE = "import asyncio, os, signal, sys, threading, time, oneleader\nurl, name = sys.argv[1:3]\n"
@@ -76,6 +77,46 @@ with oneleader.Lock(url, name) as lease:
 """
     with start_python("-W", "ignore", "-c", PROLOGUE + program, file_url, "a") as process:
         assert (process.stdout.read(), process.wait()) == ("True\n", 0)
+
+
+FORK_WITHOUT_HOOKS = """
+import ctypes, oneleader.locks.lock
+def fork():
+    tasks = f"/proc/{os.getpid()}/task"
+    while any(") S " not in open(f"{tasks}/{id}/stat").read() for id in os.listdir(tasks) if int(id) != os.getpid()):
+        time.sleep(0.01)
+    sys.setswitchinterval(1000)  # a thread that asks for the GIL during the fork would block the child
+    return ctypes.PyDLL(None).fork()
+"""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+def test_child_of_a_fork_without_hooks_has_its_own_locks(file_url: str) -> None:
+    program = """
+with oneleader.Lock(url, name, ttl="1h") as lease:
+    for takes_lock in (True, False):
+        if (child := fork()) == 0:
+            if takes_lock:
+                with oneleader.Lock(url, "child") as own:
+                    print(own.token, lease.held())
+            signal.raise_signal(signal.SIGTERM)
+        print(os.waitpid(child, 0)[1])
+print("survived")
+"""
+    with start_python("-c", PROLOGUE + FORK_WITHOUT_HOOKS + program, file_url, "a") as process:
+        assert (process.communicate(timeout=TIMEOUT_SECONDS)[0], process.wait()) == ("1 False\n15\n15\nsurvived\n", 0)
+
+
+def test_master_of_uwsgi_keeps_no_thread_after_a_block(file_url: str) -> None:
+    program = """
+import types
+sys.modules["uwsgi"] = types.SimpleNamespace(worker_id=lambda: 0)
+with oneleader.Lock(url, name):
+    oneleader.locks.background.CLEANUP_SECONDS = 600
+print("oneleader" in [thread.name for thread in threading.enumerate()])
+"""
+    with start_python("-c", PROLOGUE + program, file_url, "a") as process:
+        assert process.stdout.read() == "False\n"
 
 
 def test_sigterm_terminates_a_block_that_is_in_a_c_call(file_url: str) -> None:
@@ -163,7 +204,7 @@ def test_task_cancelled_during_its_write_leaves_nothing(
         await asyncio.sleep(0.05)
         may_write.set()
         await asyncio.wait({task})
-        await eventually_async(lambda: not background._worker.keepers)
+        await eventually_async(lambda: not background._process.get().worker.keepers)
         return await enter()
 
     monkeypatch.setattr(FileRecord, "_create", create_slowly)

@@ -1,4 +1,4 @@
-"""`Lock` and `Once` in the workers of Celery and gunicorn."""
+"""`Lock` and `Once` in the workers of Celery, gunicorn and uWSGI."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ import pytest
 from bench.servers import Server
 from tests.locks.stores_support import ENVIRONMENT, STORES, Store
 from tests.support.ports import free_ports
+from tests.support.tools import UWSGI_PACKAGES
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 pytestmark = pytest.mark.parametrize("store", [STORES["postgresql"], STORES["redis"]], indirect=True)
@@ -72,7 +73,8 @@ signals.worker_ready.connect(lambda **_: [task.delay(number) for number in range
 def run_host(directory: Path, store: Store, name: str, *arguments: str, **variables: str) -> Iterator[None]:
     """Run a program, then check what its workers recorded, and that SIGTERM ends it cleanly."""
     environment = {**ENVIRONMENT, "LOCK_URL": store.url, "LOCK_NAME": name, "HOME": str(directory), **variables}
-    command, tokens = [sys.executable, "-m", *arguments], directory / "tokens"
+    command = arguments if arguments[0] == "uwsgi_python3" else (sys.executable, "-m", *arguments)
+    tokens = directory / "tokens"
     with subprocess.Popen(command, cwd=directory, env=environment, start_new_session=True) as process:
         try:
             yield
@@ -106,17 +108,32 @@ def test_celery_workers(store: Store, name: str, tmp_path: Path, redis_server: S
     ],
 )
 def test_gunicorn_workers(store: Store, name: str, tmp_path: Path, options: str) -> None:
+    (port,) = free_ports(1)
+    (tmp_path / "app.py").write_text(WORK)
+    arguments = "gunicorn", "--no-control-socket", "-w", "2", "-b", f"127.0.0.1:{port}", *options.split()
+    with run_host(tmp_path, store, name, *arguments):
+        send_requests(port)
+
+
+@pytest.mark.external("uwsgi")
+@pytest.mark.parametrize("options", ["--enable-threads", "--threads 2"])
+def test_uwsgi_workers(store: Store, name: str, tmp_path: Path, options: str) -> None:
+    (port,) = free_ports(1)
+    (tmp_path / "app.py").write_text(WORK)
+    arguments = f"--master --die-on-term --processes 2 --http-socket 127.0.0.1:{port} -w app:wsgi {options}".split()
+    with run_host(tmp_path, store, name, "uwsgi_python3", *arguments, "--pythonpath", str(UWSGI_PACKAGES)):
+        send_requests(port)
+
+
+def send_requests(port: int) -> None:
     def request(number: int) -> int | None:
-        url = f"http://127.0.0.1:{port}/{number}"
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url) as response:
+            with opener.open(f"http://127.0.0.1:{port}/{number}", timeout=TIMEOUT_SECONDS) as response:
                 return response.status
         except OSError as error:
             assert isinstance(error.reason, ConnectionRefusedError)  # noqa: PT017
             return None
 
-    (port,) = free_ports(1)
-    (tmp_path / "app.py").write_text(WORK)
-    arguments = "gunicorn", "--no-control-socket", "-w", "2", "-b", f"127.0.0.1:{port}", *options.split()
-    with run_host(tmp_path, store, name, *arguments), ThreadPoolExecutor(CALLS) as pool:
+    with ThreadPoolExecutor(CALLS) as pool:
         assert set(pool.map(lambda number: eventually(lambda: request(number)), range(CALLS))) == {200}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import os
 import shutil
 import signal
@@ -52,8 +53,8 @@ def test_tasks_that_share_a_lock_exclude_each_other(store: Store, name: str) -> 
 
 @pytest.mark.parametrize("timeout", [0, "50 ms"])
 def test_timeout_raises_while_lock_is_held(file_url: str, timeout: int | str) -> None:
-    with Lock(file_url, "a"), pytest.raises(TimeoutError), Lock(file_url, "a", timeout=timeout):
-        pytest.fail("two holders")
+    with Lock(file_url, "a"), ThreadPoolExecutor(1) as thread, pytest.raises(TimeoutError, match="did not acquire"):
+        thread.submit(Lock(file_url, "a", timeout=timeout).__enter__).result()
 
 
 def test_exception_releases_lock(file_url: str) -> None:
@@ -72,6 +73,48 @@ def test_reentry_raises_instead_of_waiting(file_url: str) -> None:
     lock = Lock(file_url, "a")
     with lock, pytest.raises(RuntimeError, match="reentrant"), lock:
         pytest.fail("entered twice")
+
+
+@pytest.mark.parametrize(("timeout", "error"), [(None, RuntimeError), ("1h", RuntimeError), ("1h", TimeoutError)])
+def test_second_object_for_a_held_lock_raises(file_url: str, timeout: str | None, error: type[Exception]) -> None:
+    inner = Lock(f"{file_url}/", "a", timeout=timeout)
+    with Lock(file_url, "a"), Lock(file_url, "b"), Lock(f"{file_url}/other", "a"):  # noqa: SIM117
+        with pytest.raises(error, match="reentrant"), inner:
+            pytest.fail("entered twice")
+    with inner as lease:
+        assert lease.token == 2
+
+
+def test_task_that_would_block_the_holder_raises(file_url: str) -> None:
+    async def enter() -> None:
+        async with Lock(file_url, "a"):
+            pass
+
+    async def block_loop() -> None:
+        with Lock(file_url, "a"):
+            pytest.fail("two holders")
+
+    async def scenario() -> None:
+        async with Lock(file_url, "a"):
+            for inner in (enter(), asyncio.create_task(block_loop())):
+                with pytest.raises(RuntimeError, match="reentrant"):
+                    await inner
+            child = asyncio.create_task(enter())
+            await asyncio.sleep(0)
+        await child
+
+    asyncio.run(scenario())
+    with Lock(file_url, "a"), pytest.raises(RuntimeError, match="reentrant"):
+        asyncio.run(enter())
+
+
+def test_pooled_thread_may_wait_for_the_block_of_another_request(file_url: str) -> None:
+    """FastAPI enters a dependency in a thread of its pool, with a copy of the request's context."""
+    first = Lock(file_url, "a")
+    contextvars.copy_context().run(first.__enter__)
+    with pytest.raises(TimeoutError, match="did not acquire"):
+        contextvars.copy_context().run(Lock(file_url, "a", timeout=0.01).__enter__)
+    first.__exit__(None, None, None)
 
 
 def break_lock(tmp_path: Path) -> None:

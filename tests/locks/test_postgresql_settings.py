@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import os
 import secrets
+import shutil
 import signal
 import socket
 import subprocess
@@ -13,6 +15,8 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
+from pathlib import Path
+from urllib.parse import quote
 
 import psycopg
 import pytest
@@ -21,9 +25,11 @@ from oneleader import ClaimLostError, Lock, Once, RejectedError, UnavailableErro
 from oneleader.locks.claim_client import ClaimClient
 from oneleader.runtime.coordination.postgresql import TABLE, PostgresLock
 from tests.locks.stores_support import start_python
+from tests.runtime.transport.certificates import authority
 from tests.support.commands import run_cli
 from tests.support.postgresql import USER, PostgresServer, run_pgbouncer, run_postgresql
-from tests.support.waiting import eventually
+from tests.support.tools import PSYCOPG_C
+from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 pytestmark = pytest.mark.external("postgresql")
 NOON = datetime(2020, 1, 1, 12, tzinfo=UTC)
@@ -292,6 +298,82 @@ def test_login_error_is_classified_in_any_language(state: str, is_permanent: boo
     asyncio.run(scenario())
 
 
+@pytest.mark.parametrize("role", ["certificate", "does not exist", "x:  28000: y", "x:  28000\nSSL required"])
+def test_name_of_a_role_does_not_make_an_outage_permanent(postgresql_server: PostgresServer, role: str) -> None:
+    execute(postgresql_server.url, f'CREATE ROLE "{role}" LOGIN CONNECTION LIMIT 0')
+    url = f"postgresql://{postgresql_server.hosts}/postgres?user={quote(role)}"
+    with pytest.raises(UnavailableError, match="too many connections") as error:
+        asyncio.run(PostgresLock(url, "a", timeout=60).acquire(1))
+    assert not isinstance(error.value, RejectedError)
+
+
+@pytest.mark.external("pgbouncer")
+def test_poolers_login_error_is_permanent(pgbouncer_server: PostgresServer) -> None:
+    with (
+        pytest.raises(RejectedError, match=r"no such database|config error"),
+        Lock(f"{pgbouncer_server.url}_missing", "a"),
+    ):
+        pytest.fail("logged in")
+
+
+def test_jdbc_ssl_verifies_the_certificate_and_the_host(primary: PostgresServer, tmp_path: Path) -> None:
+    files = authority(tmp_path, "trusted").sign("server", "localhost")
+    for source, name in ((files.certificate, "server.crt"), (files.key, "server.key")):
+        shutil.chown(shutil.copy(source, primary.folder / "data" / name), USER or os.getuid())
+    execute(primary.url, "ALTER SYSTEM SET ssl = on", "SELECT pg_reload_conf()")
+    eventually(lambda: execute(primary.url, "SHOW ssl") == "on")
+    for host, trusted, is_accepted in (
+        ("localhost", files.authority, True),
+        ("127.0.0.1", files.authority, False),
+        ("localhost", authority(tmp_path, "other").certificate, False),
+        ("localhost", tmp_path / "missing", False),
+    ):
+        url = f"jdbc:postgresql://{host}:{primary.port}/postgres?user=postgres&ssl=true&sslrootcert={trusted}"
+        with contextlib.nullcontext() if is_accepted else pytest.raises(RejectedError, match="certificate"):  # noqa: SIM117
+            with Lock(url, "a"):
+                assert is_accepted
+
+
+STALLED = """
+import asyncio, oneleader, psycopg
+psycopg.capabilities.has_cancel_safe = lambda check=False: False  # as with libpq before 17
+url, kind = sys.argv[1:]
+
+async def interrupt_job():
+    async with oneleader.Once(url, "a", per="1h", guarantee="exactly-once", ttl=1) as claim:
+        print("ready")
+        input()
+        query = asyncio.create_task(claim.connection.execute("SELECT 1"))
+        await asyncio.sleep(0.1)
+        await claim.connection.cancel_safe(timeout=0.1)
+        print("lost")
+        os._exit(0)
+
+if kind == "job":
+    asyncio.run(interrupt_job())
+try:
+    with oneleader.Lock(url, "a", ttl=3) as lease:
+        print("ready")
+        lease.wait(600)
+except oneleader.LockLostError:
+    print("lost")
+"""
+
+
+@pytest.mark.parametrize("kind", ["lock", "job"])
+@pytest.mark.parametrize(
+    "implementation", ["binary", "python", pytest.param("c", marks=pytest.mark.external("psycopg-c"))]
+)
+def test_stalled_server_blocks_neither_the_process_nor_its_exit(
+    primary: PostgresServer, implementation: str, kind: str
+) -> None:
+    prologue = f"import os, sys; os.environ['PSYCOPG_IMPL'] = {implementation!r}; sys.path.append({str(PSYCOPG_C)!r})"
+    with start_python("-c", prologue + STALLED, primary.url, kind, stdin=subprocess.PIPE) as process:
+        assert process.stdout.readline() == "ready\n"
+        primary.pause()
+        assert (process.communicate("\n", timeout=TIMEOUT_SECONDS)[0], process.wait()) == ("lost\n", 0)
+
+
 def test_silent_host_and_standby_are_passed_over(primary: PostgresServer) -> None:
     standby = PostgresServer(primary.folder / "standby")
     backup = f"mkdir standby && pg_basebackup -N -c fast -R -d {primary.url} -D standby/data"
@@ -334,7 +416,13 @@ def test_nothing_starts_without_the_synchronous_standby(primary: PostgresServer)
             is_done.set()
 
 
-def test_abandoned_commits_leave_no_backends(primary: PostgresServer) -> None:
+@pytest.mark.parametrize("has_new_libpq", [True, False])
+def test_abandoned_commits_leave_no_backends(
+    primary: PostgresServer, monkeypatch: pytest.MonkeyPatch, has_new_libpq: bool
+) -> None:
+    if not has_new_libpq:
+        monkeypatch.setattr(psycopg.capabilities, "has_cancel_safe", lambda: False)
+
     async def abandon(number: int) -> None:
         client = PostgresLock(primary.url, f"lock {number}", timeout=0.3)
         for _ in range(3):

@@ -16,6 +16,7 @@ from bench.servers import RedisServer, Server
 from oneleader import Lock, LockLostError, Once, RejectedError
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.redis import MAX_RENEWAL_INTERVAL_SECONDS, MIN_RESTART_WAIT_SECONDS, RedisLock
+from tests.locks.stores_support import start_python
 from tests.runtime.coordination.servers import started
 from tests.runtime.coordination.worlds import answered, closing, granted_in_time
 from tests.runtime.transport.certificates import authority
@@ -23,9 +24,10 @@ from tests.support.commands import run_cli
 from tests.support.waiting import eventually
 
 NOON = datetime(2020, 1, 1, 12, tzinfo=UTC)
+PROGRAMS = [pytest.param(name, marks=pytest.mark.external(name)) for name in ("redis", "valkey")]
 
 
-@pytest.fixture(params=[pytest.param(name, marks=pytest.mark.external(name)) for name in ("redis", "valkey")])
+@pytest.fixture(params=PROGRAMS)
 def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     class ServerWithSocket(RedisServer):
         def command(self) -> list[str]:
@@ -97,6 +99,25 @@ def test_permanent_error_exits_with_status_2(
     for flags in ((), ("--once-per", "1h")):
         ended = run_cli("run", f"redis://{server.hosts}{suffix}", *flags, "--", "true")
         assert ended.returncode == 2 and message in ended.stderr
+
+
+def test_name_of_a_user_does_not_make_a_refusal_temporary(server: Server, client: redis.Redis) -> None:
+    client.execute_command("ACL SETUSER timeout-OOM on >pw ~other +@all")
+    with pytest.raises(RejectedError, match="NOPERM"), Lock(f"redis://timeout-OOM:pw@{server.hosts}", "READONLY"):
+        pytest.fail("acquired without permission")
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_cluster_node_is_rejected(tmp_path: Path, program: str) -> None:
+    class ClusterNode(RedisServer):
+        def command(self) -> list[str]:
+            cluster = "--cluster-enabled", "yes", "--cluster-port", str(self.other_port)
+            return [f"{program}-server", *super().command()[1:], *cluster]
+
+    with contextlib.contextmanager(started)(ClusterNode, tmp_path) as server:
+        for flags in (("--timeout", "60s"), ("--once-per", "1h")):
+            ended = run_cli("run", f"redis://{server.hosts}", *flags, "--", "true")
+            assert ended.returncode == 2 and "Sentinel and Cluster" in ended.stderr
 
 
 def test_outage_is_retried(server: Server, client: redis.Redis) -> None:
@@ -221,6 +242,17 @@ def test_waiter_waits_for_the_ttl_of_a_holder_that_is_cut_off(server: Server, fo
     asyncio.run(scenario())
 
 
+LATE_PATCH = """
+import sys
+from oneleader import Lock
+early = Lock(sys.argv[1], "early")
+from gevent import monkey
+monkey.patch_all()
+with early, Lock(sys.argv[1] + "&ssl_cert_reqs=required", "late") as lease:
+    print(lease.held())
+"""
+
+
 @pytest.mark.external("redis")
 def test_tls_options_of_redis_py(tmp_path: Path) -> None:
     files = authority(tmp_path, "authority").sign("redis", "localhost")
@@ -243,3 +275,6 @@ def test_tls_options_of_redis_py(tmp_path: Path) -> None:
             url = f"rediss://{host}:{server.other_port}/0?{login}&{query}"
             with outcome, Lock(url, "a"), Lock(url, "on a blocking connection") as lease:
                 assert lease.held()
+        url = f"redis://localhost:{server.other_port}/0?ssl=on&{login}&{trust}"
+        with start_python("-W", "ignore", "-c", LATE_PATCH, url) as process:
+            assert process.stdout.read() == "True\n"

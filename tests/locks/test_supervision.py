@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -153,8 +154,11 @@ def test_exit_status_is_that_of_a_shell(file_url: str, tmp_path: Path, mode: int
 
 @pytest.mark.parametrize("timeout", ["0", "50ms"])
 def test_timeout_exits_with_status_75(file_url: str, timeout: str) -> None:
-    with Lock(file_url, "a"):
+    holder = Lock(file_url, "a")
+    with ThreadPoolExecutor(1) as thread:
+        thread.submit(holder.__enter__).result()
         assert run_cli("run", file_url, "--name", "a", "--timeout", timeout, "--", "true").returncode == 75
+        thread.submit(holder.__exit__, None, None, None).result()
 
 
 def test_skip_if_running_skips_the_command(file_url: str) -> None:

@@ -1,6 +1,7 @@
 """The lock on a state file, which decides which worker runs a node."""
 
 import contextlib
+import ctypes
 import os
 import sqlite3
 import subprocess
@@ -72,9 +73,10 @@ def test_forked_child_does_not_keep_the_lock_of_its_dead_parent(tmp_path):
         Storage.open(tmp_path / "state", IDENTITY).close()
 
 
-def test_forked_child_does_not_release_the_lock(tmp_path):
+@pytest.mark.parametrize("fork", [os.fork, ctypes.PyDLL(None).fork], ids=["with hooks", "without hooks"])
+def test_forked_child_does_not_release_the_lock(tmp_path, fork):
     with Storage.open(tmp_path / "state", IDENTITY) as storage:
-        if (pid := os.fork()) == 0:
+        if (pid := fork()) == 0:
             storage._file_lock.release()
             os._exit(0)
         os.waitpid(pid, 0)

@@ -10,10 +10,15 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from bench.servers import EtcdServer, RedisServer, ZooKeeperServer
+from tests.paths import ROOT
 
 GO_SOURCES = Path("/usr/share/gocode")
 JARS = Path("/usr/share/java")
 """Where Debian installs Go and Java libraries."""
+PSYCOPG_C = ROOT / "build" / "tools" / "psycopg-c"
+"""The C extension of psycopg, which would replace the binary one if it were installed."""
+UWSGI_PACKAGES = ROOT / "build" / "tools" / "uwsgi-packages"
+"""The dependencies of a lock, for the Python that uWSGI embeds."""
 
 UNPACKAGED = frozenset({"mypyvy"})
 """No package registry has these tools, so their tests are skipped even with `--require-tools`."""
@@ -52,6 +57,7 @@ _PROGRAMS = (
     "rumur",
     "spin",
     "strace",
+    "tini",
 )
 FINDERS: dict[str, Callable[[], object]] = {
     **{name: _programs(name) for name in _PROGRAMS},
@@ -68,11 +74,13 @@ FINDERS: dict[str, Callable[[], object]] = {
     "package-index": lambda: True,  # the test installs packages with pip, which reports a missing index itself
     "pgbouncer": _programs("pgbouncer"),
     "postgresql": _programs("initdb", "pg_ctl", "postgres", "psql"),
+    "psycopg-c": PSYCOPG_C.is_dir,
     "quoracle": lambda: find_spec("quoracle"),
     "ray": lambda: find_spec("ray"),
     "redis": RedisServer.installed,
     "systemd": _programs("systemd-analyze"),
     "tlc": lambda: shutil.which("java") and find_tlc_jar(),
+    "uwsgi": lambda: shutil.which("uwsgi_python3") and UWSGI_PACKAGES.is_dir(),
     "valkey": _programs("valkey-server"),
     "zig": lambda: find_spec("ziglang"),
     "zookeeper": ZooKeeperServer.installed,

@@ -41,11 +41,14 @@ def create_mutex() -> _thread.LockType:
     return cast("_thread.LockType", (_find_unpatched("allocate_lock") or _thread.allocate_lock)())
 
 
-def start_daemon_thread(function: Callable[[], None], name: str) -> None:
+def start_daemon_thread(function: Callable[[], None], name: str) -> threading.Thread | None:
+    """Start a thread of the operating system. Return it, unless the process is monkey-patched."""
     if start := _find_unpatched("start_new_thread"):
         start(function, ())
-    else:
-        threading.Thread(target=function, name=name, daemon=True).start()
+        return None
+    thread = threading.Thread(target=function, name=name, daemon=True)
+    thread.start()
+    return thread
 
 
 class BackgroundLoop(asyncio.SelectorEventLoop):
