@@ -8,13 +8,13 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta, timezone
 from typing import Protocol, runtime_checkable
 
 from oneleader.locks.background import Keeper
 from oneleader.locks.claims import JobClaims, SlotStatus
 from oneleader.locks.lease_client import compute_call_timeout
-from oneleader.locks.schedules import EPOCH, MILLISECOND
+from oneleader.locks.schedules import EPOCH, MILLISECOND, ZoneSlack
 from oneleader.runtime.coordination.client import Backoff, Calls
 from oneleader.runtime.coordination.records import Record, Snapshot
 from oneleader.runtime.coordination.service import RejectedError, UnavailableError
@@ -61,6 +61,9 @@ class ClaimRequest:
     """Whether to skip the slot while another one is running."""
     ttl: float
     timeout: float
+    slack: ZoneSlack | None = None
+    only_reads: bool = False
+    """Whether to leave a free slot unclaimed. The result is then `SlotStatus.FREE`."""
 
     @property
     def slot(self) -> int:
@@ -73,9 +76,12 @@ class ClaimRequest:
 class ClaimClient(Keeper[int | SlotStatus]):
     """One call of a job. `obtained` receives the claim's token, or the status because of which the call is skipped."""
 
-    def __init__(self, record: Record, request: ClaimRequest) -> None:
+    def __init__(self, record: Record, request: ClaimRequest, min_token: int = 0) -> None:
         super().__init__()
         self.record, self.request = record, request
+        self.slot = request.slot
+        """The slot in the record. It differs from the request's if a client with other time zone data came first."""
+        self._min_token = min_token
         self.succeeded = False
         """Whether to complete the slot on `stop`. Otherwise it is left to another replica."""
         self.committed = False
@@ -87,13 +93,21 @@ class ClaimClient(Keeper[int | SlotStatus]):
         """The token of the claim that was written last, whether or not the store has acknowledged it."""
         self._is_bound = False
 
+    @property
+    def start_time(self) -> datetime:
+        """The local start of the slot, with the offset that its first client assumed."""
+        start = self.request.start
+        if shift := (self.slot - self.request.slot) * MILLISECOND:
+            return start.replace(tzinfo=timezone((start.utcoffset() or timedelta()) - shift))
+        return start
+
     async def bind_to_transaction(self, transaction: int, witness: int) -> None:
         """Make the outcome of the slot that of a transaction which is about to commit, or raise `ClaimLostError`.
 
         The transaction must hold the advisory lock `witness`, which shows that it is still running. After a crash or a
         failover, its ID may belong to another transaction.
         """
-        slot, token = self.request.slot, self._token
+        slot, token = self.slot, self._token
         assert token is not None
         self._is_bound = True
         if not await self._update_with_retries(
@@ -115,9 +129,7 @@ class ClaimClient(Keeper[int | SlotStatus]):
             if self.is_stopped:
                 return
             with suppress(UnavailableError):
-                if not await self._update(
-                    lambda claims, now: claims.set_expiry(request.slot, token, now + request.ttl)
-                ):
+                if not await self._update(lambda claims, now: claims.set_expiry(self.slot, token, now + request.ttl)):
                     return
 
     async def _try_claim(self) -> SlotStatus:
@@ -127,16 +139,18 @@ class ClaimClient(Keeper[int | SlotStatus]):
             nonlocal status
             if (lead := request.slot / 1000 - now) > MAX_CLOCK_LEAD_SECONDS:
                 raise ClockSkewError(f"{request} starts in {lead:.0f} s on the store's clock. Check both clocks")
-            status = claims.get_status(request.slot, self._me, now, exclusive=request.exclusive)
+            if (slack := request.slack) is not None:
+                self.slot = claims.find_shifted_slot(request.slot, slack.max_shift_ms, slack.min_spacing_ms)
+            status = claims.get_status(self.slot, self._me, now, exclusive=request.exclusive)
             self._token = None
             if status is SlotStatus.OWNED:
                 # A write that can be read may not have reached the disk or the standby. Only a reply shows that.
-                self._token = claims.slots[request.slot].token
-                return claims.set_expiry(request.slot, self._token, now + request.ttl) or claims
-            if status is not SlotStatus.FREE or self.is_stopped:
+                self._token = claims.slots[self.slot].token
+                return claims.set_expiry(self.slot, self._token, now + request.ttl) or claims
+            if status is not SlotStatus.FREE or self.is_stopped or request.only_reads:
                 return None
-            claimed = claims.claim(
-                request.slot, self._me, now, request.ttl, final=request.final, exclusive=request.exclusive
+            claimed = claims.raise_tokens(self._min_token - 1).claim(
+                self.slot, self._me, now, request.ttl, final=request.final, exclusive=request.exclusive
             )
             self._token = claimed.last_token
             return claimed
@@ -150,11 +164,11 @@ class ClaimClient(Keeper[int | SlotStatus]):
             if token is None or (self.committed and not self._is_bound):
                 return
             if not self.is_used:
-                await self._update(lambda claims, _: claims.withdraw(request.slot, self._me))
+                await self._update(lambda claims, _: claims.withdraw(self.slot, self._me))
             elif self.committed or (self.succeeded and not request.final):
                 await self._complete(token)
             elif request.exclusive or not request.final:
-                await self._update(lambda claims, _: claims.set_expiry(request.slot, token, 0.0))
+                await self._update(lambda claims, _: claims.set_expiry(self.slot, token, 0.0))
         except UnavailableError:
             log.debug("cannot give back %s, whose claim will expire", request, exc_info=True)
         finally:
@@ -163,7 +177,7 @@ class ClaimClient(Keeper[int | SlotStatus]):
     async def _complete(self, token: int) -> None:
         error: Exception | None = None
         try:
-            if not await self._update_with_retries(lambda claims, _: claims.complete(self.request.slot, token)):
+            if not await self._update_with_retries(lambda claims, _: claims.complete(self.slot, token)):
                 error = ClaimLostError(f"lost the claim of {self.request}")
         except UnavailableError as unavailable:
             error = unavailable

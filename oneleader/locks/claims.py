@@ -63,6 +63,16 @@ class JobClaims(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
             return SlotStatus.BLOCKED if is_blocked and claim.expires_at <= now else SlotStatus.OWNED
         return SlotStatus.COMPLETED if claim.completed else SlotStatus.RUNNING
 
+    def find_shifted_slot(self, slot: int, max_shift: int, min_spacing: int) -> int:
+        """Return the slot as a client with other time zone data has claimed it, or else `slot`.
+
+        That claim is at most `max_shift` away. One with a neighbour within `min_spacing` is from a denser schedule.
+        """
+        near = [other for other in self.slots if abs(other - slot) <= max_shift]
+        if len(near) == 1 and sum(abs(other - near[0]) < min_spacing for other in self.slots) == 1:
+            return near[0]
+        return slot
+
     def raise_tokens(self, minimum: int) -> JobClaims:
         return replace(self, last_token=max(self.last_token, minimum))
 

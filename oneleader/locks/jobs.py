@@ -2,27 +2,29 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import functools
-import hashlib
 import inspect
 import logging
+import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, tzinfo
 from types import TracebackType
 from typing import Any, Literal, TypeVar, get_args, overload
 
-import msgspec
-
 from oneleader.locks.blocks import OpenBlocks
-from oneleader.locks.claim_client import ClaimClient, ClaimRequest
+from oneleader.locks.claim_chain import ClaimChain
+from oneleader.locks.claim_client import ClaimRequest
+from oneleader.locks.claim_names import CallNamer, ClaimNames
 from oneleader.locks.claims import SlotStatus
 from oneleader.locks.durations import Duration, convert_to_seconds
 from oneleader.locks.lease_client import compute_call_timeout
 from oneleader.locks.lock import DEFAULT_TTL_SECONDS, MIN_TTL_SECONDS
 from oneleader.locks.redis_claims import RedisRecord
-from oneleader.locks.schedules import parse_schedule
+from oneleader.locks.reentry import identify_store
+from oneleader.locks.schedules import choose_tolerance, parse_schedule
 from oneleader.runtime.coordination.addresses import ClientSettings
 from oneleader.runtime.coordination.file import FileRecord
 from oneleader.runtime.coordination.records import Record
@@ -41,10 +43,6 @@ SKIPS: Mapping[SlotStatus, tuple[SkipReason, int, str]] = {
     SlotStatus.REMOVED: ("too-old", logging.WARNING, "it is older than the claims that are kept. Check the clock"),
 }
 """The reason, log level and explanation for each status that skips a call."""
-SHARED_CLAIMS = (
-    "the job %r is called with different arguments, but runs only once per slot for all of them. Pass "
-    "by_arguments=True to run it once for each set of arguments, or by_arguments=False to silence this warning"
-)
 
 ResultT = TypeVar("ResultT")
 
@@ -86,11 +84,16 @@ class Once:
         guarantee: With `at-most-once`, a job that fails or crashes is not retried. With `at-least-once`, the other
             callers wait, and one of them retries it. `exactly-once` also retries, and commits the writes to
             `Claim.connection` only once.
+        key: Give each value of this function its own claims. It receives the arguments of a decorated function, and
+            returns a plain value such as an ID, or a tuple of them. Unlike `by_arguments`, it does not depend on the
+            function's signature. With both, a call is skipped if either says that it has run.
         by_arguments: Give each set of arguments of a decorated function its own claims. Pass True for all parameters,
             or their names. False shares the claims, as the default does, but without a warning.
         skip_if_running: Skip a call while the run of another slot is active on any replica.
         on_skip: Called with a `Skip` when a call is skipped.
         at: A time in the slot to claim. By default, each call reads this host's clock.
+        tolerance: How far this host's clock may be behind the scheduler's. A call that is at most this early for a slot
+            waits for it. The default is 5 s, or a tenth of a slot if that is less. It does not apply to `at`.
         ttl: How long an unfinished claim outlives a caller that has crashed.
         timeout: How long to keep retrying while the store is unreachable.
         tls: The CAs to trust, and an optional client certificate.
@@ -111,10 +114,12 @@ class Once:
         per: Duration,
         timezone: str | tzinfo | None = None,
         guarantee: Guarantee = "at-most-once",
+        key: Callable[..., object] | None = None,
         by_arguments: bool | Sequence[str] | None = None,
         skip_if_running: bool = False,
         on_skip: Callable[[Skip], object] | None = None,
         at: datetime | None = None,
+        tolerance: Duration | None = None,
         ttl: Duration = DEFAULT_TTL_SECONDS,
         timeout: Duration = DEFAULT_TIMEOUT_SECONDS,
         tls: TlsFiles | None = None,
@@ -124,11 +129,14 @@ class Once:
             raise ValueError(f"guarantee: expected one of {', '.join(get_args(Guarantee))}, got {guarantee!r}")
         if at is not None and at.utcoffset() is None:
             raise ValueError("at: expected a datetime with a time zone, such as datetime.now(UTC)")
+        if not (key is None or callable(key)):
+            raise ValueError("key: expected a function of the job's arguments, such as lambda customer: customer.id")
         self.name = name
-        self._guarantee, self._at = guarantee, at
+        self._guarantee, self._at, self._key = guarantee, at, key
         self._by_arguments = [by_arguments] if isinstance(by_arguments, str) else by_arguments
         self._skip_if_running, self._on_skip = skip_if_running, on_skip
         self._schedule = parse_schedule(per, timezone)
+        self._tolerance, self._slack = choose_tolerance(self._schedule, tolerance), self._schedule.compute_zone_slack()
         self._ttl = convert_to_seconds(ttl, "ttl", MIN_TTL_SECONDS)
         self._timeout = convert_to_seconds(timeout, "timeout", 0)
         call_timeout = compute_call_timeout(self._ttl)
@@ -156,9 +164,9 @@ class Once:
         if self._guarantee == "exactly-once" and not takes_claim:
             raise TypeError(f"the job {self.name!r} needs a parameter `claim`, to write through claim.connection")
 
-        choose_name = self._create_namer(visible)
+        namer = CallNamer(self.name, visible, self._by_arguments, self._key)
 
-        def bind(args: tuple[Any, ...], kwargs: dict[str, Any]) -> tuple[str, Callable[[Claim], Any]]:
+        def bind(args: tuple[Any, ...], kwargs: dict[str, Any]) -> tuple[ClaimNames, Callable[[Claim], Any]]:
             bound = visible.bind(*args, **kwargs)  # before claiming, so that a wrong call does not use up the slot
             bound.apply_defaults()
 
@@ -166,11 +174,11 @@ class Once:
                 full = inspect.BoundArguments(signature, {**bound.arguments, "claim": claim})
                 return job(*full.args, **full.kwargs) if takes_claim else job(*args, **kwargs)
 
-            return choose_name(bound.arguments), call
+            return namer.name_call(bound.arguments, args, kwargs), call
 
         def run(*args: Any, **kwargs: Any) -> Any:
-            name, call = bind(args, kwargs)
-            with self._claim(name) as claim:
+            names, call = bind(args, kwargs)
+            with self._claim(names) as claim:
                 result = None if claim is None else call(claim)
                 if inspect.iscoroutine(result):
                     result.close()
@@ -181,8 +189,8 @@ class Once:
                 return result
 
         async def run_async(*args: Any, **kwargs: Any) -> Any:
-            name, call = bind(args, kwargs)
-            async with self._claim_async(name) as claim:
+            names, call = bind(args, kwargs)
+            async with self._claim_async(names) as claim:
                 return None if claim is None else await call(claim)
 
         wrapper = functools.update_wrapper(run_async if inspect.iscoroutinefunction(job) else run, job)
@@ -191,7 +199,7 @@ class Once:
 
     def __enter__(self) -> Claim | None:
         self._blocks.require_not_entered(f"the job {self.name!r}")
-        block = self._claim(self._get_block_name())
+        block = self._claim(self._name_block())
         claim = block.__enter__()
         self._blocks.add(block)
         return claim
@@ -203,7 +211,7 @@ class Once:
 
     async def __aenter__(self) -> Claim | None:
         self._async_blocks.require_not_entered(f"the job {self.name!r}")
-        block = self._claim_async(self._get_block_name())
+        block = self._claim_async(self._name_block())
         claim = await block.__aenter__()
         self._async_blocks.add(block)
         return claim
@@ -213,39 +221,26 @@ class Once:
     ) -> None:
         await self._async_blocks.pop().__aexit__(kind, error, trace)
 
-    def _get_block_name(self) -> str:
-        if self._by_arguments:
+    def _name_block(self) -> ClaimNames:
+        if self._by_arguments or self._key is not None:
             raise TypeError(f"a block of the job {self.name!r} has no arguments; put them into the job's name")
-        return self.name
+        return ClaimNames([self.name])
 
-    def _create_namer(self, signature: inspect.Signature) -> Callable[[Mapping[str, Any]], str]:
-        """Return a function that gives the name under which a call with some arguments is claimed."""
-        selected = list(signature.parameters) if self._by_arguments is True else self._by_arguments or []
-        if unknown := [name for name in selected if name not in signature.parameters]:
-            raise TypeError(f"by_arguments: the job {self.name!r} has no parameter {unknown[0]!r}")
-        seen: set[str] = set()
+    def _choose_slot(self) -> tuple[datetime, float]:
+        """Return the start of the slot to claim, and the seconds until then."""
+        if self._at is not None:
+            return self._schedule.find_slot(self._at), 0.0
+        # Schedulers fire at the start of a slot, and their clock may be ahead of this one.
+        now = datetime.now(UTC)
+        start = self._schedule.find_slot(now + self._tolerance)
+        return start, (start - now).total_seconds()
 
-        def choose_name(arguments: Mapping[str, Any]) -> str:
-            if selected:
-                return f"{self.name}:{_hash_arguments({name: arguments[name] for name in selected})}"
-            if self._by_arguments is None and len(seen) < 2:
-                plain = {name: value for name, value in arguments.items() if name not in ("self", "cls")}
-                try:
-                    seen.add(_hash_arguments(plain))
-                except TypeError:  # `repr` could be slow or make a query, and only a warning depends on this
-                    seen.add(str([id(value) for value in plain.values()]))
-                if len(seen) == 2:
-                    log.warning(SHARED_CLAIMS, self.name)
-            return self.name
-
-        return choose_name
-
-    def _create_client(self, name: str) -> ClaimClient:
-        # The slot comes from the clock that fired the scheduler, so replicas agree on it however much they differ.
-        start = self._schedule.find_slot(self._at or datetime.now(UTC))
+    def _create_chain(self, names: ClaimNames, start: datetime) -> ClaimChain:
         is_final = self._guarantee == "at-most-once"
-        request = ClaimRequest(name, start, is_final, self._skip_if_running, self._ttl, self._timeout)
-        return ClaimClient(_create_record(self._settings, name), request)
+        request = ClaimRequest(self.name, start, is_final, self._skip_if_running, self._ttl, self._timeout, self._slack)
+        requests = [replace(request, job=name, only_reads=name in names.read) for name in (*names.read, *names.claimed)]
+        create_record = functools.partial(_create_record, self._settings)
+        return ClaimChain(identify_store(self._settings.parsed_url), create_record, requests)
 
     def _report_skip(self, request: ClaimRequest, status: SlotStatus) -> None:
         reason, level, explanation = SKIPS[status]
@@ -254,59 +249,47 @@ class Once:
             self._on_skip(Skip(request.job, request.start, reason))
 
     @contextlib.contextmanager
-    def _claim(self, name: str) -> Iterator[Claim | None]:
-        client = self._create_client(name)
-        try:
-            client.start()
-            token = client.take()
-            if isinstance(token, SlotStatus):
-                self._report_skip(client.request, token)
+    def _claim(self, names: ClaimNames) -> Iterator[Claim | None]:
+        start, seconds_early = self._choose_slot()
+        if seconds_early > 0:
+            time.sleep(seconds_early)
+        with self._create_chain(names, start) as chain:
+            if chain.skipped is not None:
+                self._report_skip(*chain.skipped)
                 yield None
             elif self._guarantee == "exactly-once":
                 from oneleader.locks.transactions import complete_in_transaction
 
-                with complete_in_transaction(client, token) as connection:
-                    yield Claim(client.request.start, token, connection)
+                with complete_in_transaction(chain.claims) as connection:
+                    yield _describe_claim(chain, connection)
             else:
-                yield Claim(client.request.start, token)
-                client.succeeded = True
-        finally:
-            client.close()
-        if client.completion_error is not None:
-            raise client.completion_error
+                yield _describe_claim(chain)
+                chain.mark_succeeded()
+        chain.require_completed()
 
     @contextlib.asynccontextmanager
-    async def _claim_async(self, name: str) -> AsyncIterator[Claim | None]:
-        client = self._create_client(name)
-        try:
-            client.start()
-            token = await client.take_async()
-            if isinstance(token, SlotStatus):
-                self._report_skip(client.request, token)
+    async def _claim_async(self, names: ClaimNames) -> AsyncIterator[Claim | None]:
+        start, seconds_early = self._choose_slot()
+        if seconds_early > 0:
+            await asyncio.sleep(seconds_early)
+        async with self._create_chain(names, start) as chain:
+            if chain.skipped is not None:
+                self._report_skip(*chain.skipped)
                 yield None
             elif self._guarantee == "exactly-once":
                 from oneleader.locks.transactions import complete_in_async_transaction
 
-                async with complete_in_async_transaction(client, token) as connection:
-                    yield Claim(client.request.start, token, connection)
+                async with complete_in_async_transaction(chain.claims) as connection:
+                    yield _describe_claim(chain, connection)
             else:
-                yield Claim(client.request.start, token)
-                client.succeeded = True
-        finally:
-            await client.aclose()
-        if client.completion_error is not None:
-            raise client.completion_error
+                yield _describe_claim(chain)
+                chain.mark_succeeded()
+        chain.require_completed()
 
 
-def _hash_arguments(arguments: Mapping[str, Any]) -> str:
-    """Return a digest that every replica computes alike, and that keeps secret arguments out of the store."""
-    try:
-        encoded = msgspec.json.encode(arguments, order="sorted")
-    except (TypeError, ValueError, RecursionError) as error:
-        raise TypeError(
-            f"by_arguments: {error}; list only parameters with plain values, such as by_arguments=['customer_id']"
-        ) from None
-    return hashlib.sha256(encoded).hexdigest()[:32]
+def _describe_claim(chain: ClaimChain, connection: object = None) -> Claim:
+    client, token = chain.claims[-1]
+    return Claim(client.start_time, token, connection)
 
 
 def _create_record(settings: ClientSettings, name: str) -> Record:

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import itertools
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
+from typing import NamedTuple
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from oneleader.locks.durations import Duration, convert_to_seconds
 
 EPOCH = datetime.fromtimestamp(0, UTC)
-MILLISECOND, MINUTE, DAY = timedelta(milliseconds=1), timedelta(minutes=1), timedelta(days=1)
+MILLISECOND, SECOND = timedelta(milliseconds=1), timedelta(seconds=1)
+MINUTE, DAY = timedelta(minutes=1), timedelta(days=1)
 NAMED_SCHEDULES = {
     **dict.fromkeys(("day", "@daily", "@midnight"), "0 0 * * *"),
     **dict.fromkeys(("month", "@monthly"), "0 0 1 * *"),
@@ -19,6 +22,18 @@ NAMED_SCHEDULES = {
     "@hourly": "0 * * * *",
 }
 CALENDAR_FORMS = "'day', 'week', 'month' or a cron expression such as '30 2 * * *'"
+DEFAULT_TOLERANCE_SECONDS, TOLERANCE_FRACTION = 5.0, 0.1
+"""By default, a call may be this early for a slot, but by no more than this part of a slot."""
+MAX_ZONE_SHIFT = timedelta(hours=2)
+"""How far the offsets of one zone may differ between the time zone data of two replicas."""
+CLOCK_CHANGE = timedelta(hours=1)
+
+
+class ZoneSlack(NamedTuple):
+    """How far other time zone data can move a slot, and how far apart two slots are even then."""
+
+    max_shift_ms: int
+    min_spacing_ms: int
 
 
 @dataclass(frozen=True)
@@ -30,13 +45,19 @@ class FixedSchedule:
     def find_slot(self, moment: datetime) -> datetime:
         return EPOCH + (moment - EPOCH) // self.length * self.length
 
+    def compute_min_length(self) -> timedelta:
+        return self.length
+
+    def compute_zone_slack(self) -> ZoneSlack | None:
+        return None
+
 
 @dataclass(frozen=True)
 class CalendarSchedule:
     """Slots that start at the local times that match a cron expression.
 
-    As in Debian's cron, a time that the clocks skip starts its slot when they jump. A time that they repeat starts one
-    slot, unless the minute or the hour is a wildcard.
+    As in Debian's cron, a time that the clocks skip starts its slot when they jump, and a time that they repeat starts
+    one slot. If the minute or the hour begins with `*`, a skipped time starts no slot, and a repeated one starts two.
     """
 
     expression: str
@@ -50,14 +71,36 @@ class CalendarSchedule:
         local = moment.astimezone(self.zone)
         wall = local.replace(tzinfo=None)
         repeated = self._convert(wall, fold=1) - self._convert(wall, fold=0)  # later local times may have passed
-        folds = (0, 1) if any(field.startswith("*") for field in self.expression.split()[:2]) else (0,)
         starts: list[datetime] = []
-        for match in CronSim(self.expression, (wall + repeated).replace(microsecond=1), reverse=True):
-            starts += [start for fold in folds if (start := self._convert(match, fold)) <= moment]
-            if match <= wall:
+        for match in CronSim(self.expression, (wall + repeated).replace(microsecond=0) + SECOND, reverse=True):
+            starts += [start for start in self._list_starts(match) if start <= moment]
+            if starts and match <= wall:
                 # Comparisons ignore `fold`, so a time in the zone itself would equal the start of another slot.
                 return max(starts).astimezone(timezone(max(starts).astimezone(self.zone).utcoffset() or timedelta()))
         raise ValueError(f"the cron expression {self.expression!r} matches no date")
+
+    def compute_min_length(self) -> timedelta:
+        """Return the shortest distance between two times of day that match."""
+        from cronsim import CronSim
+
+        fields = CronSim(self.expression, EPOCH)
+        times = sorted(timedelta(hours=hour, minutes=minute) for hour in fields.hours for minute in fields.minutes)
+        return min(later - earlier for earlier, later in itertools.pairwise([*times, times[0] + DAY]))
+
+    def compute_zone_slack(self) -> ZoneSlack | None:
+        """Return None if the zone has no rules, or if a shifted slot could not be told from its neighbours."""
+        spacing = self.compute_min_length() - CLOCK_CHANGE
+        shift = min(MAX_ZONE_SHIFT, spacing / 2 - MINUTE)
+        if isinstance(self.zone, timezone) or shift < CLOCK_CHANGE:
+            return None
+        return ZoneSlack(shift // MILLISECOND, (spacing - shift) // MILLISECOND)
+
+    def _list_starts(self, match: datetime) -> list[datetime]:
+        """Return the instants at which a matching local time starts a slot."""
+        if not any(field.startswith("*") for field in self.expression.split()[:2]):
+            return [self._convert(match, fold=0)]
+        instants = (self._convert(match, fold) for fold in (0, 1))
+        return [instant for instant in instants if instant.astimezone(self.zone).replace(tzinfo=None) == match]
 
     def _convert(self, wall: datetime, fold: int) -> datetime:
         """Return the instant of a local time, or the end of the gap that contains it."""
@@ -93,6 +136,16 @@ def parse_schedule(
     except (CronSimError, ValueError) as error:
         raise ValueError(f"{names[0]}: invalid cron expression {expression!r}: {error}") from None
     return schedule
+
+
+def choose_tolerance(schedule: FixedSchedule | CalendarSchedule, tolerance: Duration | None) -> timedelta:
+    """Return how early a call may be for a slot, or raise `ValueError` if `tolerance` is too long for the schedule."""
+    length = schedule.compute_min_length().total_seconds()
+    if tolerance is None:
+        return timedelta(seconds=min(DEFAULT_TOLERANCE_SECONDS, TOLERANCE_FRACTION * length))
+    if (seconds := convert_to_seconds(tolerance, "tolerance", 0)) > length / 2:
+        raise ValueError(f"tolerance: expected at most half of a slot, which is {length / 2:g} s, got {tolerance!r}")
+    return timedelta(seconds=seconds)
 
 
 def _load_zone(zone: str | tzinfo | None, name: str) -> tzinfo:

@@ -13,7 +13,7 @@ import contextlib
 import math
 import os
 import secrets
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterator, Sequence
 from typing import Any, NoReturn
 
 from oneleader.locks.claim_client import ClaimClient, ClaimLostError
@@ -23,6 +23,7 @@ from oneleader.locks.postgresql_claims import UPDATE, PostgresRecord
 from oneleader.runtime.coordination.postgresql_connection import Row
 from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, convert_to_milliseconds
 from oneleader.runtime.coordination.records import Snapshot
+from oneleader.runtime.coordination.threads import Outcome
 
 # isort: split
 import psycopg  # after `postgresql_connection`, which explains how to install it
@@ -42,6 +43,9 @@ SELECT txid_current(), coalesce(
 ), set_config('idle_in_transaction_session_timeout', %(milliseconds)s, true), {COMMIT_DURABLY},
 pg_advisory_xact_lock(%(witness)s::bigint)"""
 LOCK_ROW = "SELECT convert_to(claims, 'UTF8') FROM oneleader_jobs WHERE name = %(name)s FOR UPDATE"
+
+Claims = Sequence[tuple[ClaimClient, int]]
+"""The claims of one call, each with its token."""
 
 _connections: set[psycopg.BaseConnection[Any]] = set()
 
@@ -73,14 +77,14 @@ class _AsyncJobConnection(AsyncCancellableConnection):
 
 
 @contextlib.contextmanager
-def complete_in_transaction(client: ClaimClient, token: int) -> Iterator[psycopg.Connection[Any]]:
+def complete_in_transaction(claims: Claims) -> Iterator[psycopg.Connection[Any]]:
     """Yield a connection whose transaction commits only together with the completion of the slot.
 
     Raises:
         ClaimLostError: The claim has been superseded. The transaction was rolled back.
     """
     base = psycopg.Connection
-    completion = _Completion(client, token)
+    completion = _Completion(claims)
     connection = _JobConnection.connect(completion.conninfo, autocommit=True, prepare_threshold=None)
     _connections.add(connection)
     try:
@@ -89,27 +93,28 @@ def complete_in_transaction(client: ClaimClient, token: int) -> Iterator[psycopg
         base.set_autocommit(connection, False)
         with completion.reject_rollback():
             yield connection
-        if not client.is_forked:
+        if not completion.is_forked:
             ((transaction, may_update, *_),) = cursor.execute(PREPARE_COMMIT, completion.prepare(table)).fetchall()
-            if may_update and completion.name.isascii():
-                row = cursor.execute(LOCK_ROW, {"name": completion.name}).fetchone()
-                cursor.execute(UPDATE, completion.complete(row))
-            else:
-                client.submit(lambda: client.bind_to_transaction(transaction, completion.witness)).get()
+            for claim in completion.claims:
+                if may_update and claim.name.isascii():
+                    row = cursor.execute(LOCK_ROW, {"name": claim.name}).fetchone()
+                    cursor.execute(UPDATE, claim.complete(row))
+                else:
+                    claim.bind(transaction, completion.witness).get()
             base.commit(connection)
-            client.committed = True
+            completion.mark_committed()
     finally:
-        if not client.is_forked:
+        if not completion.is_forked:
             with contextlib.closing(connection), contextlib.suppress(psycopg.Error):
                 _connections.discard(connection)
                 base.rollback(connection)
 
 
 @contextlib.asynccontextmanager
-async def complete_in_async_transaction(client: ClaimClient, token: int) -> AsyncIterator[psycopg.AsyncConnection[Any]]:
+async def complete_in_async_transaction(claims: Claims) -> AsyncIterator[psycopg.AsyncConnection[Any]]:
     """Do the same as `complete_in_transaction`, for asyncio."""
     base = psycopg.AsyncConnection
-    completion = _Completion(client, token)
+    completion = _Completion(claims)
     connection = await _AsyncJobConnection.connect(completion.conninfo, autocommit=True, prepare_threshold=None)
     _connections.add(connection)
     try:
@@ -118,18 +123,19 @@ async def complete_in_async_transaction(client: ClaimClient, token: int) -> Asyn
         await base.set_autocommit(connection, False)
         with completion.reject_rollback():
             yield connection
-        if not client.is_forked:
+        if not completion.is_forked:
             await cursor.execute(PREPARE_COMMIT, completion.prepare(table))
             ((transaction, may_update, *_),) = await cursor.fetchall()
-            if may_update and completion.name.isascii():
-                await cursor.execute(LOCK_ROW, {"name": completion.name})
-                await cursor.execute(UPDATE, completion.complete(await cursor.fetchone()))
-            else:
-                await client.submit(lambda: client.bind_to_transaction(transaction, completion.witness)).get_async()
+            for claim in completion.claims:
+                if may_update and claim.name.isascii():
+                    await cursor.execute(LOCK_ROW, {"name": claim.name})
+                    await cursor.execute(UPDATE, claim.complete(await cursor.fetchone()))
+                else:
+                    await claim.bind(transaction, completion.witness).get_async()
             await base.commit(connection)
-            client.committed = True
+            completion.mark_committed()
     finally:
-        if not client.is_forked:
+        if not completion.is_forked:
             _connections.discard(connection)
             try:
                 with contextlib.suppress(psycopg.Error):
@@ -138,17 +144,40 @@ async def complete_in_async_transaction(client: ClaimClient, token: int) -> Asyn
                 await connection.close()
 
 
-class _Completion:
-    """The parts of completing a slot that involve no I/O."""
+class _ClaimRow:
+    """The row in which one of the call's claims is stored."""
 
     def __init__(self, client: ClaimClient, token: int) -> None:
         assert isinstance(client.record, PostgresRecord)
-        self._request, self._token = client.request, token
-        self.name = client.record.session.name
-        """The name of the job's row. The job's client encoding is sure to represent only ASCII."""
+        self.client, self.session, self._token = client, client.record.session, token
+        self.name = self.session.name
+        """The name of the row. The job's client encoding is sure to represent only ASCII."""
+
+    def complete(self, row: Row | None) -> dict[str, str]:
+        """Return the parameters of the update that completes the slot in `row`."""
+        stored = "" if row is None else row[0].decode()
+        completed = Snapshot(stored, 0.0).decode(JobClaims).complete(self.client.slot, self._token)
+        if completed is None:
+            raise ClaimLostError(f"lost the claim of {self.client.request}, so its transaction was rolled back")
+        return {"name": self.name, "old": stored, "new": completed.encode()}
+
+    def bind(self, transaction: int, witness: int) -> Outcome[None]:
+        return self.client.submit(lambda: self.client.bind_to_transaction(transaction, witness))
+
+
+class _Completion:
+    """The parts of completing a slot that involve no I/O."""
+
+    def __init__(self, claims: Claims) -> None:
+        self.claims = [_ClaimRow(client, token) for client, token in claims]
+        self._request = self.claims[-1].client.request
         self.witness = secrets.randbits(63)
-        parameters = {"connect_timeout": max(2, math.ceil(client.request.timeout)), **client.record.session.parameters}
+        parameters = {"connect_timeout": max(2, math.ceil(self._request.timeout)), **self.claims[-1].session.parameters}
         self.conninfo = psycopg.conninfo.make_conninfo("", **parameters)
+
+    @property
+    def is_forked(self) -> bool:
+        return self.claims[-1].client.is_forked
 
     @contextlib.contextmanager
     def reject_rollback(self) -> Iterator[None]:
@@ -161,12 +190,9 @@ class _Completion:
         milliseconds = str(convert_to_milliseconds(self._request.ttl))
         return {"table": table and table[0], "milliseconds": milliseconds, "witness": self.witness}
 
-    def complete(self, row: Row | None) -> dict[str, str]:
-        stored = "" if row is None else row[0].decode()
-        completed = Snapshot(stored, 0.0).decode(JobClaims).complete(self._request.slot, self._token)
-        if completed is None:
-            raise ClaimLostError(f"lost the claim of {self._request}, so its transaction was rolled back")
-        return {"name": self.name, "old": stored, "new": completed.encode()}
+    def mark_committed(self) -> None:
+        for claim in self.claims:
+            claim.client.committed = True
 
 
 def _disconnect_child() -> None:

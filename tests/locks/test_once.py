@@ -232,7 +232,15 @@ def test_other_services_are_rejected_by_name(url: str) -> None:
 
 @pytest.mark.parametrize(
     "options",
-    [{"per": "1 day"}, {"per": 0}, {"guarantee": "twice"}, {"guarantee": "exactly-once"}, {"at": datetime.min}],
+    [
+        {"per": "1 day"},
+        {"per": 0},
+        {"guarantee": "twice"},
+        {"guarantee": "exactly-once"},
+        {"at": datetime.min},
+        {"key": "customer"},
+        {"tolerance": "31min"},
+    ],
 )
 def test_constructor_names_invalid_argument(file_url: str, options: dict[str, object]) -> None:
     with pytest.raises(ValueError, match=f"^{next(iter(options))}: "):
@@ -299,6 +307,15 @@ def test_run_is_skipped_while_another_slot_is_running(store: Store, name: str, g
     assert try_claim(store.url, name, NOON + HOUR, **options) is None
     assert skips == [Skip(name, NOON + HOUR, "running"), Skip(name, NOON + HOUR, "claimed")]
     assert try_claim(store.url, name, NOON + 2 * HOUR, **options) is not None
+
+
+def test_job_that_calls_itself_raises_instead_of_waiting(file_url: str) -> None:
+    @Once(file_url, "a", per="1h", at=NOON, guarantee="at-least-once", by_arguments=True)
+    def job(number: int) -> None:
+        job(max(0, number - 1))
+
+    with pytest.raises(RuntimeError, match="reentrant"):
+        job(1)
 
 
 def test_crashed_run_stops_blocking_and_is_not_retried() -> None:

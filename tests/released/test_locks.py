@@ -6,13 +6,14 @@ import os
 import secrets
 import subprocess
 import sys
+from datetime import UTC, datetime
 from types import SimpleNamespace
 
 import psycopg
 import pytest
 
 from bench.servers import RedisServer
-from oneleader import __version__
+from oneleader import Once, __version__
 from tests.paths import PYTHONPATH
 from tests.released.places import V0_2_0, V0_3_0, locate_client
 from tests.runtime.coordination.servers import started
@@ -137,3 +138,22 @@ def test_stored_claims_by_calendar_and_by_arguments_stay_completed(store, start_
         assert client(f"claim-calendar 2020-04-01T12:00Z {per}") is not None
     assert client("call 7") is None
     assert client("call 8") is not None
+
+
+@pytest.mark.parametrize("released_version", ["0.3.0"])
+def test_call_by_arguments_runs_in_one_version_only(turns):
+    for customer, (runner, rival) in enumerate(turns):
+        assert runner(f"call {customer}") is not None
+        assert rival(f"call {customer}") is None
+
+
+@pytest.mark.parametrize("released_version", ["0.3.0"])
+def test_stored_claim_by_arguments_survives_a_new_optional_parameter(store):
+    store.restore()
+    at = datetime(2020, 1, 1, tzinfo=UTC)
+
+    @Once(store.url, store.recording["name"], per="1h", at=at, by_arguments=True)
+    def bill(customer, details, currency="EUR", dry_run=False):
+        return customer
+
+    assert [bill(customer, {"é": [1.5, None], "due": at.date()}) for customer in (7, 8)] == [None, 8]

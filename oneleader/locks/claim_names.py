@@ -1,0 +1,163 @@
+"""Choose the names under which a call of a job is claimed. Digests keep secret arguments out of the store.
+
+There are two formats:
+
+1. `JOB:DIGEST`, of release 0.3.0, hashes the names of the parameters and the JSON of all their values.
+2. `JOB:2:DIGEST` hashes values by their position, gives equal values one form, and omits those that equal their
+   default. It survives a renamed parameter, and one that is added with a default.
+
+A call claims both, so that it excludes the clients of either format. It also reads the names that format 1 gave the
+same call before its last optional parameters were added.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import inspect
+import logging
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from datetime import UTC, datetime
+from decimal import Decimal
+from typing import Any, NamedTuple
+
+import msgspec
+
+log = logging.getLogger("oneleader")
+
+FORMAT = 2
+SHARED_CLAIMS = (
+    "the job %r is called with different arguments, but runs only once per slot for all of them. Pass key= or "
+    "by_arguments=True to run it once for each set of arguments, or by_arguments=False to silence this warning"
+)
+
+
+class ClaimNames(NamedTuple):
+    """The names of one call. It runs only if the slot is free under all of them."""
+
+    claimed: Sequence[str]
+    """In the order in which every client claims them, which prevents deadlocks."""
+    read: Sequence[str] = ()
+
+
+class CallNamer:
+    """Names the calls of a function with the signature `signature`. The other arguments are those of `Once`."""
+
+    def __init__(
+        self,
+        job: str,
+        signature: inspect.Signature,
+        by_arguments: bool | Sequence[str] | None,
+        key: Callable[..., object] | None,
+    ) -> None:
+        selected = list(signature.parameters) if by_arguments is True else by_arguments or []
+        if unknown := [name for name in selected if name not in signature.parameters]:
+            raise TypeError(f"by_arguments: the job {job!r} has no parameter {unknown[0]!r}")
+        self._job, self._by_arguments, self._key = job, by_arguments, key
+        self._parameters = [parameter for name, parameter in signature.parameters.items() if name in selected]
+        self._seen: set[str] = set()
+
+    def name_call(self, arguments: Mapping[str, Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> ClaimNames:
+        """Return the names of a call, whose `arguments` include the defaults. Raise `TypeError` if one is not plain."""
+        claimed: list[str] = []
+        read: list[str] = []
+        if self._by_arguments:
+            with _explain_errors("by_arguments", "list only parameters with plain values, such as ['customer_id']"):
+                claimed, read = self._name_by_arguments(arguments)
+        if self._key is not None:
+            key = self._key(*args, **kwargs)
+            if key is None:
+                raise TypeError(f"key: the function returned None for a call of the job {self._job!r}; return its ID")
+            with _explain_errors("key", "return a plain value, such as an ID"):
+                claimed.append(self._format_name(enumerate(key if isinstance(key, tuple) else (key,))))
+        if not claimed and self._by_arguments is None:
+            self._warn_if_arguments_differ(arguments)
+        return ClaimNames(list(dict.fromkeys(claimed)) or [self._job], read)
+
+    def _name_by_arguments(self, arguments: Mapping[str, Any]) -> tuple[list[str], list[str]]:
+        omitted = [each.name for each in self._parameters if _equals_default(arguments[each.name], each)]
+        name = self._format_name(
+            (label, value) for parameter, label, value in self._label_values(arguments) if parameter not in omitted
+        )
+        old_names = []
+        for count in range(len(omitted), -1, -1):
+            kept = {each.name: arguments[each.name] for each in self._parameters if each.name not in omitted[count:]}
+            with contextlib.suppress(TypeError, ValueError):  # a default that release 0.3.0 rejected
+                old_names.append(f"{self._job}:{_hash_json(kept)}" if kept else self._job)
+        return [*old_names[:1], name], old_names[1:]
+
+    def _label_values(self, arguments: Mapping[str, Any]) -> Iterator[tuple[str, int | str, object]]:
+        """Yield each value with its parameter and a label, which is its position if it has a stable one."""
+        position = 0
+        for parameter in self._parameters:
+            value = arguments[parameter.name]
+            if parameter.kind is parameter.VAR_KEYWORD:
+                yield from ((parameter.name, keyword, item) for keyword, item in value.items())
+            elif parameter.kind is parameter.KEYWORD_ONLY and parameter.default is not parameter.empty:
+                yield parameter.name, parameter.name, value
+            else:
+                for item in value if parameter.kind is parameter.VAR_POSITIONAL else (value,):
+                    yield parameter.name, position, item
+                    position += 1
+
+    def _format_name(self, values: Iterator[tuple[int | str, object]]) -> str:
+        labelled = {repr(label): _normalize(value) for label, value in values}
+        return f"{self._job}:{FORMAT}:{_hash_json(labelled)}"
+
+    def _warn_if_arguments_differ(self, arguments: Mapping[str, Any]) -> None:
+        if len(self._seen) < 2:
+            plain = {name: value for name, value in arguments.items() if name not in ("self", "cls")}
+            try:
+                self._seen.add(_hash_json(plain))
+            except (TypeError, ValueError, RecursionError):  # `repr` could be slow or make a query
+                self._seen.add(str([id(value) for value in plain.values()]))
+            if len(self._seen) == 2:
+                log.warning(SHARED_CLAIMS, self._job)
+
+
+@contextlib.contextmanager
+def _explain_errors(argument: str, advice: str) -> Iterator[None]:
+    try:
+        yield
+    except (TypeError, ValueError, RecursionError) as error:
+        raise TypeError(f"{argument}: {error}; {advice}") from None
+
+
+def _hash_json(values: Mapping[str, Any]) -> str:
+    return hashlib.sha256(msgspec.json.encode(values, order="sorted")).hexdigest()[:32]
+
+
+def _equals_default(value: object, parameter: inspect.Parameter) -> bool:
+    if parameter.default is parameter.empty:
+        return False
+    with contextlib.suppress(TypeError, ValueError):
+        return value is parameter.default or _normalize(value) == _normalize(parameter.default)
+    return False
+
+
+def _normalize(value: object) -> object:
+    """Return a JSON value that is the same for values that are equal in Python."""
+    return _normalize_builtin(msgspec.to_builtins(value, builtin_types=(datetime, Decimal), order="sorted"))
+
+
+def _normalize_builtin(value: object) -> object:
+    match value:
+        case int() | float() | Decimal():
+            return {"number": _format_number(Decimal(value))}
+        case datetime():
+            return (value if value.utcoffset() is None else value.astimezone(UTC)).isoformat()
+        case list() | tuple():
+            return [_normalize_builtin(item) for item in value]
+        case dict():
+            return {"items": {key: _normalize_builtin(item) for key, item in value.items()}}
+        case _:
+            return value
+
+
+def _format_number(number: Decimal) -> str:
+    """Format a number exactly and without trailing zeros. `Decimal.normalize` would round it."""
+    sign, digits, exponent = number.as_tuple()
+    if not isinstance(exponent, int):  # not finite
+        return str(number)
+    significant = "".join(map(str, digits)).rstrip("0")
+    return f"{'-' if sign else ''}{significant}e{exponent + len(digits) - len(significant)}" if significant else "0"

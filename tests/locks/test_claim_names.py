@@ -1,0 +1,135 @@
+"""Which calls of a job count as the same call, across deployments that change the job's signature."""
+
+from __future__ import annotations
+
+import inspect
+import logging
+from collections.abc import Callable
+from datetime import UTC, datetime
+from decimal import Decimal
+from zoneinfo import ZoneInfo
+
+import psycopg
+import pytest
+
+from oneleader import Claim, Once
+from oneleader.locks.claim_names import CallNamer, ClaimNames
+from tests.locks.stores_support import STORES, Store
+
+NOON = datetime(2020, 1, 1, 12, tzinfo=UTC)
+
+
+def create_once(url: str, name: str = "a", **options: object) -> Once:
+    return Once(url, name, **{"per": "1h", "at": NOON, "by_arguments": True, **options})
+
+
+def name_call(function: Callable[..., object], *args: object, **kwargs: object) -> ClaimNames:
+    signature = inspect.signature(function)
+    bound = signature.bind(*args, **kwargs)
+    bound.apply_defaults()
+    return CallNamer("job", signature, True, None).name_call(bound.arguments, args, kwargs)
+
+
+@pytest.mark.parametrize("guarantee", ["at-most-once", "at-least-once"])
+def test_call_runs_once_across_signatures(store: Store, name: str, guarantee: str) -> None:
+    once = create_once(store.url, name, guarantee=guarantee)
+    releases = [
+        once(lambda customer: True),
+        once(lambda customer, dry_run=False: True),
+        once(lambda customer_id: True),
+        once(lambda customer, *, log=logging.root: True),
+    ]
+    for customer, first in enumerate(releases):
+        assert first(customer) and not any(release(customer) for release in releases)
+    assert releases[1](0, dry_run=True)
+    assert once(lambda *, client: True)(client=0) is None
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        (Decimal("10"), Decimal("10.00")),
+        (Decimal("1E+1"), 10.0),
+        (0, -0.0),
+        (True, 1),
+        (NOON, NOON.astimezone(ZoneInfo("Europe/Berlin"))),
+        ({"a": [1, {2.0, 3}], "b": 0}, {"b": 0.0, "a": (1.0, frozenset({3, 2}))}),
+    ],
+)
+def test_equal_values_have_one_name(first: object, second: object) -> None:
+    assert name_call(lambda value: None, first).claimed[-1] == name_call(lambda value: None, second).claimed[-1]
+
+
+def test_different_calls_have_different_names() -> None:
+    def job(first=None, second=None, *rest, flag=False, **options):
+        pass
+
+    values = [1, 10, "1", "1e0", {"number": "1e0"}, [1], 0.1, Decimal("0.1"), 10**40, 10**40 + 1, NOON, -1]
+    calls = [name_call(job, value) for value in (*values, NOON.replace(tzinfo=None), None)]
+    calls += [
+        name_call(job, second=1),
+        name_call(job, None, None, 1),
+        name_call(job, flag=1),
+        name_call(job, **{"0": 1}),
+    ]
+    assert len({call.claimed[-1] for call in calls}) == len(calls)
+
+
+def test_stored_names_do_not_change() -> None:
+    names = name_call(lambda customer, details, currency="EUR": None, 7, {"é": [Decimal("1.50"), None], "due": NOON})
+    assert names == ClaimNames(
+        ["job:cb2f20ab6a0c92965fc210b7af029271", "job:2:0de8d10f1d2de3b16007611f116d8dea"],
+        ["job:bbb2b2cac0fad0f8d985257043d9f78a"],
+    )
+
+
+def test_key_identifies_a_call_whatever_the_signature(file_url: str) -> None:
+    first = create_once(file_url, by_arguments=None, key=lambda customer: customer["id"])(lambda customer: True)
+    second = create_once(file_url, by_arguments=None, key=lambda _, number: number)(lambda session, number: True)
+    assert [first({"id": 1}), first({"id": 1, "name": "Ada"}), second(object(), 1)] == [True, None, None]
+    assert second(object(), 2)
+    for value in (object(), None):
+        with pytest.raises(TypeError, match=r"^key: "):
+            second(1, value)
+
+
+def test_key_beside_by_arguments_honours_the_earlier_claims(file_url: str) -> None:
+    def job(customer: int, region: str) -> bool:
+        return True
+
+    def key(customer: int, region: str) -> str:
+        return f"{region}/{customer}"
+
+    before, during = create_once(file_url)(job), create_once(file_url, key=key)(job)
+    after = create_once(file_url, by_arguments=None, key=key)(job)
+    assert [before(1, "eu"), during(1, "eu")] == [True, None]
+    assert [during(2, "eu"), before(2, "eu"), after(2, "eu")] == [True, None, None]
+
+
+def test_failed_call_is_retried_under_another_signature_with_a_higher_token(file_url: str) -> None:
+    tokens = []
+
+    def fail(customer: int, claim: Claim) -> None:
+        tokens.append(claim.token)
+        raise KeyError
+
+    once = create_once(file_url, guarantee="at-least-once", ttl="1h")
+    for _ in range(2):
+        with pytest.raises(KeyError):
+            once(fail)(1)
+    once(lambda client, claim: tokens.append(claim.token))(1)
+    assert (once(fail)(1), tokens) == (None, [1, 2, 3])
+
+
+@pytest.mark.parametrize("store", [STORES["postgresql"]], indirect=True)
+@pytest.mark.parametrize("level", ["READ COMMITTED", "SERIALIZABLE"])
+def test_transaction_completes_every_name(store: Store, name: str, level: str) -> None:
+    @create_once(store.url, name, guarantee="exactly-once")
+    def job(customer: int, claim: Claim) -> bool:
+        claim.connection.execute(f"SET TRANSACTION ISOLATION LEVEL {level}")
+        return True
+
+    assert [job(1), job(1)] == [True, None]
+    with psycopg.connect(store.url) as connection:
+        query = "SELECT claims LIKE '%%true]%%' FROM oneleader_jobs WHERE starts_with(name, %s)"
+        assert connection.execute(query, [name]).fetchall() == [(True,), (True,)]
