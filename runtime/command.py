@@ -15,7 +15,14 @@ import msgspec
 from oneleader.runtime.config import Settings
 from oneleader.runtime.lease.terms import check_lease_terms
 from oneleader.runtime.node import Node
-from oneleader.runtime.process_tree import FORWARDED_SIGNALS, STOP_SIGNALS, Ending, ProcessTree
+from oneleader.runtime.process_tree import (
+    FORWARDED_SIGNALS,
+    STOP_SIGNALS,
+    Ending,
+    ProcessTree,
+    ignore_stray_stops,
+    suspend_process,
+)
 from oneleader.runtime.process_tree import Command as Command
 from oneleader.runtime.watchdog import enforce_exit_deadline
 
@@ -83,15 +90,17 @@ class CommandSupervisor:
         self._woken = asyncio.Event()
         node.on_change(lambda _: self._woken.set())
 
-    def forward_signal(self, by: signal.Signals) -> None:
+    def forward_signal(self, by: int) -> None:
         """Forward a signal to the command. If it is not running, a stopping signal ends `run_until_exit`."""
         if self._tree is not None:
             self._tree.forward(by)
             if by in STOP_SIGNALS and self._is_stopping:  # the command would otherwise start again
                 self.stop(by)
         elif by in STOP_SIGNALS and by not in self._command.ignored_signals:
-            log.info("%s is stopping on %s", self._node.settings.me, by.name)
+            log.info("%s is stopping on %s", self._node.settings.me, signal.Signals(by).name)
             self.stop(by)
+        elif by == signal.SIGTSTP and by not in self._command.ignored_signals:
+            suspend_process()
 
     def stop(self, by: int = 0) -> None:
         """Make `run_until_exit` return once the command, if it is running, has exited.
@@ -119,7 +128,7 @@ class CommandSupervisor:
                 reason = "so that a previous leader's command can exit first (see --grace)"
                 log.info("%s is waiting %g s before it starts %s, %s", me, delay, name, reason)
             if await self._stays_leader(token, delay):
-                with self._node.blocks.track(token):
+                with self._node.blocks.track(token), ignore_stray_stops():
                     status = await self._run(token)
                 if status is not None:
                     return status

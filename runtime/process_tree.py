@@ -10,33 +10,55 @@ import signal
 import socket
 import subprocess
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import NamedTuple
 
 from oneleader.runtime import guardian
+from oneleader.runtime.process_inheritance import (
+    IGNORED_BY_PYTHON,
+    list_blocked_signals,
+    list_ignored_signals,
+    list_inherited_descriptors,
+    read_environment,
+)
 
-FORWARDED_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2)
-"""The signals that are forwarded to the command while it runs."""
+FAULT_SIGNALS = frozenset(
+    {signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV, signal.SIGSYS, signal.SIGTRAP}
+)
+BACKGROUND_SIGNALS = frozenset({signal.SIGTTIN, signal.SIGTTOU})
+"""The signals with which a terminal stops a background job that uses it."""
+FORWARDED_SIGNALS = frozenset(signal.valid_signals()).difference(
+    (signal.SIGKILL, signal.SIGSTOP, signal.SIGCHLD), FAULT_SIGNALS, BACKGROUND_SIGNALS, IGNORED_BY_PYTHON
+)
+"""The signals that a handler forwards to the command while it runs.
+
+tini also forwards `IGNORED_BY_PYTHON`. A handler could not tell those from the ones that its own process causes.
+"""
 STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGQUIT)
-"""The signals that stop the supervisor while the command is not running."""
+"""The signals that keep a command from starting again if they arrive while it is being stopped."""
 
 
-def list_ignored_signals() -> frozenset[int]:
-    """Return the signals that are ignored, as under `nohup`, except for those that Python ignores by itself."""
-    ignored = {number for number in signal.valid_signals() if signal.getsignal(number) is signal.SIG_IGN}
-    return frozenset(ignored - {signal.SIGPIPE, signal.SIGXFSZ})
+@contextlib.contextmanager
+def replace_handlers(numbers: Iterable[int], handler: Callable[[int, object], None] | int) -> Iterator[None]:
+    """Install a handler during the block. Call this only in the main thread."""
+    previous = {number: signal.signal(number, handler) for number in numbers}
+    try:
+        yield
+    finally:
+        for number, original in previous.items():
+            signal.signal(number, signal.SIG_DFL if original is None else original)
 
 
-def _list_inherited_descriptors() -> list[int]:
-    """Return the open files that the caller has passed on. Those that Python opens are not inheritable."""
-    descriptors = []
-    for path in Path("/dev/fd").glob("*"):
-        with contextlib.suppress(OSError):  # the one that lists the directory has been closed
-            if os.get_inheritable(int(path.name)):
-                descriptors.append(int(path.name))
-    return descriptors
+def ignore_stray_stops() -> contextlib.AbstractContextManager[None]:
+    """Ignore `BACKGROUND_SIGNALS` during the block, as tini does, unless a terminal can send them."""
+    return replace_handlers(() if guardian.has_terminal() else BACKGROUND_SIGNALS, signal.SIG_IGN)
+
+
+def suspend_process() -> None:
+    """Take the default action of SIGTSTP, and return when this process continues."""
+    with replace_handlers([signal.SIGTSTP], signal.SIG_DFL):
+        signal.raise_signal(signal.SIGTSTP)
 
 
 @dataclass(frozen=True)
@@ -47,6 +69,7 @@ class Command:
     grace: float
     ignored_signals: frozenset[int] = field(default_factory=list_ignored_signals)
     """Create the command before any signal handler is installed, so that it inherits the original dispositions."""
+    blocked_signals: frozenset[int] = field(default_factory=list_blocked_signals)
 
 
 class Ending(NamedTuple):
@@ -74,24 +97,36 @@ class ProcessTree:
         self._channel, remote = socket.socketpair()
         self._reply = b""
         self._ending: Ending | None = None
+        self._is_suspending = False
+        """Whether SIGTSTP has been forwarded since the last SIGCONT."""
         blocked = signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())  # the guardian inherits this mask
         try:
             self._guardian = subprocess.Popen(
                 (sys.executable, "-IS", guardian.__file__, str(remote.fileno())),
-                env={**os.environ, **variables},
-                pass_fds=(remote.fileno(), *_list_inherited_descriptors()),
+                pass_fds=(remote.fileno(), *list_inherited_descriptors()),
             )
         finally:
             signal.pthread_sigmask(signal.SIG_SETMASK, blocked)
             remote.close()
-        self._send("start", command.line, list(command.ignored_signals), list(blocked), command.grace, deadline)
+        environment = read_environment() | {os.fsencode(name): os.fsencode(text) for name, text in variables.items()}
+        # The guardian's Python may decode bytes differently, and Latin-1 carries any of them.
+        program = {
+            "line": [os.fsencode(word).decode("latin-1") for word in command.line],
+            "environment": {name.decode("latin-1"): text.decode("latin-1") for name, text in environment.items()},
+            "ignored": list(command.ignored_signals),
+            "blocked": list(command.blocked_signals),
+        }
+        self._send("start", program, command.grace, deadline)
 
     def fileno(self) -> int:
         """Return a descriptor that becomes readable when `poll` has something to do."""
         return self._channel.fileno()
 
     def poll(self) -> Ending | None:
-        """Return how the command ended, once none of its descendants is left."""
+        """Return how the command ended, once none of its descendants is left.
+
+        If a forwarded SIGTSTP has suspended the command, this process is suspended too, so that its shell notices.
+        """
         while self._ending is None:
             try:
                 data = self._channel.recv(4096, socket.MSG_DONTWAIT)
@@ -100,6 +135,11 @@ class ProcessTree:
             except ConnectionError:  # the guardian did not read the last messages
                 data = b""
             self._reply += data
+            while self._reply.startswith(guardian.SUSPENDED):
+                self._reply = self._reply.removeprefix(guardian.SUSPENDED)
+                if self._is_suspending:
+                    self._is_suspending = False
+                    suspend_process()
             if not data:
                 returncode, was_stopped = json.loads(self._reply or b"[null, false]")
                 self._ending = Ending(-signal.SIGKILL if returncode is None else returncode, was_stopped)
@@ -112,7 +152,9 @@ class ProcessTree:
         self._guardian.wait()
 
     def forward(self, number: int) -> None:
-        """Send SIGTERM to every descendant, or another signal to those in the command's process group."""
+        """Send a signal to the command alone, which decides what its descendants get."""
+        if number in (signal.SIGTSTP, signal.SIGCONT):
+            self._is_suspending = number == signal.SIGTSTP
         self._send("forward", number)
 
     def stop(self) -> None:
@@ -124,10 +166,6 @@ class ProcessTree:
 
     def extend(self, deadline: float) -> None:
         self._send("extend", deadline)
-
-    def set_suspended(self, is_suspended: bool) -> None:
-        """Suspend or resume every descendant. Suspended ones get no grace period."""
-        self._send("suspend", is_suspended)
 
     def _send(self, *message: object) -> None:
         with contextlib.suppress(OSError):  # the guardian has exited

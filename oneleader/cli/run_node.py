@@ -19,6 +19,7 @@ from oneleader.cli.options.nodes import RunOptions
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.vendored import vendor_runtime
+from oneleader.runtime.process_inheritance import read_environment
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.cache import list_oldest, writable_cache
 from oneleader.spec.protocol import Protocol
@@ -28,10 +29,17 @@ DEFAULT = "production"
 PACKAGE = "elector"
 MAX_CACHED_PACKAGES = 16
 URL_OPTIONS = ("name", "ttl", "timeout", "once_per", "timezone", "at_least_once", "skip_if_running", "insecure")
-BEGIN = (
-    "import sys; sys.path.insert(0, sys.argv[1]); sys.argv = ['oneleader', *sys.argv[2:]]; "
-    f"from {PACKAGE}.__main__ import run; sys.exit(run())"
-)
+BEGIN = f"""
+import contextlib, os, sys
+for descriptor in map(int, os.listdir("/dev/fd")):
+    with contextlib.suppress(OSError):  # The command must not inherit the descriptor that pins the package.
+        if os.path.samestat(os.fstat(descriptor), os.stat(sys.argv[1])):
+            os.set_inheritable(descriptor, False)
+sys.path.insert(0, sys.argv[1])
+sys.argv = ["oneleader", *sys.argv[2:]]
+from {PACKAGE}.__main__ import run
+sys.exit(run())
+"""
 """The node's startup script. Its process imports only the generated package, and nothing else from Oneleader."""
 
 
@@ -56,6 +64,7 @@ def run_node(request: RunOptions) -> None:
         fail("--grace applies only when there is a command to run")
     with exit_on_error():
         Path(request.config).stat()  # fail early, because generating a node is slow
+    environment = read_environment()  # before a solver or a compiler can add to it
     protocol = read(request.spec or list_builtin_specs()[DEFAULT])
     directory = get_cached_package(protocol)
     options = [
@@ -65,7 +74,7 @@ def run_node(request: RunOptions) -> None:
     ]
     config = str(request.config)
     arguments = ("run", *options, config, "--", *request.command) if request.command else (*options, "--", config)
-    os.execv(sys.executable, (sys.executable, "-c", BEGIN, str(directory), *arguments))
+    os.execve(sys.executable, (sys.executable, "-c", BEGIN, str(directory), *arguments), environment)
 
 
 def _serves_http(config: Path) -> bool:

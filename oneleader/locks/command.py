@@ -1,27 +1,45 @@
-"""Run a command under a `Lock` or a `Once`, as `oneleader run URL` does."""
+"""Run a command under a `Lock` or a `Once`, as `oneleader run URL` does.
+
+While it waits, a signal has its default effect, as on `flock`. While the command runs, it is forwarded, as by `tini`.
+"""
 
 from __future__ import annotations
 
 import contextlib
 import logging
 import math
+import os
 import select
 import signal
+import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 
 from oneleader.locks.jobs import Once
 from oneleader.locks.lock import Lock, LockLostError
 from oneleader.runtime.guardian import has_terminal
-from oneleader.runtime.process_tree import FORWARDED_SIGNALS, STOP_SIGNALS, Command, ProcessTree
+from oneleader.runtime.process_inheritance import IGNORED_BY_PYTHON
+from oneleader.runtime.process_tree import (
+    FORWARDED_SIGNALS,
+    STOP_SIGNALS,
+    Command,
+    ProcessTree,
+    ignore_stray_stops,
+    replace_handlers,
+    suspend_process,
+)
 
 log = logging.getLogger("oneleader")
 
 CHECK_INTERVAL_SECONDS = 0.02
+HARMLESS_SIGNALS = frozenset(
+    number for number in signal.Signals if number.name in ("SIGCONT", "SIGINFO", "SIGURG", "SIGWINCH")
+)
+"""The forwarded signals that neither end nor suspend a process by default."""
 
 
-class _ExitError(Exception):
-    """Leaves a block without completing its claim."""
+class _ExitError(BaseException):
+    """Leaves a block without completing its claim. `logging` would swallow an `Exception` from a signal handler."""
 
     def __init__(self, status: int) -> None:
         self.status = status
@@ -63,18 +81,19 @@ class _Supervisor:
         self._signals: list[int] = []
         """The signals that have arrived since the command was due to start, and have not been passed on yet."""
         self._is_waiting = True
-        self._stop_signal: int | None = None
         self._was_interrupted = False
+        self._polled = IGNORED_BY_PYTHON | (command.blocked_signals & FORWARDED_SIGNALS)
+        """The signals that are blocked, and that are therefore fetched instead of being handled."""
 
     @contextlib.contextmanager
     def handle_signals(self) -> Iterator[None]:
-        """Forward signals to the command. A stopping signal raises `_ExitError` while waiting to start it."""
-        previous = {number: signal.signal(number, self._handle_signal) for number in FORWARDED_SIGNALS}
+        """Forward signals to the command. A fatal signal raises `_ExitError` while waiting to start it."""
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, self._polled)  # the background thread inherits this
         try:
-            yield
+            with replace_handlers(FORWARDED_SIGNALS, self._handle_signal):
+                yield
         finally:
-            for number, handler in previous.items():
-                signal.signal(number, handler)
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
             if self._was_interrupted and has_terminal():  # a shell script goes on after Ctrl-C unless its child dies
                 signal.signal(signal.SIGINT, signal.SIG_DFL)
                 signal.raise_signal(signal.SIGINT)
@@ -82,14 +101,19 @@ class _Supervisor:
     def run(self, variables: Mapping[str, str], read_deadline: Callable[[], float]) -> int | None:
         """Return the command's exit status as a shell would, or None if it was stopped and should run again."""
         self._is_waiting = False
-        previous = signal.getsignal(signal.SIGTSTP)
-        if previous is not signal.SIG_IGN:
-            signal.signal(signal.SIGTSTP, self._handle_signal)
-        deadline = read_deadline()
-        with contextlib.closing(ProcessTree(self._command, variables, deadline)) as tree:
-            while (ending := tree.poll()) is None:
+        self._fetch_blocked_signals()  # these came while waiting
+        deadline, saw_interrupt = read_deadline(), False
+        late: list[int] = []
+        with ignore_stray_stops(), contextlib.closing(ProcessTree(self._command, variables, deadline)) as tree:
+            while True:
+                self._signals += self._fetch_blocked_signals()
                 while self._signals:
-                    self._pass_on(tree, self._signals.pop(0), read_deadline)
+                    tree.forward(number := self._signals.pop(0))
+                    saw_interrupt |= number == signal.SIGINT
+                    if read_deadline() <= time.monotonic():
+                        late.append(number)
+                if (ending := tree.poll()) is not None:
+                    break
                 if (current := read_deadline()) != deadline:
                     deadline = current
                     if deadline > -math.inf:
@@ -97,32 +121,39 @@ class _Supervisor:
                     else:
                         tree.stop()
                 select.select([tree], [], [], CHECK_INTERVAL_SECONDS)
-        signal.signal(signal.SIGTSTP, previous)
-        self._signals.clear()
-        self._was_interrupted = self._stop_signal == signal.SIGINT == -ending.returncode
         if not ending.was_stopped:
+            saw_interrupt |= signal.SIGINT in self._signals
+            self._was_interrupted = saw_interrupt and ending.returncode == -signal.SIGINT
             return ending.status
         # This comes last, because logging blocks while nobody reads the standard error stream.
         log.warning("stopped %s, because the lock was lost", self._command.line[0])
-        self._is_waiting = True
-        return None if self._stop_signal is None else 128 + self._stop_signal
+        self._resume_waiting(late)
+        return None
 
-    def _pass_on(self, tree: ProcessTree, number: int, read_deadline: Callable[[], float]) -> None:
-        if number != signal.SIGTSTP:
-            tree.forward(number)
-            return
-        tree.set_suspended(True)
-        signal.signal(signal.SIGTSTP, signal.SIG_DFL)
-        signal.raise_signal(signal.SIGTSTP)
-        signal.signal(signal.SIGTSTP, self._handle_signal)
-        if read_deadline() > time.monotonic():
-            tree.set_suspended(False)
+    def _resume_waiting(self, late: list[int]) -> None:
+        """Act on the requests to stop that came after the lock was lost. The command has survived the earlier ones."""
+        self._is_waiting = True
+        unsent, self._signals = self._signals, []
+        for number in (*late, *unsent):
+            if number in STOP_SIGNALS:
+                self._handle_signal(number, None)
+
+    def _fetch_blocked_signals(self) -> list[int]:
+        """Return the pending signals that other processes have sent. A write to a closed socket also raises one."""
+        numbers = []
+        if sys.platform == "linux":
+            while (pending := signal.sigtimedwait(self._polled, 0)) is not None:
+                if pending.si_pid != os.getpid():
+                    numbers.append(pending.si_signo)
+        return numbers
 
     def _handle_signal(self, number: int, _: object) -> None:
         if not self._is_waiting:
             self._signals.append(number)
-        if number in STOP_SIGNALS and number not in self._command.ignored_signals:
-            self._stop_signal = number
-            if self._is_waiting:
-                self._is_waiting = False
-                raise _ExitError(128 + number)
+        elif number in self._command.ignored_signals or number in HARMLESS_SIGNALS:
+            pass
+        elif number == signal.SIGTSTP:
+            suspend_process()
+        else:
+            self._is_waiting, self._was_interrupted = False, number == signal.SIGINT
+            raise _ExitError(128 + number)

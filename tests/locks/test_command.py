@@ -104,6 +104,23 @@ def test_command_is_stopped_on_loss_and_restarted_with_new_token(file_url: str) 
             os.kill(pid, 0)
 
 
+@pytest.mark.parametrize("is_after_loss", [False, True])
+def test_only_a_signal_after_the_loss_prevents_a_restart(file_url: str, is_after_loss: bool) -> None:
+    script = "trap 'echo survived' INT; echo started; while :; do sleep 0.05; done"
+    arguments = *RUN, file_url, "--name", "a", "--ttl", "3s", "--", "sh", "-c", script
+    with start_python(*arguments, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as process:
+        assert process.stdout.readline() == "started\n"
+        if not is_after_loss:
+            process.send_signal(signal.SIGINT)
+            assert process.stdout.readline() == "survived\n"
+        process.send_signal(signal.SIGSTOP)
+        with Lock(file_url, "a"):
+            if is_after_loss:
+                process.send_signal(signal.SIGINT)
+            process.send_signal(signal.SIGCONT)
+        assert process.stdout.readline() == ("" if is_after_loss else "started\n")
+
+
 def is_stopped(pid: int) -> bool:
     return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] == "T"
 

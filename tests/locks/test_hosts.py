@@ -16,6 +16,7 @@ import pytest
 
 from bench.servers import Server
 from tests.locks.stores_support import ENVIRONMENT, STORES, Store
+from tests.support.commands import cli_command
 from tests.support.ports import free_ports
 from tests.support.tools import UWSGI_PACKAGES
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
@@ -96,6 +97,39 @@ def test_celery_workers(store: Store, name: str, tmp_path: Path, redis_server: S
     arguments = f"celery -A app worker -P {pool} -c 3 --without-mingle --without-gossip".split()
     with run_host(tmp_path, store, name, *arguments, BROKER_URL=f"redis://{redis_server.hosts}/5", QUEUE=name[-8:]):
         pass
+
+
+WARM_SHUTDOWN = """
+import os, pathlib, time
+from celery import Celery, signals
+app = Celery("app", broker=os.environ["BROKER_URL"])
+app.conf.task_default_queue = os.environ["QUEUE"]
+
+@app.task
+def work():
+    pathlib.Path("started").touch()
+    while not pathlib.Path("stopping").exists():
+        time.sleep(0.05)
+    pathlib.Path("finished").touch()
+
+signals.worker_ready.connect(lambda **_: work.delay(), weak=False)
+signals.worker_shutting_down.connect(lambda **_: pathlib.Path("stopping").touch(), weak=False)
+"""
+
+
+@pytest.mark.external("redis")
+def test_celery_finishes_its_task_under_run(store: Store, name: str, tmp_path: Path, redis_server: Server) -> None:
+    (tmp_path / "app.py").write_text(WARM_SHUTDOWN)
+    environment = {**ENVIRONMENT, "BROKER_URL": f"redis://{redis_server.hosts}/5", "QUEUE": name[-8:]}
+    worker = "-m celery -A app worker -c 1 --without-mingle --without-gossip"
+    command = cli_command("run", store.url, "--name", name, "--ttl", "1h", "--", sys.executable, *worker.split())
+    with subprocess.Popen(command, cwd=tmp_path, env=environment) as process:
+        try:
+            eventually((tmp_path / "started").exists)
+            process.terminate()
+            assert process.wait(TIMEOUT_SECONDS) == 0 and (tmp_path / "finished").exists()
+        finally:
+            process.kill()
 
 
 @pytest.mark.parametrize(
