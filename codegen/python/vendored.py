@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from pathlib import Path
 
 from oneleader.codegen.python.module import Module
-
-IMPORT = re.compile(r"^(\s*)from oneleader\.runtime\b", re.MULTILINE)
+from oneleader.codegen.python.relocation import relocate_modules
 
 
 def vendor_runtime(folder: Path, package: str) -> Iterator[Module]:
@@ -17,6 +15,5 @@ def vendor_runtime(folder: Path, package: str) -> Iterator[Module]:
     Raises:
         OSError: A module cannot be read.
     """
-    for path in sorted(folder.rglob("*.py")):
-        text = path.read_text(encoding="utf-8")
-        yield Module(f"runtime/{path.relative_to(folder).as_posix()}", IMPORT.sub(rf"\1from {package}.runtime", text))
+    for path, text in relocate_modules(folder, package):
+        yield Module(f"runtime/{path}", text)

@@ -1,0 +1,79 @@
+"""Assemble the package `oneleader_lite` from Oneleader's sources.
+
+It has its own name and its own copy of the runtime, as a generated package does. If it shared a file with `oneleader`,
+pip would delete that file when it upgrades or removes either distribution.
+"""
+
+from __future__ import annotations
+
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+from string import Template
+from typing import Any
+
+from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+
+PACKAGE = "oneleader_lite"
+SOURCES = {"runtime": "runtime", "generated": "generated", "locks": "oneleader/locks"}
+"""The directory of each subpackage in the repository."""
+OMITTED = ("generated/raft/", "locks/command.py")
+INIT = Template('''"""Oneleader's locks, jobs and default election. Each name is imported on first use."""
+
+import importlib
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+$imports
+
+__version__ = "$version"
+
+_EXPORTS = $exports
+
+if not TYPE_CHECKING:  # A visible `__getattr__` would make type checkers accept misspelled names.
+
+    def __getattr__(name: str) -> object:
+        if name not in _EXPORTS:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        globals()[name] = value = getattr(importlib.import_module(_EXPORTS[name]), name)
+        return value
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *_EXPORTS})
+''')
+
+
+def collect_files(repository: Path) -> dict[str, str]:
+    """Return the text of each file of the package, by its path."""
+    sys.path.insert(0, str(repository))
+    import oneleader
+    from oneleader.codegen.python.relocation import relocate_modules
+
+    exports = {name: PACKAGE + module.removeprefix("oneleader") for name, module in oneleader._EXPORTS.items()}
+    imports = "\n".join(f"    from {module} import {name} as {name}" for name, module in exports.items())
+    files = {
+        "__init__.py": INIT.substitute(imports=imports, version=oneleader.__version__, exports=exports),
+        "py.typed": "",
+        "LICENSE": (repository / "LICENSE").read_text(encoding="utf-8"),
+    }
+    for subpackage, directory in SOURCES.items():
+        files |= {f"{subpackage}/{path}": text for path, text in relocate_modules(repository / directory, PACKAGE)}
+    return {path: text for path, text in files.items() if not path.startswith(OMITTED)}
+
+
+class AssemblyHook(BuildHookInterface):
+    """Adds the package to a wheel or a source distribution."""
+
+    def initialize(self, version: str, build_data: dict[str, Any]) -> None:
+        self._staging = Path(tempfile.mkdtemp())
+        if (Path(self.root) / "PKG-INFO").exists():  # a source distribution already has the package
+            shutil.copytree(Path(self.root) / PACKAGE, self._staging, dirs_exist_ok=True)
+        else:
+            for name, text in collect_files(Path(self.root).parent).items():
+                (self._staging / name).parent.mkdir(parents=True, exist_ok=True)
+                (self._staging / name).write_text(text, encoding="utf-8")
+        build_data["force_include"][str(self._staging)] = PACKAGE
+
+    def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
+        shutil.rmtree(self._staging)
