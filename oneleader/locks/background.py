@@ -152,8 +152,8 @@ class Keeper(Generic[ValueT]):
         process = _process.get()
         with process.mutex:
             worker = process.worker = process.worker or _Worker()
+            self._worker = worker  # first, so that `stop` works if a signal interrupts the next line
             worker.keepers.add(self)
-            self._worker = worker
         if may_block and self._obtain_directly(worker.loop):
             worker.defer(self, self._begin)
         else:

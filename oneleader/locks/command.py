@@ -82,6 +82,7 @@ class _Supervisor:
         """The signals that have arrived since the command was due to start, and have not been passed on yet."""
         self._is_waiting = True
         self._was_interrupted = False
+        self._exit: _ExitError | None = None
         self._polled = IGNORED_BY_PYTHON | (command.blocked_signals & FORWARDED_SIGNALS)
         """The signals that are blocked, and that are therefore fetched instead of being handled."""
 
@@ -101,6 +102,8 @@ class _Supervisor:
     def run(self, variables: Mapping[str, str], read_deadline: Callable[[], float]) -> int | None:
         """Return the command's exit status as a shell would, or None if it was stopped and should run again."""
         self._is_waiting = False
+        if self._exit is not None:  # Python discards an exception that interrupts a finalizer
+            raise self._exit
         self._fetch_blocked_signals()  # these came while waiting
         deadline, saw_interrupt = read_deadline(), False
         late: list[int] = []
@@ -156,4 +159,5 @@ class _Supervisor:
             suspend_process()
         else:
             self._is_waiting, self._was_interrupted = False, number == signal.SIGINT
-            raise _ExitError(128 + number)
+            self._exit = _ExitError(128 + number)
+            raise self._exit

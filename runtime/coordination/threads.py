@@ -19,6 +19,8 @@ from collections.abc import Callable
 from typing import Any, Generic, TypeVar, cast
 
 MIN_POLL_SECONDS, MAX_POLL_SECONDS = 0.001, 0.05
+SIGNAL_CHECK_SECONDS = 0.5
+"""How often a waiting main thread wakes. A signal that another thread has received does not interrupt its wait."""
 
 ValueT = TypeVar("ValueT")
 
@@ -104,9 +106,11 @@ class Outcome(Generic[ValueT]):
         gate = _thread.allocate_lock()
         gate.acquire()
         self._callbacks.append(gate.release)
+        is_main = threading.current_thread() is threading.main_thread()
+        deadline, longest = time.monotonic() + seconds, SIGNAL_CHECK_SECONDS if is_main else threading.TIMEOUT_MAX
         try:
-            if not self.is_done and seconds > 0:
-                gate.acquire(timeout=min(seconds, threading.TIMEOUT_MAX))
+            while not self.is_done and (remaining := deadline - time.monotonic()) > 0:
+                gate.acquire(timeout=min(remaining, longest))
         finally:
             self._callbacks.remove(gate.release)
 

@@ -264,6 +264,17 @@ def test_sigterm_that_interrupts_no_system_call_is_handled(file_url: str, tmp_pa
         assert process.wait(TIMEOUT_SECONDS) == -signal.SIGTERM
 
 
+def test_own_handler_runs_during_a_wait_if_another_thread_gets_the_signal(file_url: str, tmp_path: Path) -> None:
+    os.mkfifo(request := tmp_path / "request")
+    setup = "signal.signal(signal.SIGTERM, lambda *_: sys.exit(7))\nsignal_request = os.open(sys.argv[2], os.O_RDWR)"
+    program = PROLOGUE + setup + SIGNAL_OTHER_THREAD + WAITERS["main_thread_in_wait"]
+    with start_python("-c", program, file_url, str(request)) as process:
+        assert process.stdout.readline() == "held\n"
+        wait_until_blocked(process.pid)
+        request.write_bytes(b"x")
+        assert process.wait(TIMEOUT_SECONDS) == 7
+
+
 def test_own_sigterm_handler_is_kept_and_exit_releases_lock(file_url: str) -> None:
     program = "import signal, sys\nsignal.signal(signal.SIGTERM, lambda *_: sys.exit(7))\n" + PROLOGUE
     with start_python(

@@ -11,7 +11,7 @@ import signal
 import subprocess
 import sys
 import termios
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from pathlib import Path
 
 import pytest
@@ -95,15 +95,18 @@ def observe_running(wrapper: Sequence[str]) -> dict[int, str]:
 
 
 def wait_until_taken(process: subprocess.Popen[bytes], number: int) -> None:
+    """Wait until a signal has been handled. Python would interrupt its handler with that of the next signal."""
+
     def is_taken() -> bool:
         pending = re.search(r"ShdPnd:\s*(\w+)", Path(f"/proc/{process.pid}/status").read_text())[1]
-        return process_state(process.pid) == "Z" or not int(pending, 16) >> (number - 1) & 1
+        states = {process_state(int(path.name)) for path in Path(f"/proc/{process.pid}/task").iterdir()}
+        return "Z" in states or (not int(pending, 16) >> (number - 1) & 1 and states == {"S"})
 
     eventually(is_taken, "the wrapper to take the signal")
 
 
-def observe_waiting(wrapper: Sequence[str]) -> dict[int, str]:
-    """Return what each signal does to a wrapper that waits for its lock. One that has survived is ended by `LAST`."""
+def observe_waiting(wrapper: Sequence[str], fatal: Container[int] = ()) -> dict[int, str]:
+    """Return what each signal does to a wrapper that waits for its lock. Unless it is `fatal`, `LAST` follows it."""
     effects = {}
     for number in SIGNALS:
         with start(*wrapper, "true") as process:
@@ -113,7 +116,10 @@ def observe_waiting(wrapper: Sequence[str]) -> dict[int, str]:
                 eventually(lambda: process_state(process.pid) == "T", "the wrapper to stop")
                 effects[number] = "stopped"
                 continue
-            process.send_signal(LAST)
+            if number not in fatal:
+                if number not in EXCEPTIONS["waiting"]:
+                    wait_until_taken(process, number)
+                process.send_signal(LAST)
             effect = describe_exit(process)
             effects[number] = "ignored" if effect == f"status {128 + LAST}" and number != LAST else effect
     return effects
@@ -135,7 +141,8 @@ def test_every_signal_has_the_same_effect(file_url: str, tmp_path: Path, phase: 
         with Lock(file_url, "a", ttl="1h"), (tmp_path / "flock").open("w") as file:
             fcntl.flock(file, fcntl.LOCK_EX)
             expected = observe_waiting(["flock", file.name])
-            found = observe_waiting(cli_command("run", file_url, "--name", "a", "--"))
+            fatal = [number for number, effect in (expected | EXCEPTIONS[phase]).items() if effect != "ignored"]
+            found = observe_waiting(cli_command("run", file_url, "--name", "a", "--"), fatal)
     assert found == expected | EXCEPTIONS[phase]
 
 
