@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -31,7 +32,7 @@ def test_run_caches_generated_node_and_passes_command(tmp_path: Path, monkeypatc
     monkeypatch.chdir(tmp_path)
     Path("node.toml").touch()
     monkeypatch.setattr(command, "emit", emit)
-    monkeypatch.setattr(os, "execv", lambda _, line: became.append(line))
+    monkeypatch.setattr(os, "execve", lambda _, line, __: became.append(line))
     for _ in range(2):
         command.run_node(RunOptions(Path("node.toml"), ("./work", "--all"), node="node2"))
     assert made == ["elector"]
@@ -41,6 +42,17 @@ def test_run_caches_generated_node_and_passes_command(tmp_path: Path, monkeypatc
     monkeypatch.setattr(command, "vendor_runtime", lambda *_: [Module("runtime/node.py", "mended = True\n")])
     command.run_node(RunOptions(Path("node.toml"), ("./work",)))
     assert made == ["elector"] * 2
+
+
+def test_command_does_not_inherit_the_pin_of_the_package(tmp_path: Path) -> None:
+    (tmp_path / command.PACKAGE).mkdir()
+    descriptor = os.open(tmp_path, os.O_RDONLY)
+    (tmp_path / command.PACKAGE / "__main__.py").write_text(
+        f"import os\nrun = lambda: os.get_inheritable({descriptor})"
+    )
+    status = subprocess.call([sys.executable, "-c", command.BEGIN, tmp_path], pass_fds=[descriptor])
+    os.close(descriptor)
+    assert status == 0
 
 
 def test_run_evicts_oldest_nodes_unless_they_are_running(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -67,7 +79,7 @@ def test_run_without_command_starts_sidecar(
 ) -> None:
     became: list[tuple[str, ...]] = []
     monkeypatch.setattr(command, "get_cached_package", lambda _: tmp_path)
-    monkeypatch.setattr(os, "execv", lambda _, line: became.append(line))
+    monkeypatch.setattr(os, "execve", lambda _, line, __: became.append(line))
     config = tmp_path / "node.toml"
     config.write_text('http = "127.0.0.1:8101"\n')
     command.run_node(RunOptions(config, node="node2"))

@@ -65,8 +65,10 @@ def test_command_gets_token_and_its_exit_status_is_returned(tmp_path: Path, port
 
 @pytest.mark.usefixtures("others")
 def test_signals_are_passed_on(tmp_path: Path, ports: list[int]) -> None:
-    with running(tmp_path, ports, "sh", "-c", TRAPS) as process:
+    with running(tmp_path, ports, "sh", "-c", f"trap 'echo resized' WINCH; {TRAPS}") as process:
         assert said(process) == "runs\n"
+        process.send_signal(signal.SIGWINCH)
+        assert said(process) == "resized\n"
         process.terminate()
         assert said(process) == "told\n"
         assert process.wait() == 3
