@@ -7,7 +7,6 @@ import pytest
 
 from bench.record_logs import record_consul, record_nats, record_zookeeper
 from tests.modelcheck.log_validation.logs_support import (
-    delete_lines,
     find_lines,
     insert_lines,
     read_logs,
@@ -69,10 +68,14 @@ def test_identifier_without_an_address_is_not_another_node(tmp_path):
     assert (verdict["answer"], verdict["events"]) == ("explained", 1)
 
 
-def test_nats_leader_without_votes_is_rejected(tmp_path):
+def test_second_vote_in_nats_logs_is_rejected(tmp_path):
     logs = read_recording("nats-3")
-    votes = {(node, index + 1) for node, index, _ in find_lines(logs, r"Received a voteRequest &\{term:9 ")}
-    verdict = validate("nats", write_logs(tmp_path, delete_lines(logs, votes))).to_json()
+    node, index, match = find_lines(logs, r"Received a voteRequest &\{term:9 .*candidate:(\w+)")[0]
+    names = [find_lines([log], r"RAFT \[(\w+)")[0][2][1] for log in logs]
+    (rival,) = set(names) - {match[1], names[node]}
+    request, response = (line.rstrip("\n") for line in logs[node][index : index + 2])
+    falsified = insert_lines(logs, node, index + 1, request.replace(match[1], rival), response)
+    verdict = validate("nats", write_logs(tmp_path, falsified)).to_json()
     assert (verdict["answer"], verdict["rejection"]["counter"]) == ("not explained", 9)
 
 
