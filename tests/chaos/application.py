@@ -17,6 +17,7 @@ import random
 import signal
 import sqlite3
 import sys
+import threading
 import time
 from collections.abc import Callable, Coroutine, Iterator
 from pathlib import Path
@@ -38,6 +39,7 @@ LATE_WRITES = 20
 MAX_CLEANUP_SECONDS = 0.05
 """Half of the default allowance. A stall that would use up the other half is reported."""
 MIN_STALL_SECONDS = 0.025
+READINESS_INTERVAL_SECONDS = 0.25
 MEAN_SECONDS_BEFORE_TRANSFER = 2.0
 RESOURCE = "orders"
 STORE_FAILED = 3
@@ -64,13 +66,16 @@ def made(path: Path) -> None:
 
 
 def write(connection: sqlite3.Connection, token: int, name: str) -> None:
-    """One write behind the fence, or a note that it was refused."""
+    """Write once behind the fence, or note the refusal. A wait for the database counts as a stall of the process."""
+    before = time.monotonic()
     with contextlib.suppress(sqlite3.OperationalError):  # locked, or its disk is full
         try:
             with fenced(connection, RESOURCE, token):
                 connection.execute("INSERT INTO writes (token, node) VALUES (?, ?)", (token, name))
         except Fenced:
             connection.execute("INSERT INTO rejected (token, node) VALUES (?, ?)", (token, name))
+    if (now := time.monotonic()) - before > MIN_STALL_SECONDS:
+        report("stalled", now, now - before)
 
 
 def written(path: Path) -> int:
@@ -83,12 +88,20 @@ def report(event: str, *numbers: float) -> None:
     os.write(2, f"\n{event} {' '.join(f'{number:.6f}' for number in numbers)}\n".encode())
 
 
-async def report_stalls() -> None:
+def report_stalls() -> None:
+    """Report when the process is not scheduled. A thread keeps running if the runtime blocks the event loop."""
     while True:
         before = time.monotonic()
-        await asyncio.sleep(PERIOD)
+        time.sleep(PERIOD)
         if (now := time.monotonic()) - before > PERIOD + MIN_STALL_SECONDS:
             report("stalled", now, now - before)
+
+
+async def report_readiness(node: Node) -> None:
+    while True:
+        if node.assess_readiness().ready:
+            report("ready", time.monotonic())
+        await asyncio.sleep(READINESS_INTERVAL_SECONDS)
 
 
 async def transfer_at_random(node: Node) -> None:
@@ -161,10 +174,11 @@ async def main(
     trace = settings.config.trace
     record = record_trace(Path(trace), settings, process) if trace is not None else piped(settings, process)
     node: Node | None = None
+    threading.Thread(target=report_stalls, daemon=True).start()
     try:
         with contextlib.closing(opened(writes)) as connection:
             async with open_node(settings, process, record) as node:
-                work = [report_stalls(), transfer_at_random(node), *([] if beside is None else [beside(node)])]
+                work = [report_readiness(node), transfer_at_random(node), *([] if beside is None else [beside(node)])]
                 more = [asyncio.create_task(coroutine) for coroutine in work]
                 try:
                     await serve(node, connection)

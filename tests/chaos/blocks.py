@@ -24,7 +24,7 @@ class Block:
 
 @dataclass
 class History:
-    """The blocks of all nodes, and the intervals in which each node was stopped or its event loop did not run."""
+    """The blocks of all nodes, and the intervals in which each node was stopped or was not scheduled."""
 
     blocks: list[Block] = field(default_factory=list)
     pauses: dict[str, list[tuple[float, float]]] = field(default_factory=dict)
@@ -47,8 +47,13 @@ class History:
             if event in ("exited", "killed") and running is not None:
                 running.end, running = at, None
 
-    def was_paused(self, node: str, at: float) -> bool:
-        return any(start <= at <= end + PAUSE_REACH_SECONDS for start, end in self.pauses[node])
+    def is_paused_until(self, node: str, start: float, end: float) -> bool:
+        """Return whether the node was paused at `start`, and never ran for long from then until `end`."""
+        reached = start
+        for paused_at, resumed_at in sorted(self.pauses[node]):
+            if paused_at <= reached:
+                reached = max(reached, resumed_at + PAUSE_REACH_SECONDS)
+        return start < reached and end <= reached
 
 
 def judge_blocks(history: History) -> tuple[int, list[str]]:
@@ -60,7 +65,7 @@ def judge_blocks(history: History) -> tuple[int, list[str]]:
         start = f"{block.node} entered a block with token {block.token} at {block.start:.3f}"
         running = [other for other in running if other.end > block.start]
         for other in running:
-            if history.was_paused(other.node, block.start):
+            if history.is_paused_until(other.node, block.start, other.end):
                 explained += 1
             else:
                 problems.append(f"{start}, but {other.node} ran with token {other.token} until {other.end:.3f}")

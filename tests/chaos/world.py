@@ -58,7 +58,7 @@ class World:
     late: dict[int, float] = field(default_factory=dict)
     """The nodes that start late, each with the time before which not even a repair starts it."""
     settling_seconds: list[float] = field(default_factory=list)
-    """The time from each complete repair until a leader wrote, including the start of the nodes that were down."""
+    """The time from each complete repair until a leader wrote and all nodes were ready, including their start."""
     syncs: Syncs = field(init=False)
     bootstrap = "quorum"
     settles_often = True
@@ -274,20 +274,32 @@ class World:
         """What is done between two faults."""
 
     async def settle(self) -> None:
-        """Repair everything, and wait until a leader writes."""
+        """Repair everything, and wait until a leader writes and every node is ready. Late writes are not enough."""
         await self.look()
         self.late.clear()
         await self.repair()
         before, repaired_at = written(self.writes), time.monotonic()
-        while written(self.writes) <= before:
+        log_sizes = {node: self.log(node).stat().st_size for node in range(self.count) if self.settles_often}
+        while (unready := self._list_unready(log_sizes)) or written(self.writes) <= before:
             if time.monotonic() > repaired_at + SETTLING_SECONDS:
-                self.problems.append(f"nobody leads {SETTLING_SECONDS:g} s after everything was repaired")
+                problem = f"{', '.join(unready)} not ready" if unready else "nobody leads"
+                self.problems.append(f"{problem} {SETTLING_SECONDS:g} s after everything was repaired")
                 return
             await asyncio.sleep(0.05)
             await self.look()
             for node in range(self.count):
                 await self.start(node)
         self.settling_seconds.append(time.monotonic() - repaired_at)
+
+    def _list_unready(self, log_sizes: Mapping[int, int]) -> list[str]:
+        """Return the nodes that have not reported their readiness since their logs had these sizes."""
+        names = []
+        for node, size in log_sizes.items():
+            with self.log(node).open("rb") as log:
+                log.seek(size)
+                if b"\nready " not in log.read():
+                    names.append(self.name(node))
+        return names
 
     async def close(self) -> None:
         """Ends all nodes. Network and disks are left open."""

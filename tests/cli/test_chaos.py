@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import os
 import re
 import signal
@@ -11,6 +12,7 @@ import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from random import Random
 
 import pytest
 
@@ -20,6 +22,7 @@ from tests.chaos.disks import DiskImageError
 from tests.chaos.judgement import judged
 from tests.chaos.leftovers import RUN, mounts_under, namespaces_of, remove_leftovers, run_name
 from tests.chaos.namespaces import NamespaceError
+from tests.chaos.syncs import Syncs
 from tests.paths import ROOT
 from tests.support.processes import command_lines
 from tests.support.waiting import eventually
@@ -80,7 +83,8 @@ def test_chaos_run_has_no_split_brain(tmp_path: Path, seed: int) -> None:
         ("entered 1.0 1\nexited 4.0", 0, 1),
         ("entered 1.0 1\npaused 1.5\nresumed 2.0\nexited 4.0", 0, 1),
         ("entered 1.0 1\npaused 2.5\nkilled 4.0", 1, 0),
-        ("entered 1.0 1\nstalled 3.5 1.0\nexited 4.0", 1, 0),
+        ("entered 1.0 1\nstalled 3.5 1.0\nexited 3.55", 1, 0),
+        ("entered 1.0 1\nstalled 3.01 0.04\nexited 4.0", 0, 1),
         ("entered 1.0 3\nexited 2.0", 0, 1),
     ],
 )
@@ -90,6 +94,24 @@ def test_only_a_pause_excuses_an_overlap(first_log, explained, problem_count):
     history.add_log("node2", "entered 3.0 2\nexited 5.0")
     count, problems = judge_blocks(history)
     assert (count, len(problems)) == (explained, problem_count)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="the library is preloaded only on Linux")
+def test_injected_sync_fault_reaches_sqlite(tmp_path):
+    syncs = Syncs(tmp_path, 1, Random(0))
+    program = "import sqlite3, sys; sqlite3.connect(sys.argv[1]).execute('CREATE TABLE t (c)')"
+
+    def write(name):
+        started_at = time.monotonic()
+        command = [sys.executable, "-c", program, tmp_path / name]
+        status = subprocess.run(command, env=os.environ | syncs.prepare(0), capture_output=True, check=False).returncode
+        return status, time.monotonic() - started_at
+
+    syncs.set_fault(0, error=errno.EIO)
+    assert write("failing")[0] == 1
+    syncs.set_fault(0, delay_ms=300)
+    status, seconds = write("slow")
+    assert status == 0 and seconds >= 0.6
 
 
 def test_chaos_with_lost_disks_has_no_split_brain(tmp_path):

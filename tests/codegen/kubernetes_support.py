@@ -105,7 +105,7 @@ class Kubelet:
         self.leaders: list[tuple[int, str]] = []
         """Each token that was seen, with the pod that led with it."""
         self.fewest_serving = sys.maxsize
-        """The lowest number of pods that had been ready and were not terminating, since this was last set."""
+        """The lowest number of pods whose process had been ready and was not terminating, since this was last set."""
         self.down: set[str] = set()
         """The pods whose processes are killed and not restarted."""
         self._api, self._folder = api, folder
@@ -230,7 +230,7 @@ class Kubelet:
         if pod.process is not None and pod.name in self.down:
             pod.process.kill()
         if pod.process is not None and pod.process.poll() is not None:
-            pod.exit_status, pod.process = pod.process.returncode, None
+            pod.exit_status, pod.process, pod.was_ready = pod.process.returncode, None, False
         if pod.process is None and pod.name not in self.down and time.monotonic() > pod.started_at + RESTART_SECONDS:
             with (self._folder / f"{pod.name}.log").open("ab") as log:
                 pod.process = subprocess.Popen(pod.command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
