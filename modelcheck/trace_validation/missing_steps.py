@@ -125,6 +125,9 @@ def infer_missing_step(replay: ClusterReplay, progress: Progress, ready: deque[i
     receipts = replay.unmatched_receipts.get((progress.index, progress.run), [])
     candidates: list[tuple[ExpectedResult, int, StepKind | None, tuple[Address, int] | None]] = []
     may_skip_receivers = bool(replay.model.network.loss and find_founder_variables(replay.model.protocol))
+    # A node that rejoins later may start from an empty or old state, which says nothing about the unrecorded step.
+    may_lose_state = bool(receipts) and any(run.is_rejoined for run in progress.history.runs[progress.run + 1 :])
+    inconsistent: list[tuple[ExpectedResult, int, StepKind | None, tuple[Address, int] | None]] = []
     for restart, expected, key in _iter_candidates(replay, progress):
         first = (_match_partial_sends if may_skip_receivers else _first_letter)(replay, progress, expected, receipts)
         if first is not None and is_consistent_restart(progress, expected.after, progress.run, True):
@@ -132,7 +135,9 @@ def infer_missing_step(replay: ClusterReplay, progress: Progress, ready: deque[i
             if expected.token is None or find_token_conflict(replay, progress, expected.token) is None:
                 candidates = candidates[-1:]
                 break
-    if not candidates:
+        elif first is not None and may_lose_state:
+            inconsistent.append((expected, first, restart, key))
+    if not (candidates := candidates or inconsistent):
         return False
     expected, progress.next_letter, progress.restart, key = candidates[0]
     letter = None if key is None else replay.letters[key]

@@ -59,6 +59,13 @@ def test_rejoining_is_accepted_and_reported(traces):
     assert reported == ["node1 rejoins"] * 2 + ["node2 rejoins"] * 2 + ["node2 starts", "node3 rejoins"]
 
 
+def test_step_that_a_kill_left_unrecorded_is_inferred_before_a_start_from_a_backup(traces):
+    lines = traces["node2.ndjson"].splitlines()
+    *_, restored, _ = (index for index, line in enumerate(lines) if b'"oneleader-trace"' in line)
+    last_send = max(index for index in range(restored) if b'"sent"' in lines[index])
+    assert check({**traces, "node2.ndjson": b"\n".join([*lines[:last_send], *lines[restored:], b""])}).refusal is None
+
+
 def test_old_state_is_rejected_unless_the_node_rejoins_later(traces):
     result = check(edit_last_rejoin(traces, "node2.ndjson", lambda line: [line.pop("name"), line.pop("arguments")]))
     assert result.refusal.place.file == "node2.ndjson"
