@@ -43,7 +43,7 @@ class _VacancyClock:
     def __init__(self, timelines: Sequence[Timeline], facts: Sequence[Fact]) -> None:
         self._timelines = timelines
         self._not_leading = {(fact.node, fact.position) for fact in facts if fact.kind is FactKind.DOES_NOT_LEAD}
-        self._campaigning = {(fact.node, fact.position) for fact in facts if fact.kind in CAMPAIGN_KINDS}
+        self._campaigning = {(fact.node, fact.position): fact for fact in facts if fact.kind in CAMPAIGN_KINDS}
         self._last_lead: Fact | None = None
 
     def advance(self, shown: Sequence[Fact]) -> float | None:
@@ -54,9 +54,18 @@ class _VacancyClock:
         previous, self._last_lead = self._last_lead, leads[-1]
         if (won_at := self._read_time(leads[0].node, leads[0].position)) is None:
             return None
-        starts = (previous and self._find_step_down(previous), self._find_campaign_start(leads[0]))
+        is_next = previous is not None and self._excludes_leader_between(previous.counter, leads[0].counter)
+        starts = (self._find_step_down(previous) if previous and is_next else None, self._find_campaign_start(leads[0]))
         # A leader that was paused or cut off steps down only after its successor has won.
         return next((round(won_at - start, 3) for start in starts if start is not None and start <= won_at), None)
+
+    def _excludes_leader_between(self, low: int, high: int) -> bool:
+        """Return whether no counter value lies between two, or no log has a gap in which a node could have led."""
+        return high == low + 1 or not any(
+            timeline.find_last_dated(low) <= position <= timeline.find_end(high - 1)
+            for timeline in self._timelines
+            for position in timeline.gaps
+        )
 
     def _find_step_down(self, lead: Fact) -> float | None:
         """Return the time of the line in which a leader steps down, or None if it may have stopped before."""
@@ -69,13 +78,17 @@ class _VacancyClock:
         return None
 
     def _find_campaign_start(self, win: Fact) -> float | None:
-        """Return the time since which the winner has campaigned without a break, if a line shows it."""
+        """Return the start of the winner's last attempt. During earlier ones, it may only have been cut off."""
         timeline = self._timelines[win.node]
         start, position = None, win.position
         while not timeline.is_break(position):
             position -= 1
-            if (win.node, position) in self._campaigning:
+            if (fact := self._campaigning.get((win.node, position))) is not None:
+                if fact.counter != win.counter:
+                    break
                 start = position
+                if fact.kind is FactKind.TRIES:
+                    break
             elif timeline.events[position].claim.state and not timeline.events[position].claim.receives:
                 break
         return None if start is None else self._read_time(win.node, start)

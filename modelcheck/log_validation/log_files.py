@@ -213,7 +213,11 @@ def _make_segment(log_map: LogMap, path: str, lines: list[Line], scanned: scan.S
             continue
         rule = log_map.rules[line.rule]
         counter = read_counter(log_map, rule, line)
-        if line.number == scanned["lines"] and torn is None and _is_cut_short(line, counter, segment.counters):
+        if (
+            line.number == scanned["lines"]
+            and torn is None
+            and _is_cut_short(line, rule.state.get(log_map.counter), counter, segment.counters)
+        ):
             torn = line.number
             continue
         logs.matches[line.rule] += 1
@@ -269,12 +273,15 @@ def make_capture_error(log_map: LogMap, line: Line, text: str, error: ValueError
     return LogInputError(f"{rule}: the rule captured `{text[:40]}` in {line.location}; {error}; narrow the group")
 
 
-def _is_cut_short(line: Line, counter: int | None, earlier: list[int]) -> bool:
+def _is_cut_short(line: Line, term: Term | None, counter: int | None, earlier: list[int]) -> bool:
     """Return whether a line ends in the first digits of the current counter, as when a collector ends a torn line."""
-    if counter is None or not earlier or counter >= earlier[-1] or not line.text.endswith(str(counter)):
+    written = None if term is None or term.group is None else line.groups[term.group]
+    if counter is None or not written or not earlier or counter >= earlier[-1]:
         return False
-    likely = range(earlier[-1], earlier[-1] + min(earlier[-1] // 5 + 1, 10))
-    return any(str(value)[:-1].startswith(str(counter)) for value in likely)
+    if not written.isdecimal() or not line.text.endswith(written):
+        return False
+    lowest = earlier[-1] + int(written) - counter  # The rule may add an offset to the number in the line.
+    return any(str(value)[:-1].startswith(written) for value in range(lowest, lowest + min(lowest // 5 + 1, 10)))
 
 
 def _group_by_node(parts: list[Source]) -> list[Source]:

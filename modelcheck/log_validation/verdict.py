@@ -54,7 +54,7 @@ class Election(Part, kw_only=True):
         float | None,
         with_description(
             "The time before the win, from the previous leader's step-down or else from the start of the winner's "
-            "campaign. A step-down is timed by another node's clock than the win."
+            "last attempt. A step-down is timed by another node's clock than the win."
         ),
     ]
 

@@ -99,7 +99,11 @@ def test_leader_that_no_line_shows_is_only_assumed(decide):
 def test_account_lists_candidates_votes_winners_and_times(decide):
     a = "I am a\n10:00:01.0 candidate in 1\n10:00:01.2 leader in 1\n10:00:05 follower in 1\n10:00:07 vote for b in 3\n"
     b = "I am b\n10:00:01.1 vote for a in 1\n10:00:06 candidate in 2\n10:00:07 candidate in 3\n10:00:07.5 leader in 3\n"
-    assert [tuple(election.values()) for election in decide("--nodes", "3", a=a, b=b)["elections"]] == [
+    assert decide("--nodes", "3", a=a, b=b)["elections"][-1]["seconds_without_leader"] == 0.5  # c may have led term 2.
+    assert [
+        tuple(election.values())
+        for election in decide(a=a, b=b, c="I am c\nfollower in 1\nfollower in 3\n")["elections"]
+    ] == [
         (1, ["node1"], {}, [{"voter": "node2", "candidate": "node1"}], ["node1"], 0.2),
         (2, ["node2"], {}, [], [], None),
         (3, ["node2"], {}, [{"voter": "node1", "candidate": "node2"}], ["node2"], 2.5),

@@ -62,6 +62,39 @@ def test_second_winner_in_hashicorp_logs_is_rejected(level, tmp_path):
     assert validate("hashicorp-raft", write_logs(tmp_path, falsified)).answer == "not explained"
 
 
+def enter_state(node, state, term=None):
+    return f'raft: entering {state} state: node="Node at {node}:1 [{state.title()}]"' + (
+        f" term={term}\n" if term else "\n"
+    )
+
+
+def test_crash_may_undo_the_own_vote_of_a_hashicorp_node(tmp_path):
+    pairs = "raft: initial configuration: {Voter A a:1} {Voter B b:1} {Voter C c:1}\n"
+    crashed = [
+        enter_state("a", "candidate", 2),
+        "raft: voting for self: term=2 id=A\n",
+        pairs,
+        enter_state("a", "follower"),
+    ]
+    won = [
+        enter_state("b", "candidate", 2),
+        "raft: vote granted: from=A term=2 tally=2\n",
+        "election won: term=2 tally=2\n",
+    ]
+    assert validate("hashicorp-raft", write_logs(tmp_path, [crashed, won]))
+
+
+def test_torn_term_is_recognized_despite_its_offset(tmp_path):
+    assert validate("hashicorp-raft", write_logs(tmp_path, [[enter_state("a", "candidate", term) for term in (13, 1)]]))
+
+
+def test_attempts_of_a_node_that_was_cut_off_are_no_time_without_a_leader(tmp_path):
+    lines = [f"{time} {enter_state('a', 'candidate', 2)}" for time in ("10:00:00", "11:00:00")]
+    logs = [[*lines, "11:00:02 election won: term=2 tally=2\n"]]
+    (election,) = validate("hashicorp-raft", write_logs(tmp_path, logs), nodes=3).to_json()["elections"]
+    assert (election["attempts"], election["seconds_without_leader"]) == ({"node1": 2}, 2)
+
+
 def test_identifier_without_an_address_is_not_another_node(tmp_path):
     lines = ['entering candidate state: node="Node at a:1 [Candidate]" term=2', "vote granted: from=x term=2 tally=1"]
     verdict = validate("hashicorp-raft", write_logs(tmp_path, [[f"{line}\n" for line in lines]]), nodes=1).to_json()
