@@ -204,7 +204,7 @@ class Admission:
         if self.dispute is not None or self._is_waiting:
             self._is_held = True
             if not self._replica.is_suspended:
-                self._replica.suspend()
+                self._replica.suspend("it might belong to a second cluster")
         elif self._is_held and self._has_begun:
             self._is_held = False
             if not self._is_rejoining:

@@ -8,6 +8,7 @@ import logging
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass
+from weakref import WeakKeyDictionary, WeakSet
 
 from oneleader.runtime.lease.layer import MAX_EXTENSION_SECONDS
 from oneleader.runtime.process import Name
@@ -15,6 +16,13 @@ from oneleader.runtime.replica import Replica
 from oneleader.runtime.time_format import format_duration
 
 log = logging.getLogger("oneleader")
+
+_BY_LOOP: WeakKeyDictionary[asyncio.AbstractEventLoop, WeakSet[RunningBlocks]] = WeakKeyDictionary()
+
+
+def find_first_cleanup(loop: asyncio.AbstractEventLoop) -> float:
+    """Return the time from which a block of any node on a loop may need that loop in order to end."""
+    return min((blocks.find_cleanup_start() for blocks in _BY_LOOP.get(loop, ())), default=math.inf)
 
 
 @dataclass(eq=False)
@@ -38,6 +46,7 @@ class RunningBlocks:
         self._blocks: set[_Block] = set()
         self._none_running = asyncio.Event()
         self._none_running.set()
+        _BY_LOOP.setdefault(self._loop, WeakSet()).add(self)
 
     def __len__(self) -> int:
         return len(self._blocks)
@@ -55,12 +64,11 @@ class RunningBlocks:
             stack.callback(self._end, block)
             yield
 
-    def find_cleanup_start(self) -> float | None:
-        """Return the loop time from which a block needs the event loop in order to end, or None if none will."""
+    def find_cleanup_start(self) -> float:
+        """Return the loop time from which a block may need the event loop in order to end."""
         if any(block.token != self._replica.token for block in self._blocks):
             return self._loop.time()
-        until = self._replica.leads_until()
-        return until if self._blocks and until != math.inf else None
+        return self._replica.leads_until() if self._blocks else math.inf
 
     def start_cleanup(self, token: int | None, lost_at: float) -> None:
         """Start the cleanup time, at `lost_at`, of the blocks that run with another token than the node's `token`."""

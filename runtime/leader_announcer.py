@@ -156,6 +156,8 @@ class LeaderAnnouncer:
         confirmation = self._replica.process.confirmation
         if confirmation is None:
             return f"its `{self._replica.process.until}` timer expired"
+        if self._replica.is_writing:
+            return "its messages were waiting for a write to its disk when its lease ended"
         return (
             f"no quorum has responded for {format_duration(self._replica.process.timers[confirmation.within].shortest)}"
         )
@@ -170,7 +172,7 @@ def _describe_event(event: str, name: str, sender: Name | None) -> str:
         case "start":  # a deliberate restart, because a node that really starts was not leader before
             return "it resigned"
         case "suspend":
-            return "its state was out of date"
+            return name
         case "transfer":
             return "it transferred leadership"
         case "give_up":

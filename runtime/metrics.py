@@ -85,9 +85,10 @@ def _collect_leadership(node: Node) -> Iterator[Metric]:
     yield _counter("loop_stalls", help_text, node.stalls.count)
     if (exclusivity := node.describe_exclusivity()) is not None:
         yield _gauge("exclusive", "1 if one leader at a time is guaranteed, otherwise 0.", exclusivity.in_force)
+    if node.admission is not None:
+        help_text = "1 while this node rejoins after the loss of its state, or waits to found the cluster, otherwise 0."
+        yield _gauge("rejoining", help_text, node.describe_rejoining() is not None)
     if node.rejoiner is not None:
-        help_text = "1 while this node rejoins after the loss of its state, otherwise 0."
-        yield _gauge("rejoining", help_text, node.rejoiner.describe() is not None)
         yield _counter("rejoins", "Times that this node has rejoined.", node.rejoiner.completed)
     help_text = "1 if this node has failed or stays out of leadership, otherwise 0."
     yield _gauge("failed", help_text, node.explain_failure() is not None)

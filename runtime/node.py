@@ -21,14 +21,15 @@ from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from typing import Any
 
-from oneleader.runtime.blocks import RunningBlocks
+from oneleader.runtime.admission import Admission
+from oneleader.runtime.blocks import RunningBlocks, find_first_cleanup
 from oneleader.runtime.config import Settings
 from oneleader.runtime.confirmation import NEVER
 from oneleader.runtime.connecting import tls_files as tls_files
 from oneleader.runtime.coordination.service import LockService
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.counters import LeadershipTime
-from oneleader.runtime.disk_watch import TEST_INTERVAL_SECONDS, watch_disk
+from oneleader.runtime.disk_watch import HANG_SECONDS, TEST_INTERVAL_SECONDS, watch_disk
 from oneleader.runtime.given import bind_given
 from oneleader.runtime.leader_announcer import LeaderAnnouncer
 from oneleader.runtime.lease.mode import ExclusiveMode, Exclusivity
@@ -37,7 +38,7 @@ from oneleader.runtime.node_disk import NodeDisk, open_disk
 from oneleader.runtime.peer_registry import StateReplacedError
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.readiness import Readiness, assess_readiness
-from oneleader.runtime.rejoin.rejoiner import Rejoiner
+from oneleader.runtime.rejoin.rejoiner import Rejoiner, RejoinStatus
 from oneleader.runtime.replica import Replica, Took
 from oneleader.runtime.shutdown import leave_cluster
 from oneleader.runtime.stall_warning import StallWarning
@@ -92,6 +93,8 @@ class Node:
         """Whether the node leads only with grants. None if it has no lease layer."""
         self.rejoiner: Rejoiner | None = None
         """None if the spec does not allow rejoining."""
+        self.admission: Admission | None = None
+        """None for the client of a lock service."""
         self._loop = asyncio.get_running_loop()
         self.withdrawal = Withdrawal(settings.me, replica, self.blocks, lambda: self._loop.call_soon(self.look))
         self._started_at = time.monotonic()
@@ -162,7 +165,8 @@ class Node:
         """Invoke one of the protocol's inputs or actions.
 
         If the step changes a durable variable, this blocks until the change is on disk, because the caller may rely on
-        it. It returns sooner if a leadership block has to end, and the write then goes on in the background.
+        it. It returns sooner if a leadership block on this event loop has to end, or if the disk hangs. The write then
+        goes on in the background.
 
         Args:
             name: Name of the input or action in the spec.
@@ -179,7 +183,7 @@ class Node:
         if not replica.ask(name, *arguments):
             return False
         if replica.store_count != store_count:
-            self.disk.writes.block_until_written(self.blocks.find_cleanup_start())
+            self.disk.writes.block_until_written(min(find_first_cleanup(self._loop), self._loop.time() + HANG_SECONDS))
         return replica.failure is None
 
     def resign(self) -> bool:
@@ -273,13 +277,19 @@ class Node:
             len(self._overdue),
             self.transport.certificate,
             exclusive=self.describe_exclusivity(),
-            rejoining=None if self.rejoiner is None else self.rejoiner.describe(),
+            rejoining=self.describe_rejoining(),
             readiness=self.assess_readiness(),
         )
 
     def assess_readiness(self) -> Readiness:
         """Return whether this node can vote and grant and knows of a leader, and if not, why and for how long."""
-        return assess_readiness(self.replica, self.rejoiner, self.announcer)
+        return assess_readiness(self)
+
+    def describe_rejoining(self) -> RejoinStatus | None:
+        """Return what this node needs in order to rejoin or to found the cluster, or None if it waits for neither."""
+        if self.rejoiner is not None:
+            return self.rejoiner.describe()
+        return None if self.admission is None else self.admission.describe_wait()
 
     def explain_failure(self) -> str | None:
         """Return why this node cannot become the leader, or None if it can."""
@@ -539,7 +549,7 @@ async def open_node(
         wiring.node = node = Node(settings, replica, transport, failed)
         node.disk = disk
         disk.writes.on_failure = replica.stop
-        node.mode, node.rejoiner = wiring.mode, wiring.rejoiner
+        node.mode, node.rejoiner, node.admission = wiring.mode, wiring.rejoiner, wiring.admission
         if isinstance(transport, TcpTransport) and lets_members_change(process):
             node.electorate = MembershipManager(
                 settings, replica, transport, store, known_addresses, everyone, transport.note, lambda: _hand_over(node)

@@ -32,7 +32,13 @@ class NodeDisk:
         self.storage, self.monitor = storage, monitor
         self._loop = asyncio.get_running_loop()
         self._has_advanced = asyncio.Event()
+        self._write_started_at: float | None = None
         self.writes = WriteQueue(fields, self._loop, self._start_write, merges=merges)
+
+    def measure_current_write(self) -> float:
+        """Return the seconds for which the write that is in progress has lasted, or 0 if there is none."""
+        started_at = self._write_started_at
+        return 0.0 if started_at is None else time.monotonic() - started_at
 
     async def flush(self) -> None:
         """Wait until the queued writes are on disk, but not for a disk that hangs."""
@@ -48,8 +54,11 @@ class NodeDisk:
 
     def _start_write(self, changed: Mapping[str, bytes]) -> Future[None]:
         def write() -> None:
-            started_at = time.monotonic()
-            self.storage.store(changed)
+            self._write_started_at = started_at = time.monotonic()
+            try:
+                self.storage.store(changed)
+            finally:
+                self._write_started_at = None
             self._call_in_loop(self.monitor.record_write, time.monotonic() - started_at)
 
         writing = start_in_thread(write)

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
-from oneleader.runtime.leader_announcer import LeaderAnnouncer
-from oneleader.runtime.rejoin.rejoiner import Rejoiner
-from oneleader.runtime.replica import Replica
+from oneleader.runtime.slow_writes import ALWAYS_SLOW_SECONDS
 from oneleader.runtime.time_format import format_duration
+from oneleader.runtime.transport.tcp import TcpTransport
+
+if TYPE_CHECKING:
+    from oneleader.runtime.node import Node
 
 
 @dataclass(frozen=True)
@@ -21,17 +24,18 @@ class Readiness:
     """For how long at most the reason keeps the node from being ready. None if it is ready, or if that is unknown."""
 
 
-def assess_readiness(replica: Replica, rejoiner: Rejoiner | None, announcer: LeaderAnnouncer) -> Readiness:
+def assess_readiness(node: Node) -> Readiness:
     """Return whether a node can vote and grant, and knows of a leader.
 
     A node that has no way of knowing the leader is ready too. Otherwise a rolling upgrade from a version that does not
     announce its leader would wait forever.
     """
+    replica, announcer = node.replica, node.announcer
     if replica.failure is not None:
         return Readiness(False, str(replica.failure))
-    if replica.away:
+    if replica.away or node.disk.measure_current_write() >= ALWAYS_SLOW_SECONDS:
         return Readiness(False, "the disk is not responding")
-    if rejoiner is not None and (rejoining := rejoiner.describe()) is not None:
+    if (rejoining := node.describe_rejoining()) is not None:
         return Readiness(False, rejoining.reason)
     if replica.is_suspended:
         return Readiness(False, "the node stays out of elections until its peers accept it; its log says why")
@@ -43,7 +47,25 @@ def assess_readiness(replica: Replica, rejoiner: Rejoiner | None, announcer: Lea
         )
         return Readiness(False, reason, seconds)
     if (leader := announcer.leader()) is not None:
+        if (isolation := _explain_isolation(node, leader.node)) is not None:
+            return Readiness(False, isolation)
         return Readiness(True, f"{leader.node} is the leader")
     if (uncertainty := announcer.explain_uncertainty()) is not None:
         return Readiness(True, f"ok, but {uncertainty}")
     return Readiness(False, "no known leader")
+
+
+def _explain_isolation(node: Node, leader: str) -> str | None:
+    """Return why the node can send neither grants to the leader nor votes to a quorum, or None if it can.
+
+    The node hears of the leader on incoming connections, which can work although its own do not.
+    """
+    transport, me, replica = node.transport, node.settings.me, node.replica
+    target = next((peer for peer in node.settings.peers if str(peer) == leader), None)
+    if target is None or not isinstance(transport, TcpTransport) or (trouble := transport.trouble(target)) is None:
+        return None
+    reached = frozenset(
+        peer.number for peer in node.settings.peers if peer.kind == me.kind and transport.connected(peer)
+    )
+    can_vote = bool(reached) if replica.process.confirmation is None else replica.is_quorum(reached | {me.number})
+    return None if can_vote else f"the node cannot reach a quorum or its leader, {leader}: {trouble}"

@@ -14,6 +14,7 @@ MIGRATE: Final = "stop all nodes and switch to `oneleader bundle production_memb
 KEEP_TOKENS: Final = "Starting over would reset the fencing tokens."
 CHANGE_MEMBERS: Final = (
     "Restore the previous [members] on all nodes.\n"
+    "If this file was created with a wrong list, with which the node stayed out of elections, move it away instead.\n"
     f"To change members, {MIGRATE}\n"
     f"Then run `members add`, `members remove` or `members replace`.\n{KEEP_TOKENS}"
 )

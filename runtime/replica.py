@@ -290,12 +290,12 @@ class Replica:
         self._stop_timers()
         self._start_from(self.state)
 
-    def suspend(self) -> None:
-        """Give up any leadership and take no further step, because the durable state is out of date."""
+    def suspend(self, reason: str = "its state was out of date") -> None:
+        """Give up any leadership and take no further step. `reason` is a clause that follows "because"."""
         self._stop_timers()
         self.is_suspended = True
         if self._token is not None:
-            self.turned = "suspend", "", None
+            self.turned = "suspend", reason, None
             self._set_token(None)
 
     def resume(self, durable: Mapping[str, Any]) -> None:

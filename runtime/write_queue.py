@@ -134,11 +134,11 @@ class WriteQueue:
             else:
                 self._batches.popleft()
 
-    def block_until_written(self, deadline: float | None) -> None:
+    def block_until_written(self, deadline: float) -> None:
         """Block the event loop until all queued writes have ended, or until the loop time `deadline`."""
         self.advance()
         while self._batches and (write := self._batches[0].write) is not None:
-            if not wait([write], None if deadline is None else max(0.0, deadline - self._loop.time())).done:
+            if not wait([write], max(0.0, deadline - self._loop.time())).done:
                 return
             self.advance()
 

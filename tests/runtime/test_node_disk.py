@@ -11,7 +11,8 @@ import pytest
 
 from oneleader import AsyncElection
 from oneleader.generated.production.node import PROCESS
-from oneleader.runtime import node_disk
+from oneleader.runtime import node as node_module
+from oneleader.runtime import node_disk, readiness
 from oneleader.runtime.metrics import metrics_of
 from oneleader.runtime.node import NodeFailedError, open_node
 from oneleader.runtime.steps import Step
@@ -138,6 +139,58 @@ def test_ask_stops_waiting_for_the_disk_when_the_lease_ends(tmp_path):
                 assert node.ask("write")
                 assert node.token() is None
                 await eventually_async(lambda: cluster.events[-1][0] == "exit")
+
+    asyncio.run(main())
+
+
+def test_ask_stops_waiting_when_the_lease_of_another_cluster_on_the_loop_ends(tmp_path, monkeypatch):
+    monkeypatch.setattr(node_module, "HANG_SECONDS", 1000.0)
+    (tmp_path / "other").mkdir()
+
+    async def main():
+        async with (
+            open_cluster(tmp_path, 1, election_class=EditedElection) as cluster,
+            open_cluster(tmp_path / "other", 1) as other,
+        ):
+            node = (await cluster.start("node1", works=False)).node
+            await other.start_all()
+            leader = other.nodes["node1"]
+            await eventually_async(
+                lambda: node.token() and leader.token() and other.events[-1:] == [("enter", leader.token())]
+            )
+            with hold_writes(node):
+                assert node.ask("write")
+                assert leader.token() is None
+
+    asyncio.run(main())
+
+
+def test_node_is_not_ready_while_a_write_hangs(tmp_path, monkeypatch):
+    monkeypatch.setattr(readiness, "ALWAYS_SLOW_SECONDS", 0.05)
+
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await cluster.start_all()
+            leader, _ = await cluster.wait_for_leader()
+            node = next(node for name, node in cluster.nodes.items() if name != leader)
+            with hold_writes(node):
+                node.disk.writes.store({"held by a test": b""})
+                await eventually_async(lambda: "disk" in node.assess_readiness().reason)
+                assert not node.replica.away
+            await eventually_async(lambda: node.assess_readiness().ready)
+
+    asyncio.run(main())
+
+
+def test_node_that_cannot_rejoin_says_for_whom_it_waits_to_found(tmp_path):
+    class FixedElection(AsyncElection):
+        processes: ClassVar = {"node": replace(PROCESS, rejoining=None)}
+
+    async def main():
+        async with open_cluster(tmp_path, election_class=FixedElection, bootstrap="all") as cluster:
+            status = (await cluster.start("node1")).node.status()
+            assert (status.rejoining.round, status.rejoining.waiting_for) == (0, ("node2", "node3"))
+            assert status.readiness.reason == status.rejoining.reason
 
     asyncio.run(main())
 

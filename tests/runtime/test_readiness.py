@@ -7,6 +7,7 @@ from oneleader.runtime.http import serving
 from tests.runtime.http_support import ANYWHERE, ask
 from tests.runtime.lease.cluster_support import open_cluster
 from tests.support.idle_clock import run_on_idle_clock
+from tests.support.ports import free_ports
 from tests.support.waiting import eventually_async
 
 
@@ -55,5 +56,21 @@ def test_node_that_was_stopped_is_ready_as_soon_as_it_grants_again(tmp_path):
         async with open_cluster(tmp_path, cleanup="30 s") as cluster:
             node = await restart_follower(cluster, crashes=False)
             assert node.status().readiness.ready
+
+    run_on_idle_clock(main())
+
+
+def test_node_that_hears_the_leader_but_reaches_nobody_is_not_ready(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await cluster.start_all()
+            leader, _ = await cluster.wait_for_leader()
+            name = next(name for name in cluster.names if name != leader)
+            await eventually_async(lambda: cluster.nodes[name].status().readiness.ready)
+            await cluster.stop(name)
+            wrong = {other: f"127.0.0.1:{port}" for other, port in zip(cluster.names, free_ports(3), strict=True)}
+            node = (await cluster.start(name, members=wrong | {name: cluster.config["members"][name]})).node
+            await eventually_async(lambda: "cannot reach a quorum" in node.status().readiness.reason)
+            assert not node.status().readiness.ready
 
     run_on_idle_clock(main())
