@@ -146,6 +146,35 @@ def test_saved_page_starts_with_the_run_and_hides_its_data(browser, width, tmp_p
     assert page.wrong == []
 
 
+OVERLAPPING_LABELS = """() => {
+    const labels = [...document.querySelectorAll(".stage text.small, .stage .message rect, .stage .hidden")];
+    const boxes = labels.map((label) => label.getBoundingClientRect());
+    const overlap = (one, other) => Math.min(one.right, other.right) - Math.max(one.left, other.left) > 1
+        && Math.min(one.bottom, other.bottom) - Math.max(one.top, other.top) > 2;
+    return boxes.filter((box, index) => boxes.slice(0, index).some((other) => overlap(box, other))).length;
+}"""
+
+
+@pytest.mark.external("chromium")
+def test_explorer_shows_the_violation_and_the_handler_without_overlaps(browser, explored, tmp_path: Path) -> None:
+    spec = tmp_path / "mine.elect"
+    text = (ROOT / "spec/protocols/production.elect").read_text()
+    text = text.replace("    timer election:", "    has_asked: bool = false\n    timer election:")
+    text = text.replace("    role := asking\n", "    role := asking\n    has_asked := true\n")
+    spec.write_text(text + "safety nobody_takes_over: role == leader implies has_asked\n")
+    page = opened(browser, explored(str(spec)))
+    page.get_by_text("Counterexample found: nobody_takes_over").first.wait_for()
+    handlers = []
+    for _ in range(int(page.locator(".where").inner_text().split()[-1])):
+        page.keyboard.press("ArrowRight")
+        assert page.evaluate(OVERLAPPING_LABELS) == 0
+        handlers.append(page.locator(".executed code").all_inner_texts())
+        sync_api.expect(page.locator(".ran", has_text=handlers[-1][0])).to_be_in_viewport()
+    assert ["on take_over", "procedure start_election"] in handlers
+    sync_api.expect(page.locator(".claim.false")).to_be_in_viewport(ratio=1)
+    assert page.wrong == []
+
+
 @pytest.mark.external("chromium")
 def test_explorer_opens_recorded_trace_files(browser: sync_api.Browser, explored: object, tmp_path: Path) -> None:
     files = []

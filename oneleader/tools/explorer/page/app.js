@@ -96,6 +96,7 @@ async function follow(wanted, at = Infinity) {
 // The spec ----------------------------------------------------------------------------------------------------------
 
 const text = editor(element("editor"), {
+    executed: element("executed"),
     text: settings.text, words: begun.language, save, format: formatted,
     changed: (now) => { settings = { ...settings, text: now }; later(); },
     complete: async (now, line, column) => {

@@ -21,7 +21,14 @@ function scope(frame, run) {
     const last = run.frames[run.frames.length - 1].number;
     const where = frame.number ? `after step ${frame.number} of ${last}` : "in the first state of the run";
     const verdict = run.ending?.violation ? ` The verdict is about the whole run: ${run.ending.verdict}.` : "";
-    return make("p", { class: "small scope" }, `Values ${where}.${verdict}`);
+    return make("p", { class: "small scope" }, `Values of ${frame.claims.length} ${frame.claims.length === 1 ? "property" : "properties"} ${where}.${verdict}`);
+}
+
+// The properties that are false now come first, followed by the one that the run will violate.
+function sortByUrgency(frame, run) {
+    const named = run.ending?.violation ? run.ending.verdict.split(/\W+/) : [];
+    const rank = (claim) => (marked(claim).class === "false" ? 0 : named.includes(claim.name) ? 1 : 2);
+    return [...frame.claims].sort((one, other) => rank(one) - rank(other));
 }
 
 // Expanded properties stay expanded across frames. A property that becomes false expands automatically.
@@ -29,7 +36,7 @@ export function claims(root) {
     const chosen = new Map();
     return {
         shown(frame, run) {
-            root.replaceChildren(scope(frame, run), ...frame.claims.map((claim) => {
+            root.replaceChildren(scope(frame, run), ...sortByUrgency(frame, run).map((claim) => {
                 const { mark, class: state, said } = marked(claim);
                 const wrong = state === "false";
                 const details = make("details", { class: `claim ${state}`, open: chosen.get(claim.name) ?? wrong },

@@ -4,6 +4,7 @@ import {
     classHighlighter, completionKeymap, defaultKeymap, drawSelection, highlightActiveLine, history, historyKeymap,
     indentUnit, indentWithTab, keymap, lineNumbers, lintGutter, lintKeymap, searchKeymap, setDiagnostics, syntaxHighlighting,
 } from "./codemirror.js";
+import { showExecuted } from "./executed.js";
 
 const ran = StateEffect.define();
 const ranLines = StateField.define({
@@ -39,7 +40,7 @@ function coloured(words) {
     });
 }
 
-export function editor(root, { text, words, changed, complete, save, format }) {
+export function editor(root, { executed, text, words, changed, complete, save, format }) {
     const view = new EditorView({
         parent: root,
         state: EditorState.create({
@@ -70,6 +71,12 @@ export function editor(root, { text, words, changed, complete, save, format }) {
 
     view.scrollDOM.tabIndex = 0;  // lets the arrow keys scroll it
 
+    // CodeMirror's own scrolling to a line would also scroll the whole page.
+    function reveal(line) {
+        if (line > view.state.doc.lines) return;
+        view.scrollDOM.scrollTop = view.lineBlockAt(view.state.doc.line(line).from).top - view.scrollDOM.clientHeight / 8;
+    }
+
     function place(line, column) {
         const found = view.state.doc.line(Math.min(Math.max(line, 1), view.state.doc.lines));
         // Columns count characters; the editor counts UTF-16 units.
@@ -95,10 +102,8 @@ export function editor(root, { text, words, changed, complete, save, format }) {
         },
         ran(lines) {
             view.dispatch({ effects: ran.of(lines) });
-            if (!lines.length || view.hasFocus || lines[0] > view.state.doc.lines) return;
-            // CodeMirror's own scrolling to a line would also scroll the whole page.
-            const block = view.lineBlockAt(view.state.doc.line(lines[0]).from);
-            view.scrollDOM.scrollTop = block.top - view.scrollDOM.clientHeight / 3;
+            const handler = showExecuted(executed, view.state.doc.toString(), lines, reveal);
+            if (handler && !view.hasFocus) reveal(handler);
         },
     };
 }

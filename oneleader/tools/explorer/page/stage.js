@@ -1,7 +1,8 @@
 // The stage: the processes on a circle, with the messages in flight between them.
 import { draw, pressed } from "./elements.js";
 
-const RADIUS = 44, EDGE_X = 96, TOP = 74, BOTTOM = 96;
+const RADIUS = 44, EDGE_X = 96, TOP = 58, BOTTOM = 126;
+const LABEL_HEIGHT = 13, LABEL_CHARACTER_WIDTH = 6.2, MESSAGE_HEIGHT = 20;
 
 function fitted(values, least, most) {
     const low = Math.min(...values), high = Math.max(...values);
@@ -30,7 +31,33 @@ function described(name, process) {
     return words.join(", ");
 }
 
-function drawnProcess(name, process, at, actor, picked, pick, narrow) {
+// Return the box that lists a process's variables. It lies on the side of the process that has no links.
+function placeLabels(process, at, { width, height, narrow }) {
+    const lines = [
+        ...(process.paused ? ["paused"] : []),
+        ...process.values.filter((value) => !value.first).map((value) => `${value.name} ${value.text}`),
+        ...process.timers.filter((timer) => timer.includes(" ")),
+    ].slice(0, narrow ? 2 : 4);
+    const most = narrow ? 20 : 30;
+    const box = {
+        lines, most,
+        width: LABEL_CHARACTER_WIDTH * Math.max(0, ...lines.map((line) => Math.min(line.length, most))),
+        height: LABEL_HEIGHT * lines.length,
+    };
+    const distance = RADIUS + 8;
+    if (at.y <= TOP + 1) return { ...box, x: Math.min(at.x + distance + box.width / 2, width - box.width / 2), y: at.y };
+    const isAbove = at.y < (TOP + height - BOTTOM) / 2 - 1 && at.y > distance + box.height;
+    return { ...box, x: at.x, y: at.y + (isAbove ? -1 : 1) * (distance + box.height / 2) };
+}
+
+// Boxes are given by their center, width and height.
+function measureOverlap(one, other) {
+    const across = (one.width + other.width) / 2 + 2 - Math.abs(one.x - other.x);
+    const down = (one.height + other.height) / 2 + 2 - Math.abs(one.y - other.y);
+    return Math.max(across, 0) * Math.max(down, 0);
+}
+
+function drawnProcess(name, process, at, labels, actor, picked, pick) {
     const leads = process.token !== null;
     const classes = ["process"];
     if (leads) classes.push("leads");
@@ -38,12 +65,7 @@ function drawnProcess(name, process, at, actor, picked, pick, narrow) {
     if (process.paused) classes.push("paused");
     if (actor) classes.push("actor");
     if (picked) classes.push("picked");
-    const changed = process.values.filter((value) => !value.first);
-    const small = [
-        ...changed.map((value) => `${value.name} ${value.text}`),
-        ...process.timers.filter((timer) => timer.includes(" ")),
-    ];
-    const under = at.y + RADIUS + 16;
+    const firstBaseline = labels.y - labels.height / 2 + 10;
     const button = pick ? { role: "button", tabindex: 0, "aria-pressed": String(picked), ...pressed(() => pick(name)) } : {};
     return draw("g", { class: classes.join(" "), "aria-label": described(name, process), ...(pick ? button : { role: "img" }) },
         draw("circle", { cx: at.x, cy: at.y, r: RADIUS }),
@@ -51,9 +73,8 @@ function drawnProcess(name, process, at, actor, picked, pick, narrow) {
         draw("text", { class: "name", x: at.x, y: at.y - 17 }, name),
         draw("text", { class: "role", x: at.x, y: at.y + 3 }, process.up ? shortened(process.role || (leads ? "leads" : "up"), 12) : "down"),
         process.number ? draw("text", { class: "number", x: at.x, y: at.y + 25 }, process.number) : null,
-        process.paused ? draw("text", { class: "small", x: at.x, y: at.y - RADIUS - 9 }, "paused") : null,
-        ...small.slice(0, narrow ? 2 : 4).map((line, row) => draw("text", { class: "small", x: at.x, y: under + 13 * row },
-            draw("title", {}, line), shortened(line, narrow ? 20 : 30))),
+        ...labels.lines.map((line, row) => draw("text", { class: "small", x: labels.x, y: firstBaseline + LABEL_HEIGHT * row },
+            draw("title", {}, line), shortened(line, labels.most))),
     );
 }
 
@@ -85,8 +106,7 @@ function drawnLinks(names, at, processes, pick) {
 }
 
 function drawnMessage(message, place, picked, pick) {
-    const text = shortened(message.text, 24);
-    const width = 14 + text.length * 6.7;
+    const { text, width } = place;
     const classes = ["message", message.old ? "old" : "", picked ? "picked" : ""].join(" ").trim();
     const said = `${message.text} from ${message.sender} to ${message.receiver}`;
     const button = pick
@@ -99,22 +119,32 @@ function drawnMessage(message, place, picked, pick) {
     );
 }
 
-function drawnMessages(messages, at, picked, pick, narrow) {
-    const waiting = new Map();
-    const drawn = [];
-    for (const message of messages) {
-        const link = `${message.sender} ${message.receiver}`;
-        const before = waiting.get(link) ?? 0;
-        waiting.set(link, before + 1);
-        const from = at.get(message.sender), to = at.get(message.receiver);
-        const own = message.sender === message.receiver;
-        const place = own
-            ? { x: from.x, y: from.y - RADIUS - 14 - 22 * before }
-            : between(from, to, narrow ? 0.42 : 0.36, 12);
-        if (!own) place.y += 23 * before;
-        drawn.push(drawnMessage(message, place, picked === message.id, pick));
+// Return the points at which a message may be drawn, best first: near its link, and closer to the sender.
+function listMessagePoints(from, to, width) {
+    const shift = (point, rows) => rows.map((row) => ({ x: point.x, y: point.y + (MESSAGE_HEIGHT + 3) * row }));
+    if (from === to) {
+        const aside = RADIUS + 8 + width / 2;
+        const beside = [-aside, aside].flatMap((x) => shift({ x: from.x + x, y: from.y }, [-1, 0, -2, 1]));
+        return [{ x: from.x, y: from.y - RADIUS - 14 }, ...beside];
     }
-    return drawn;
+    return [[0, 1, -1], [2, -2, 3, -3]].flatMap((rows) =>
+        [0.36, 0.44, 0.28, 0.52, 0.6].flatMap((part) => shift(between(from, to, part, 12), rows)));
+}
+
+// Draw each message where it covers the least of the boxes in `occupied` and of the earlier messages.
+function drawnMessages(messages, at, occupied, size, picked, pick) {
+    const boxes = [...occupied];
+    return messages.map((message) => {
+        const text = shortened(message.text, 24), width = 14 + text.length * 6.7;
+        const candidates = listMessagePoints(at.get(message.sender), at.get(message.receiver), width).map((point) => ({
+            text, width, height: MESSAGE_HEIGHT,
+            x: Math.min(Math.max(point.x, width / 2), size.width - width / 2), y: Math.max(point.y, MESSAGE_HEIGHT / 2),
+        }));
+        const costs = candidates.map((box) => boxes.reduce((sum, other) => sum + measureOverlap(box, other), 0));
+        const place = candidates[costs.indexOf(Math.min(...costs))];
+        boxes.push(place);
+        return drawnMessage(message, place, picked === message.id, pick);
+    });
 }
 
 function drawnArrow(arrow, at) {
@@ -136,13 +166,16 @@ export function stage(root, names, pick = null) {
             const focused = document.activeElement?.closest?.(".stage [role=button]")?.getAttribute("aria-label");
             const messages = frame.messages.filter((message) => old || !message.old);
             const hidden = frame.messages.length - messages.length;
+            const size = { width, height, narrow };
+            const labels = new Map(names.map((name) => [name, placeLabels(frame.processes[name], at.get(name), size)]));
+            const circles = [...at.values()].map((center) => ({ ...center, width: 2 * RADIUS, height: 2 * RADIUS }));
             const picture = draw("svg", { viewBox: `0 0 ${width} ${height}`, class: "stage", role: "group", "aria-label": "the cluster" },
                 draw("defs", {}, draw("marker", { id: "head", viewBox: "0 0 10 10", refX: 8, refY: 5, markerWidth: 7, markerHeight: 7, orient: "auto-start-reverse" },
                     draw("path", { d: "M0 0 L10 5 L0 10 Z" }))),
                 ...drawnLinks(names, at, frame.processes, pick),
                 drawnArrow(frame.arrow, at),
-                ...names.map((name) => drawnProcess(name, frame.processes[name], at.get(name), frame.actor === name, picked === name, pick, narrow)),
-                ...drawnMessages(messages, at, picked, pick, narrow),
+                ...names.map((name) => drawnProcess(name, frame.processes[name], at.get(name), labels.get(name), frame.actor === name, picked === name, pick)),
+                ...drawnMessages(messages, at, [...circles, ...labels.values()], size, picked, pick),
                 hidden ? draw("text", { class: "hidden", x: 8, y: height - 8 }, `${hidden} delivered messages are hidden; they may be delivered again`) : null,
             );
             root.replaceChildren(picture);
