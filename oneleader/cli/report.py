@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
 from collections.abc import Callable
 from dataclasses import replace
@@ -12,9 +13,10 @@ from click.exceptions import Exit
 
 from oneleader import __version__
 from oneleader.api.generating import GeneratedPackage
-from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, write_bytes
+from oneleader.cli.console import exit_on_error, fail, handle_output_errors, write_bytes
 from oneleader.cli.options.nodes import PRODUCTION
 from oneleader.cli.options.reporting import ALL, FORMATS, PARTS, ReportOptions
+from oneleader.cli.report_inputs import read_author_inputs, read_without_directory
 from oneleader.cli.report_sections import (
     compute_optional_sections,
     find_unavailable_sections,
@@ -25,17 +27,26 @@ from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.search.engines import EngineUnavailableError
-from oneleader.spec.builtin import list_builtin_specs
+from oneleader.runtime.config_error import ConfigError
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Source
 from oneleader.tools.report.build import CHECKS, COMPARISON, REFUTATIONS, report_of
 from oneleader.tools.report.certificates import build_certificate
 from oneleader.tools.report.collect import Certify, collect_inputs
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import render_markdown
-from oneleader.tools.report.model import FORMAT, ClaimStatus, Report, StepDuration
+from oneleader.tools.report.model import (
+    FORMAT,
+    NO_INPUTS,
+    AuthorInputs,
+    ClaimStatus,
+    NodeSettings,
+    Report,
+    StepDuration,
+)
+from oneleader.tools.report.node_settings import Deployment, resolve_deployment
 from oneleader.tools.report.optional_sections import Extras
 from oneleader.tools.report.pdf import PdfError, find_browser, render_pdf
+from oneleader.tools.report.summary import summarize_report
 from oneleader.tools.report.wording import load_wording
 
 HTML, MARKDOWN, PDF = FORMATS
@@ -50,29 +61,39 @@ def run(request: ReportOptions) -> None:
 
         check_report(request)
     spec = request.spec or PRODUCTION
-    protocol = _strip_source_directory(read(spec), spec)
+    protocol = read_without_directory(spec)
     form = request.format or _infer_format(request.out)
     out = request.out or Path(f"{protocol.name}-report.{form}")
     if out.is_dir() or not out.parent.is_dir():
         fail(f"--out: cannot write to {out}; expected a file in an existing directory")
+    author = read_author_inputs(request, protocol)
     if form == PDF:
         _require_browser()
     with open_run(request, "report", protocol.source.sha256) as context:
-        _write_report(protocol, form, out, request, context)
+        _write_report(protocol, author, form, out, request, context)
 
 
-def _write_report(protocol: Protocol, form: str, out: Path, request: ReportOptions, context: RunContext) -> None:
+def _write_report(
+    protocol: Protocol, author: AuthorInputs, form: str, out: Path, request: ReportOptions, context: RunContext
+) -> None:
     requested_parts = frozenset(PARTS if ALL in request.parts else request.parts)
     requested_parts |= {COMPARISON} if request.given else set()
     certify = partial(build_certificate, refutations=REFUTATIONS in requested_parts)
-    report, certificate, measured = build_report(protocol, requested_parts, certify, context, given=request.given)
+    try:
+        report, certificate, measured = build_report(
+            protocol, requested_parts, certify, context, given=request.given, author=author
+        )
+    except ConfigError as problem:
+        fail(f"--config: {request.config}: {problem}")
     context.report(f"writing {out}")
     content = _render(form, report, certificate, measured)
     write_bytes(out, content)
     if out.is_file():
         with handle_output_errors():
             print(load_wording().format(report.claims[0].text))
-            print(f"  saved the report to {out}")
+            print(*summarize_report(report), sep="\n")
+            next_step = f" A reviewer can verify it with: oneleader report --check {shlex.quote(str(out))}"
+            print(f"Saved the report to {out}.{next_step if form == HTML else ''}")
     raise Exit(STATUS[report.standing])
 
 
@@ -85,8 +106,13 @@ def build_report(
     generate: Callable[[Protocol], GeneratedPackage | str] = try_generate_node,
     report_format: int = FORMAT,
     given: tuple[str, ...] = (),
+    author: AuthorInputs = NO_INPUTS,
 ) -> tuple[Report, bytes, tuple[StepDuration, ...]]:
-    """Return a report, its certificate if any, and its timings. Exit on failure. `given` is as in `--given`."""
+    """Return a report, its certificate if any, and its timings. Exit on failure. `given` is as in `--given`.
+
+    Raises:
+        ConfigError: The author's settings are invalid for the spec.
+    """
     if not protocol.checks:
         fail(f"{protocol.source.name} has no check; add `check quick: 3 nodes, ...`")
     sizes = validate_given(protocol, given)
@@ -94,26 +120,28 @@ def build_report(
         try:
             context.report("validating the generated code")
             emitted = generate(protocol)
+            deployment = None if author.settings is None else _resolve_settings(author.settings, protocol, emitted)
             impossible = find_unavailable_sections(protocol, emitted, report_format)
             parts = requested_parts - set(impossible)
 
             def extras() -> Extras:
                 return compute_optional_sections(protocol, emitted, parts, context, given, sizes)
 
-            evidence = collect_inputs(protocol, CHECKS in parts, certify, extras, context)
+            inputs = collect_inputs(protocol, CHECKS in parts, certify, extras, context)
         except EngineUnavailableError as error:
             fail(str(error))
         except MissingSolverError as error:
             print(f"oneleader: {error}", file=sys.stderr)
             raise Exit(EXIT_UNKNOWN) from None
-    certificate = b"" if evidence.certified is None else evidence.certified.content
-    return report_of(evidence, parts, impossible, version, given), certificate, evidence.measured
+    inputs = replace(inputs, evidence=replace(inputs.evidence, deployment=deployment))
+    certificate = b"" if inputs.certified is None else inputs.certified.content
+    return report_of(inputs, parts, impossible, version, given, author), certificate, inputs.measured
 
 
-def _strip_source_directory(protocol: Protocol, spec: Path) -> Protocol:
-    """Rename the protocol's source so that the report does not reveal the user's directories."""
-    is_built_in = str(spec) in list_builtin_specs() and not spec.is_file()
-    return replace(protocol, source=Source(str(spec) if is_built_in else spec.name, protocol.source.text))
+def _resolve_settings(settings: NodeSettings, protocol: Protocol, emitted: GeneratedPackage | str) -> Deployment:
+    if isinstance(emitted, str):
+        raise ConfigError(f"no node can be generated from {protocol.source.name}, so none can be configured: {emitted}")
+    return resolve_deployment(settings, protocol, emitted.files)
 
 
 def _infer_format(out: Path | None) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NoReturn
 
@@ -18,6 +19,7 @@ from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.layers.claims import TITLES
 from oneleader.modelcheck.proof.solvers import MissingSolverError
+from oneleader.runtime.config_error import ConfigError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.render import sanitize_line
 from oneleader.spec.source import Source
@@ -25,7 +27,16 @@ from oneleader.spec.text_file import read_text
 from oneleader.spec.typecheck import check
 from oneleader.tools.report.archive import InvalidArchiveError
 from oneleader.tools.report.certificates import RecheckSummary, recheck_archive
-from oneleader.tools.report.verify import InvalidReportError, ReceivedReport, compare_reports, parse_report
+from oneleader.tools.report.claims import HASH_DIGITS
+from oneleader.tools.report.model import FIRST_FORMAT_WITH_DESIGN, NO_INPUTS, Report
+from oneleader.tools.report.summary import format_list, summarize_report
+from oneleader.tools.report.verify import (
+    InvalidReportError,
+    ReceivedReport,
+    compare_reports,
+    find_evident_faults,
+    parse_report,
+)
 
 WRONG, OPEN = 1, 3
 SECONDS = 120.0
@@ -33,6 +44,7 @@ SECONDS = 120.0
 
 Each of the solver's strategies gets a fifth of the limit, and one recovery proof of `production` needs five seconds.
 """
+NOT_VERIFIED = "NOT verified"
 PDF_SIGNATURE = b"%PDF-"
 MAX_PRINTED_DIFFERENCES = 20
 """The maximum number of differences to print."""
@@ -46,42 +58,62 @@ def check_report(request: ReportOptions) -> NoReturn:
         ("format", request.format),
         ("with", request.parts),
         ("given", request.given),
+        ("baseline", request.baseline),
+        ("config", request.config),
+        ("notes", request.notes),
     ):
         if value:
             fail(f"--{option} cannot be combined with --check, which writes no report")
     expected_spec = read(request.spec) if request.spec is not None else None
     received = _load_report(request.check)
+    stored = received.report
+    source = Source(stored.spec.name, stored.spec.text)
+    if expected_spec is not None and expected_spec.source.sha256 != source.sha256:
+        hashes = f"SHA-256 {source.sha256[:HASH_DIGITS]}, not {expected_spec.source.sha256[:HASH_DIGITS]}"
+        _reject(stored, [f"the report is about a different spec than {request.spec} ({hashes})"])
+    if faults := find_evident_faults(received):
+        _reject(stored, faults)
     with exit_on_error(str(request.check)):
-        protocol = check(Source(received.report.spec.name, received.report.spec.text))[0]
-    errors = (
-        []
-        if expected_spec is None or expected_spec.source.sha256 == protocol.source.sha256
-        else [f"the report is about a different spec than {request.spec}"]
-    )
-    with open_run(request, "report --check", protocol.source.sha256) as context:
+        protocol = check(source)[0]
+    with open_run(request, "report --check", source.sha256) as context:
         rechecked = _recheck_certificate(received, protocol, context)
         if rechecked is not None and rechecked.certified is None:
-            _report_and_exit(received, [*errors, *rechecked.wrong], [], rechecked)
-        certified = None if rechecked is None else rechecked.certified
-        author = None if rechecked is None else rechecked.found.made_by
-        if author is not None and is_this_build(received.report.made_by) and not is_this_build(author):
-            errors.append(f"the certificate was written by {author}, which did not write the report")
-        generate = try_generate_node_for_format_1 if received.report.format == 1 else try_generate_node
-        version = __version__ if is_this_build(received.report.made_by) else received.version or __version__
-        parts = frozenset(received.report.asked)
-        report, _, _ = build_report(
+            _reject(stored, rechecked.wrong)
+        if rechecked is not None and is_this_build(stored.made_by) and not is_this_build(rechecked.found.made_by):
+            _reject(
+                stored, [f"the certificate was written by {rechecked.found.made_by}, which did not write the report"]
+            )
+        computed = _compute_again(received, protocol, rechecked, context)
+        result = compare_reports(received, computed, protocol)
+        if result.wrong:
+            _reject(stored, result.wrong)
+        if unconfirmed := [*result.open, *(() if rechecked is None else rechecked.found.open)]:
+            _print_findings(stored, "the report is not confirmed", unconfirmed)
+            raise Exit(OPEN)
+        with handle_output_errors():
+            print(*_describe_success(received, computed, rechecked, result.unverified), sep="\n")
+        raise Exit(0)
+
+
+def _compute_again(
+    received: ReceivedReport, protocol: Protocol, rechecked: RecheckSummary | None, context: RunContext
+) -> Report:
+    """Return the report that follows from the received one's spec, certificate and options."""
+    stored = received.report
+    try:
+        return build_report(
             protocol,
-            parts,
-            lambda *_: certified,
+            frozenset(stored.asked),
+            lambda *_: None if rechecked is None else rechecked.certified,
             context,
-            version,
-            generate,
-            received.report.format,
-            received.report.given or (),
-        )
-        differences = compare_reports(received, report, protocol)
-        unconfirmed = [*differences.open, *(() if rechecked is None else rechecked.found.open)]
-        _report_and_exit(received, [*errors, *differences.wrong], unconfirmed, rechecked, differences.unverified)
+            __version__ if is_this_build(stored.made_by) else received.version or __version__,
+            try_generate_node_for_format_1 if stored.format == 1 else try_generate_node,
+            stored.format,
+            stored.given or (),
+            stored.author_inputs if stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS,
+        )[0]
+    except ConfigError as problem:
+        _reject(stored, [f"deployment: a node would refuse these settings: {problem}"])
 
 
 def _load_report(file: Path) -> ReceivedReport:
@@ -121,48 +153,56 @@ def _recheck_certificate(received: ReceivedReport, protocol: Protocol, context: 
         raise Exit(OPEN) from None
 
 
-def _report_and_exit(
-    received: ReceivedReport,
-    errors: list[str],
-    unconfirmed: list[str],
-    rechecked: RecheckSummary | None,
-    unverified: tuple[str, ...] = (),
-) -> NoReturn:
-    """Print the verdict on the report, and exit with its status."""
-    name = sanitize_line(received.report.spec.protocol)
+def _reject(stored: Report, reasons: Sequence[str]) -> NoReturn:
+    _print_findings(stored, "the report is WRONG in the following points", reasons)
+    raise Exit(WRONG)
+
+
+def _print_findings(stored: Report, verdict: str, findings: Sequence[str]) -> None:
     with handle_output_errors():
-        if errors:
-            print(f"{name}: the report is WRONG in the following points")
-        elif unconfirmed:
-            print(f"{name}: the report is not confirmed")
-        else:
-            print(f"{name}: the report holds{', except for details that were not verified' if unverified else ''}")
-            print(f"  {received.wording.format(received.report.claims[0].text)}")
-        if rechecked is not None and rechecked.certified is not None:
-            counted = rechecked.found.counted
-            proved = (
-                f"{counted.obligations} obligations were rebuilt from the spec and proved by {rechecked.found.solver}"
-            )
-            print(f"  {proved}" + (f"; {counted.refutations} SAT proofs verified" if counted.refutations else ""))
-            for line in rechecked.found.method:
-                print(f"  {sanitize_line(line)}")
-        if not errors and not unconfirmed and not is_this_build(received.report.made_by):
-            print(
-                f"  {sanitize_line(received.report.made_by)} wrote the report. Its claims and results "
-                "were computed again."
-            )
-            if rechecked is not None and rechecked.found.guarantees:
-                titles = " and ".join(TITLES[entry.guarantee] for entry in rechecked.found.guarantees)
-                print(f"  What it says about {titles} holds only for nodes that Oneleader generates from the spec.")
-            if unverified:
-                print(f"  NOT verified, because they differ from what this version computes: {', '.join(unverified)}.")
-        if not errors and not unconfirmed and received.measured:
-            print("  The table of timings is the author's own record, and was not verified.")
-        findings = (*errors, *unconfirmed)
+        print(f"{sanitize_line(stored.spec.protocol)}: {verdict}")
         for line in findings[:MAX_PRINTED_DIFFERENCES]:
             print(f"  - {sanitize_line(line)}")
         if len(findings) > MAX_PRINTED_DIFFERENCES:
             print(f"  - and {len(findings) - MAX_PRINTED_DIFFERENCES} more")
-    if errors:
-        raise Exit(WRONG)
-    raise Exit(OPEN if unconfirmed else 0)
+
+
+def _describe_success(
+    received: ReceivedReport, computed: Report, rechecked: RecheckSummary | None, differing: Sequence[str]
+) -> Iterator[str]:
+    """Yield the verdict. The gaps are those of this version, so they include any that an earlier one omitted."""
+    stored = received.report
+    caveat = ", except for details that were not verified" if differing else ""
+    yield f"{sanitize_line(stored.spec.protocol)}: the report holds{caveat}"
+    yield f"  {sanitize_line(received.wording.format(stored.claims[0].text))}"
+    yield from summarize_report(computed)
+    yield from format_list("Verified", _list_verified(stored, rechecked))
+    if rechecked is not None:
+        yield from (f"  {sanitize_line(line)}" for line in rechecked.found.method if line.startswith(NOT_VERIFIED))
+    if rechecked is not None and rechecked.found.guarantees and not is_this_build(stored.made_by):
+        titles = " and ".join(TITLES[entry.guarantee] for entry in rechecked.found.guarantees)
+        yield f"  What it says about {titles} holds only for nodes that Oneleader generates from the spec."
+    yield from format_list(f"{NOT_VERIFIED}, because they differ from what this version computes", differing)
+    yield from format_list(NOT_VERIFIED, _list_unverifiable(received))
+
+
+def _list_verified(stored: Report, rechecked: RecheckSummary | None) -> Iterator[str]:
+    if rechecked is not None:
+        counted = rechecked.found.counted
+        yield f"{counted.obligations} obligations were rebuilt from the spec and proved by {rechecked.found.solver}"
+        if counted.refutations:
+            yield f"{counted.refutations} SAT proofs verified"
+    author = "" if is_this_build(stored.made_by) else f" of {stored.made_by}"
+    yield f"the {'other ' if rechecked else ''}results{author} were computed again"
+
+
+def _list_unverifiable(received: ReceivedReport) -> Iterator[str]:
+    inputs = received.report.author_inputs
+    if received.measured:
+        yield "the timings"
+    if inputs.notes:
+        yield "the author's notes"
+    if inputs.settings is not None:
+        yield "that the nodes run with the configuration"
+    if inputs.baseline is not None and not inputs.baseline.is_built_in:
+        yield "that the baseline is an earlier version"

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import hashlib
+import os
 from functools import partial
 from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 from click.exceptions import Exit
+from msgspec.structs import replace
 
 from oneleader import api
 from oneleader.cli.options.reporting import ReportOptions
@@ -62,7 +65,9 @@ def test_report_check_rejects_a_certificate_from_another_build(tmp_path: Path) -
     stored = parse_report(page.read_text())
     folder = unpack(stored.certificate, tmp_path / "unpacked")
     changed(folder, lambda manifest: manifest.update(made_by="oneleader 9.9"))
-    page.write_text(render_page(stored.report, pack_directory(folder, folder.name), stored.measured))
+    archive = pack_directory(folder, folder.name)
+    attachment = replace(stored.report.certificate, sha256=hashlib.sha256(archive).hexdigest(), size=len(archive))
+    page.write_text(render_page(replace(stored.report, certificate=attachment), archive, stored.measured))
     forged = run("--check", page.name, cwd=tmp_path)
     assert forged.returncode == 1
     assert "written by oneleader 9.9" in forged.stdout
@@ -78,6 +83,12 @@ def test_report_check_rejects_a_certificate_from_another_build(tmp_path: Path) -
         (ReportOptions(check=ROOT / "README.md"), "not an HTML report"),
         (ReportOptions(check=Path("nowhere.html")), "nowhere.html"),
         (ReportOptions(check=ROOT / "README.md", out=Path("x.html")), "--out cannot be combined with --check"),
+        (ReportOptions(check=ROOT / "README.md", notes=Path("x")), "--notes cannot be combined with --check"),
+        (ReportOptions(spec=RAFT, baseline=Path("earlier.elect")), "earlier.elect"),
+        (ReportOptions(spec=RAFT, config=Path("nowhere.toml")), "nowhere.toml"),
+        (ReportOptions(spec=RAFT, config=ROOT / "README.md"), "invalid TOML"),
+        (ReportOptions(spec=RAFT, notes=Path("nowhere.txt")), "nowhere.txt"),
+        (ReportOptions(spec=RAFT, notes=Path(os.devnull)), "is empty"),
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
@@ -92,7 +103,7 @@ def test_report_defaults_to_production(monkeypatch: pytest.MonkeyPatch) -> None:
     def stop(spec: Path) -> None:
         raise LookupError(spec)
 
-    monkeypatch.setattr("oneleader.cli.report.read", stop)
+    monkeypatch.setattr("oneleader.cli.report_inputs.read", stop)
     with pytest.raises(LookupError, match="production"):
         report(ReportOptions())
 

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Annotated
 
 from oneleader.cli.options.builder import Option
-from oneleader.cli.options.shared import PROGRESS, Jobs, Resume, spec_argument
+from oneleader.cli.options.shared import PROGRESS, Jobs, Resume, complete_specs, spec_argument
 from oneleader.spec.immutable import immutable
 
 ALL = "all"
@@ -23,6 +23,7 @@ class ReportOptions:
 
     Examples:
       oneleader report raft
+      oneleader report my.elect --config cluster.toml --notes why.txt
       oneleader report my.elect --with comparison --out review.pdf
       oneleader report --check report.html
     """
@@ -62,6 +63,32 @@ class ReportOptions:
             shown="consecutive values",
         ),
     ] = ()
+    baseline: Annotated[
+        Path | None,
+        Option(
+            "Show the changes since this spec, which is an earlier version or a built-in spec.",
+            metavar="SPEC",
+            shown="the built-in spec that is most similar, if any",
+            complete=complete_specs,
+        ),
+    ] = None
+    config: Annotated[
+        Path | None,
+        Option(
+            "Say whether the results cover this node configuration. The report includes only its member names, "
+            "founders, timers, constants, `clock-drift`, `cleanup` and `exclusive`.",
+            metavar="FILE",
+            shown="none",
+        ),
+    ] = None
+    notes: Annotated[
+        Path | None,
+        Option(
+            "Include your reasons for the design from this text file, marked as not verified.",
+            metavar="FILE",
+            shown="none",
+        ),
+    ] = None
     check: Annotated[
         Path | None, Option("Verify this report instead of writing one.", metavar="FILE", shown="none")
     ] = None

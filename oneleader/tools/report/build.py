@@ -17,15 +17,19 @@ from oneleader.modelcheck.render.layout import count
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.tools.report.archive import ENDING
 from oneleader.tools.report.assumptions import define_terms, describe_trusted_base, list_assumptions
+from oneleader.tools.report.changes import build_changes_section
 from oneleader.tools.report.checks import build_check_section
 from oneleader.tools.report.claims import build_claims, list_exclusions
 from oneleader.tools.report.clauses import ClauseJustification
 from oneleader.tools.report.collect import CertificateArchive, ReportInputs, build_trace_section
+from oneleader.tools.report.deployment import build_deployment_section
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.guarantees import list_lease_terms, list_runtime_assumptions
 from oneleader.tools.report.model import (
     FORMAT,
+    NO_INPUTS,
     Attachment,
+    AuthorInputs,
     Clause,
     Fact,
     Mutant,
@@ -40,6 +44,8 @@ from oneleader.tools.report.mutations import ORDER, MutationResults, convert_mut
 from oneleader.tools.report.optional_sections import Extras, build_comparison_section, build_simulation_section
 from oneleader.tools.report.proofs import build_proof_sections
 from oneleader.tools.report.properties import list_property_results
+from oneleader.tools.report.scenario import build_scenario_section
+from oneleader.tools.report.tolerance import build_tolerance_section
 
 CHECKS, REFUTATIONS, MISTAKES = "checks", "refutations", "mistakes"
 COMPARISON, SIMULATION, NODE = "comparison", "simulation", "node"
@@ -53,16 +59,21 @@ def report_of(
     impossible: Mapping[str, str],
     version: str,
     given: tuple[str, ...] = (),
+    author: AuthorInputs = NO_INPUTS,
 ) -> Report:
     """Build the report.
 
     `wanted` names the requested sections, and `impossible` maps unavailable ones to the reason. `given` holds the
-    arguments of `--given`.
+    arguments of `--given`. The settings in `author` must be those of the evidence's deployment.
     """
     evidence, extras = inputs.evidence, inputs.extras
     protocol = evidence.protocol
     source = protocol.source
     node = extras.node
+    claims = build_claims(evidence, version)
+    holds = claims[0].standing.holds
+    deployment = build_deployment_section(evidence, holds=holds)
+    gaps = () if deployment is None else tuple(row.name for row in deployment.gaps)
     return Report(
         format=FORMAT,
         definitions=define_terms(protocol),
@@ -76,8 +87,8 @@ def report_of(
             sha256=source.sha256,
             text=source.text,
         ),
-        claims=build_claims(evidence, version),
-        not_claimed=list_exclusions(evidence),
+        claims=claims,
+        not_claimed=(*([state("not_claimed.deployment", settings=gaps)] if gaps else []), *list_exclusions(evidence)),
         properties=list_property_results(evidence),
         assumptions=(*list_assumptions(protocol), *list_runtime_assumptions(evidence)),
         lease_terms=tuple(list_lease_terms(evidence)),
@@ -86,13 +97,18 @@ def report_of(
         proofs=() if inputs.certified is None else tuple(_build_proofs(inputs, inputs.certified)),
         runs=tuple(_list_counterexamples(evidence)),
         left_out=tuple(_list_omissions(inputs, wanted, impossible)),
-        again=tuple(_list_commands(inputs, wanted, given)),
+        again=tuple(_list_commands(inputs, wanted, given, author)),
         given=given or msgspec.UNSET,
         node="" if node is None else state("node.validated", sizes=node.sizes, solver=node.solver),
         compared=None if extras.comparison is None else build_comparison_section(extras.comparison),
         simulated=None if extras.simulation is None else build_simulation_section(protocol, extras.simulation),
         mistakes=() if extras.mistakes is None else tuple(_list_mutants(extras.mistakes)),
         certificate=None if inputs.certified is None else _describe_attachment(inputs.certified, protocol.name),
+        changes=None if author.baseline is None else build_changes_section(author.baseline, source.text),
+        deployment=deployment,
+        scenario=build_scenario_section(protocol) if holds else None,
+        tolerance=build_tolerance_section(evidence) if holds else None,
+        notes=author.notes,
     )
 
 
@@ -171,7 +187,9 @@ def _list_omissions(
             yield OmittedSection(part=part, what=state(f"part.{part}"), command=command)
 
 
-def _list_commands(gathered: ReportInputs, wanted: frozenset[str], given: tuple[str, ...]) -> Iterator[Fact]:
+def _list_commands(
+    gathered: ReportInputs, wanted: frozenset[str], given: tuple[str, ...], author: AuthorInputs
+) -> Iterator[Fact]:
     name, extras, checks = gathered.evidence.protocol.source.name, gathered.extras, gathered.evidence.protocol.checks
     for verdict in gathered.evidence.verdicts:
         yield Fact(
@@ -200,6 +218,10 @@ def _list_commands(gathered: ReportInputs, wanted: frozenset[str], given: tuple[
         if part is not None:
             yield Fact(about=state(f"command.{command}"), text=_format_command(command, name, *options))
     flags = [word for part in PARTS if part in wanted for word in ("--with", part)]
+    if author.baseline is not None:
+        flags += ("--baseline", author.baseline.name if author.baseline.is_built_in else "BASELINE")
+    flags += ("--config", "CONFIG") if author.settings is not None else ()
+    flags += ("--notes", "NOTES") if author.notes else ()
     yield Fact(about=state("command.report"), text=_format_command("report", name, *flags, *constants))
 
 

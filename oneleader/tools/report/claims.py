@@ -9,6 +9,8 @@ from collections.abc import Iterable, Iterator
 from itertools import groupby
 
 from oneleader.modelcheck.liveness.bounded_response_model import has_stricter_timing, list_omitted_causes
+from oneleader.modelcheck.liveness.model_preparation import is_channel_bound
+from oneleader.modelcheck.liveness.results import BoundedResponseResult
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER
@@ -221,7 +223,11 @@ def list_exclusions(evidence: Evidence) -> tuple[Statement, ...]:
     """List what a reader might assume but the claims do not cover."""
     if not any((*_describe_proofs(evidence), *_describe_checks(evidence))):
         kind = "not_claimed.after_violation" if evidence.refuted else "not_claimed.unfinished"
-        return (*_disclaim_proofs(evidence), state(kind, protocol=evidence.protocol.name))
+        return (
+            *_disclaim_proofs(evidence),
+            *_disclaim_full_links(evidence),
+            state(kind, protocol=evidence.protocol.name),
+        )
     return (
         *_disclaim_proofs(evidence),
         *_disclaim_sizes(evidence),
@@ -284,6 +290,18 @@ def _disclaim_liveness(evidence: Evidence) -> Iterator[Statement]:
     timed = quote_names(claim.name for claim in evidence.protocol.properties if has_stricter_timing(claim))
     if timed and (causes := list_omitted_causes(evidence.protocol)):
         yield state("not_claimed.untimely", names=timed, causes=causes)
+    yield from _disclaim_full_links(evidence)
+
+
+def _disclaim_full_links(evidence: Evidence) -> Iterator[Statement]:
+    """Yield a disclaimer for each deadline that was met in a search in which a link filled up."""
+    bounds: dict[str, set[str]] = {}
+    for result in (result for search in evidence.explorations for result in search.liveness):
+        if isinstance(result, BoundedResponseResult) and result.holds:
+            bounds.setdefault(result.claim.name, set()).update(filter(is_channel_bound, result.bounds))
+    for name, reached in bounds.items():
+        if reached:
+            yield state("not_claimed.full_link", name=name, bounds=quote_names(sorted(reached)))
 
 
 def _has_property(exploration: Exploration, name: str) -> bool:

@@ -12,6 +12,7 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Property, PropertyKind, Protocol
+from oneleader.tools.report.node_settings import Deployment
 from oneleader.tools.report.phrases import Sizes
 
 SOMEBODY_LEADS = "somebody leads"
@@ -92,6 +93,7 @@ class Evidence:
         has_rewritten_counters: Whether the certificate's invariant is about a form of the spec without vote counters.
         uses_membership_theorem: Whether the certificate relies on the model of membership change.
         largest_sizes: The most nodes that the proof of each guarantee covers, or None for any number.
+        deployment: The author's node configuration, if there is one.
     """
 
     protocol: Protocol
@@ -105,9 +107,15 @@ class Evidence:
     has_rewritten_counters: bool = False
     uses_membership_theorem: bool = False
     largest_sizes: tuple[tuple[Guarantee, int | None], ...] = ()
+    deployment: Deployment | None = None
 
     def has_guarantee(self, guarantee: Guarantee) -> bool:
         return guarantee in self.guarantees and not self.contradicted and not self.failed
+
+    def has_guarantee_for(self, guarantee: Guarantee, size: int | None) -> bool:
+        """Return whether a guarantee is proved for `size` nodes. None stands for any number."""
+        largest = dict(self.largest_sizes).get(guarantee)
+        return self.has_guarantee(guarantee) and (largest is None or (size is not None and size <= largest))
 
     def list_recovery_sizes(self, goal: str) -> list[int | None]:
         """Return the sizes for which a recovery goal is proved. None stands for every size from two upward."""

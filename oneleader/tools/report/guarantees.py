@@ -11,22 +11,26 @@ from oneleader.runtime.lease.terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK
 from oneleader.spec.protocol import Fault, FaultKind
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.model import Fact, Statement, state
-from oneleader.tools.report.phrases import describe_count, describe_environment, name_leadership
-
-CLEANUP_MS = round(DEFAULT_CLEANUP_SECONDS * 1000)
-DRIFT_PERCENT = f"{DEFAULT_CLOCK_DRIFT * 100:g}"
+from oneleader.tools.report.phrases import (
+    convert_to_ms,
+    describe_count,
+    describe_environment,
+    format_percent,
+    name_leadership,
+)
 
 
 def claim_exclusivity(evidence: Evidence) -> Iterator[Statement]:
     if evidence.has_guarantee(Guarantee.EXCLUSIVE):
+        terms = _get_configured_terms(evidence)
         yield state(
             "claim.exclusive",
             sizes=_describe_sizes(evidence, Guarantee.EXCLUSIVE),
             environment=describe_environment(
                 WEAKEST_NETWORK, [Fault(FaultKind.RESTART)], timed=False, with_partitions=True
             ),
-            drift_percent=DRIFT_PERCENT,
-            cleanup_ms=CLEANUP_MS,
+            drift_percent=format_percent(DEFAULT_CLOCK_DRIFT if terms is None else terms.drift),
+            cleanup_ms=convert_to_ms(DEFAULT_CLEANUP_SECONDS if terms is None else terms.cleanup),
         )
 
 
@@ -42,7 +46,7 @@ def claim_rejoining(evidence: Evidence) -> Iterator[Statement]:
 
 
 def list_lease_terms(evidence: Evidence) -> Iterator[Fact]:
-    """Yield the default bounds under which one leader acts at a time, and the failover time that follows from them."""
+    """Yield the bounds under which one leader acts at a time, and the failover time that follows from them."""
     protocol = evidence.protocol
     if not evidence.has_guarantee(Guarantee.EXCLUSIVE):
         return
@@ -53,14 +57,26 @@ def list_lease_terms(evidence: Evidence) -> Iterator[Fact]:
         for timer in protocol.kind(protocol.leader.kind).timers
         if timer.name == protocol.leader.confirmed_by.timer
     )
-    promise = round(LeaseTerms(timer.low / 1000).promise * 1000)
+    configured = _get_configured_terms(evidence)
+    terms = configured or LeaseTerms(timer.low / 1000)
+    promise = round(terms.promise * 1000)
     heartbeat = find_heartbeat_timer(protocol)
+    interval = 0 if heartbeat is None else heartbeat.high
+    if heartbeat is not None and configured is not None and evidence.deployment is not None:
+        interval = round(evidence.deployment.timers[heartbeat.name].longest * 1000)
     # On average, a leader dies halfway between two heartbeats.
-    elapsed = 0 if heartbeat is None else min(heartbeat.high, timer.low) // 2
+    elapsed = min(interval, round(terms.lease * 1000)) // 2
     failover = state("lease.failover", failover_ms=round(promise - elapsed, -1), promise_ms=promise)
-    yield Fact(about=state("topic.drift"), text=state("lease.drift", percent=DRIFT_PERCENT))
-    yield Fact(about=state("topic.cleanup"), text=state("lease.cleanup", cleanup_ms=CLEANUP_MS))
+    prefix = "lease." if configured is None else "lease.configured_"
+    yield Fact(about=state("topic.drift"), text=state(f"{prefix}drift", percent=format_percent(terms.drift)))
+    yield Fact(about=state("topic.cleanup"), text=state(f"{prefix}cleanup", cleanup_ms=convert_to_ms(terms.cleanup)))
     yield Fact(about=state("topic.failover"), text=failover)
+
+
+def _get_configured_terms(evidence: Evidence) -> LeaseTerms | None:
+    """Return the terms in the author's configuration, unless it turns the guarantee off."""
+    deployment = evidence.deployment
+    return None if deployment is None or deployment.settings.exclusive is False else deployment.lease_terms
 
 
 def list_runtime_assumptions(evidence: Evidence) -> Iterator[Fact]:

@@ -10,21 +10,30 @@ import base64
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from functools import cache
+from functools import cache, lru_cache
 from importlib.resources import files
 from itertools import groupby
 
 import msgspec
-from jinja2 import Environment, StrictUndefined
+from jinja2 import Environment, StrictUndefined, Template
 from markupsafe import Markup, escape
 
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, Result
 from oneleader.spec.highlight import spans
-from oneleader.spec.protocol import PropertyKind
 from oneleader.tools.explorer.saved_page import PLAYER, bundle_scripts, read_page_file
-from oneleader.tools.report.model import ClaimStatus, Fact, Mutant, Point, PropertyRow, Report, StepDuration, Text
+from oneleader.tools.report.model import (
+    ClaimStatus,
+    Coverage,
+    Fact,
+    Mutant,
+    Point,
+    PropertyRow,
+    Report,
+    StepDuration,
+    Text,
+)
 from oneleader.tools.report.phrases import as_seen
-from oneleader.tools.report.properties import PROVED, group_properties
+from oneleader.tools.report.properties import INVARIANT, PROVED, group_properties
 from oneleader.tools.report.wording import Wording, load_wording
 
 TONES = {
@@ -36,13 +45,12 @@ TONES = {
     ClaimStatus.REFUTED.value: "bad",
     Answer.VIOLATED.value: "bad",
     Result.NOT_WITNESSED.value: "bad",
+    Coverage.FULL.value: "good",
+    Coverage.NONE.value: "bad",
     "noticed": "good",
     "not noticed": "bad",
 }
 """The colour class of each result. All other results use `open`."""
-
-
-INVARIANT = PropertyKind.INVARIANT.value
 
 
 def render_page(
@@ -53,18 +61,16 @@ def render_page(
     unfolded: bool = False,
     wording: Wording | None = None,
 ) -> str:
-    """Render the page, by default in the wording of the report's format. `unfolded` expands all sections for printing.
+    """Render the page, by default in the wording of the report's format. `unfolded` prepares it for printing.
 
     A wording's templates are code, so it must come from a trusted source. Raises WordingError.
     """
     wording = wording or load_wording(report.format)
-    environment = _create_environment(wording)
-    times = environment.from_string(wording.times).render(
-        times=measured, unfolded=unfolded, data=_embed_json(list(measured))
-    )
+    page_template, times_template = _compile_templates(msgspec.json.encode(wording))
+    times = times_template.render(times=measured, unfolded=unfolded, data=_embed_json(list(measured)))
     data = _embed_json(report)
     report = wording.apply(report)
-    return environment.from_string(wording.page).render(
+    return page_template.render(
         report=report,
         certificate=_to_data_url("application/x-xz", certificate) if certificate else "",
         spec=_to_data_url("text/plain;charset=utf-8", report.spec.text.encode()),
@@ -90,6 +96,14 @@ def title_property(result: PropertyRow, wording: Wording) -> str:
     return wording.label("title", result.name) if result.kind == STANDARD else result.name
 
 
+@lru_cache(maxsize=4)
+def _compile_templates(encoded_wording: bytes) -> tuple[Template, Template]:
+    """Compile the templates of the page and of its timings, which takes longer than rendering them."""
+    wording = msgspec.json.decode(encoded_wording, type=Wording)
+    environment = _create_environment(wording)
+    return environment.from_string(wording.page), environment.from_string(wording.times)
+
+
 def _create_environment(wording: Wording) -> Environment:
     """Create the Jinja environment. Autoescaping ensures that text from a spec never becomes markup."""
     environment = Environment(
@@ -104,7 +118,9 @@ def _create_environment(wording: Wording) -> Environment:
     environment.filters |= {
         "said": _render_sentence,
         "coloured": _highlight_spec,
-        "tone": lambda answer: TONES.get(answer.value if isinstance(answer, ClaimStatus) else answer, "open"),
+        "tone": lambda answer: TONES.get(
+            answer.value if isinstance(answer, ClaimStatus | Coverage) else answer, "open"
+        ),
         "counted": lambda count, noun: f"{count} {noun}{'' if count == 1 else 's'}",
         "coverage": _format_coverage,
         "mutants": lambda mutants: _summarize_mutants(mutants, wording),

@@ -7,10 +7,20 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from typing import assert_never
 
 from oneleader.modelcheck.search.verdict import STANDARD
 from oneleader.tools.report.html import label_spec, title_property
-from oneleader.tools.report.model import ProofPart, PropertyRow, Report, StepDuration, Text, TraceSection
+from oneleader.tools.report.model import (
+    ChangesSection,
+    ProofPart,
+    PropertyRow,
+    Report,
+    ScenarioSection,
+    StepDuration,
+    Text,
+    TraceSection,
+)
 from oneleader.tools.report.phrases import as_seen
 from oneleader.tools.report.properties import group_properties
 from oneleader.tools.report.wording import load_wording
@@ -51,11 +61,13 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
     yield ""
     yield from (f"- {escape_sentence(line)}" for line in report.not_claimed)
     yield ""
+    yield "**Assumptions**"
+    yield ""
+    yield from (f"- **{escape_text(item.about)}**: {escape_sentence(item.text)}" for item in report.assumptions)
+    yield ""
     for run in report.runs:
         yield from _render_details(run.title, _render_run(run), is_open=True)
-    yield from _render_details(
-        "Assumptions", (f"- **{escape_text(item.about)}**: {escape_sentence(item.text)}" for item in report.assumptions)
-    )
+    yield from _render_design(report)
     for proof in report.proofs:
         yield from _render_details(
             "Inductive invariant" + (f", without {proof.without}" if proof.without else ""), _render_clauses(proof)
@@ -102,6 +114,61 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
         yield f"Searches, proofs and other timed steps took {total:.1f} s. The command also does untimed work."
 
 
+def _render_design(report: Report) -> Iterator[str]:
+    if report.changes is not None:
+        yield from _render_details("What changed?", _render_changes(report.changes), is_open=True)
+    if report.deployment is not None:
+        settings = (
+            (escape_sentence(row.name), escape_text(row.value), row.coverage.value, escape_sentence(row.reason))
+            for row in report.deployment.rows
+        )
+        table = _render_table(("setting", "value", "result", "why"), settings)
+        caveat = "**Not verified:** that the nodes run with these settings."
+        yield from _render_details("Does this cover our deployment?", (*table, caveat), is_open=True)
+    if report.scenario is not None:
+        yield from _render_details("How does it work?", _render_scenario(report.scenario))
+    if (tolerance := report.tolerance) is not None:
+        figures = ((escape_sentence(row.title), *map(escape_text, row.cells)) for row in tolerance.rows)
+        table = _render_table(("", *tolerance.columns), figures)
+        yield from _render_details(
+            "How many nodes, and what fails?", (*table, *map(escape_sentence, tolerance.remarks))
+        )
+    if report.notes:
+        paragraphs = (line for note in report.notes for line in (">", f"> {escape_text(note)}"))
+        caveat = "> **Not verified:** these are the author's own words."
+        yield from _render_details("Why this design?", (caveat, *paragraphs), is_open=True)
+
+
+def _render_changes(changes: ChangesSection) -> Iterator[str]:
+    origin = "the built-in spec" if changes.baseline.is_built_in else "the author's file"
+    yield f"The baseline is {origin} {format_inline_code(changes.baseline.name)}."
+    yield "Comments, blank lines and the order of declarations are ignored."
+    if changes.lines:
+        yield from format_code_block("\n".join(f"{line.mark} {line.text}" for line in changes.lines), "diff")
+    else:
+        yield "Nothing else differs."
+
+
+def _render_scenario(scenario: ScenarioSection) -> Iterator[str]:
+    yield escape_text(scenario.caption)
+    yield ""
+    for number, row in enumerate(scenario.rows, 1):
+        source, targets = scenario.processes[row.source], ", ".join(scenario.processes[index] for index in row.targets)
+        match row.kind:
+            case "message":
+                event = [f"{source} sends `{row.label}` to {targets}"]
+                event += [f"{scenario.processes[index]} ignores it" for index in row.ignoring]
+            case "local":
+                event = [f"{source}: {row.label}"]
+            case "time":
+                event = [f"{row.label} later"]
+            case "crash":
+                event = []
+            case _:
+                assert_never(row.kind)
+        yield f"{number}. {'; '.join(map(escape_sentence, (*event, *row.notes)))}"
+
+
 def _label_result(result: str) -> str:
     return load_wording().label("result", result)
 
@@ -134,7 +201,7 @@ def _render_details(title: str, lines: Iterable[str], *, is_open: bool = False) 
     yield ""
 
 
-def _render_table(columns: Sequence[str], rows: Iterable[Sequence[str]]) -> Iterator[str]:
+def _render_table(columns: Sequence[Text], rows: Iterable[Sequence[str]]) -> Iterator[str]:
     """Yield the lines of a table. The cells in `rows` must already be Markdown."""
     yield f"| {' | '.join(map(escape_text, columns))} |"
     yield f"|{'---|' * len(columns)}"
@@ -173,11 +240,11 @@ def escape_sentence(sentence: Text) -> str:
     return "".join(format_inline_code(part) if index % 2 else escape_text(part) for index, part in enumerate(parts))
 
 
-def format_code_block(block: str) -> Iterator[str]:
+def format_code_block(block: str, language: str = "text") -> Iterator[str]:
     """Yield a code block whose fence is longer than any run of backticks in `block`."""
     fence = "`" * max(3, *(len(run) + 1 for run in re.findall("`+", block)), 3)
     yield ""
-    yield f"{fence}text"
+    yield f"{fence}{language}"
     yield from as_seen(block).rstrip("\n").split("\n")
     yield fence
     yield ""

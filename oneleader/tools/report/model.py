@@ -9,7 +9,11 @@ import msgspec
 
 from oneleader.tools.explorer.schema import Run
 
-FORMAT: Final = 3
+FORMAT: Final = 4
+FIRST_FORMAT_WITH_WORDING = 3
+"""Earlier formats hold finished sentences, and their pages do not embed a wording."""
+FIRST_FORMAT_WITH_DESIGN = 4
+"""Earlier formats lack the sections that describe the design."""
 
 
 class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -39,6 +43,10 @@ class ClaimStatus(Enum):
     CHECKED = "holds within bounds"
     REFUTED = "refuted"
     UNKNOWN = "not known"
+
+    @property
+    def holds(self) -> bool:
+        return self in (ClaimStatus.PROVED, ClaimStatus.CHECKED)
 
 
 class Claim(Part, frozen=True):
@@ -79,6 +87,121 @@ class Spec(Part, frozen=True):
     description: str
     sha256: str
     text: str
+
+
+# The design ----------------------------------------------------------------------------------------------------------
+
+
+class Baseline(Part, frozen=True):
+    """The spec from which the report's spec is derived. `name` has no directories."""
+
+    name: str
+    text: str
+    is_built_in: bool
+
+
+class DiffLine(Part, frozen=True):
+    """An added, removed or unchanged line. `line` is its number in the new spec, or 0 if it was removed."""
+
+    mark: Literal["+", "-", " "]
+    line: int
+    text: str
+
+
+class ChangesSection(Part, frozen=True):
+    """The differences from a baseline, whose hash is `sha256`, by declaration and by line."""
+
+    baseline: Baseline
+    sha256: str
+    added: tuple[str, ...]
+    changed: tuple[str, ...]
+    removed: tuple[str, ...]
+    lines: tuple[DiffLine, ...]
+
+
+class NodeSettings(Part, frozen=True):
+    """The only keys of a node configuration that a report may contain. None of them holds an address or a secret."""
+
+    members: tuple[str, ...]
+    founders: tuple[str, ...]
+    timers: dict[str, str]
+    given: dict[str, dict[str, bool | int | str]]
+    cleanup: str | None
+    clock_drift: str | None
+    exclusive: bool | None
+    uses_lock_service: bool
+
+
+class Coverage(Enum):
+    """How far the results apply to a setting."""
+
+    FULL = "covered"
+    PARTIAL = "partly covered"
+    NONE = "not covered"
+
+
+class SettingRow(Part, frozen=True):
+    name: Text
+    value: Text
+    coverage: Coverage
+    reason: Text
+
+
+class DeploymentSection(Part, frozen=True):
+    settings: NodeSettings
+    rows: tuple[SettingRow, ...]
+
+    @property
+    def gaps(self) -> tuple[SettingRow, ...]:
+        return tuple(row for row in self.rows if row.coverage is not Coverage.FULL)
+
+
+class ChartRow(Part, frozen=True):
+    """An event in a sequence chart. Processes are given by their columns.
+
+    A message goes from `source` to each of `targets`, of which those in `ignoring` have no handler for it. `leaders`
+    are the processes that lead after the event.
+    """
+
+    kind: Literal["message", "local", "crash", "time"]
+    label: str
+    source: int
+    targets: tuple[int, ...]
+    notes: tuple[Text, ...]
+    leaders: tuple[int, ...]
+    ignoring: tuple[int, ...] = ()
+
+
+class ScenarioSection(Part, frozen=True):
+    """An example of an election and a failover. It has no rows if none was found."""
+
+    caption: Text
+    processes: tuple[str, ...]
+    rows: tuple[ChartRow, ...]
+
+
+class ToleranceRow(Part, frozen=True):
+    title: Text
+    cells: tuple[Text, ...]
+
+
+class ToleranceSection(Part, frozen=True):
+    """The fault tolerance, with a column for each cluster size."""
+
+    columns: tuple[Text, ...]
+    rows: tuple[ToleranceRow, ...]
+    remarks: tuple[Text, ...]
+
+
+class AuthorInputs(Part, frozen=True):
+    """What the author supplies besides the spec. A reader can verify what follows from it, but not its origin."""
+
+    baseline: Baseline | None = None
+    settings: NodeSettings | None = None
+    notes: tuple[str, ...] = ()
+
+
+NO_INPUTS: Final = AuthorInputs()
 
 
 # Checks --------------------------------------------------------------------------------------------------------------
@@ -237,7 +360,7 @@ class Report(Part, frozen=True, kw_only=True):
     `lease_terms` give the bounds under which one leader acts at a time.
     """
 
-    format: Literal[1, 2, 3] = 1
+    format: Literal[1, 2, 3, 4] = 1
     made_by: str
     tools: tuple[str, ...]
     asked: tuple[str, ...]
@@ -261,6 +384,20 @@ class Report(Part, frozen=True, kw_only=True):
     certificate: Attachment | None = None
     given: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The arguments of `--given`, for which the comparison and the simulation ran."""
+    changes: ChangesSection | None = None
+    deployment: DeploymentSection | None = None
+    scenario: ScenarioSection | None = None
+    tolerance: ToleranceSection | None = None
+    notes: tuple[str, ...] = ()
+    """The paragraphs of the author's notes, which nothing verifies."""
+
+    @property
+    def author_inputs(self) -> AuthorInputs:
+        return AuthorInputs(
+            baseline=None if self.changes is None else self.changes.baseline,
+            settings=None if self.deployment is None else self.deployment.settings,
+            notes=self.notes,
+        )
 
     @property
     def standing(self) -> ClaimStatus:

@@ -35,6 +35,16 @@ def as_seen(text: str) -> str:
     return text if text.isprintable() else "\n".join(map(sanitize_line, text.split("\n")))
 
 
+def format_percent(fraction: float) -> str:
+    return f"{fraction * 100:.12g}"
+
+
+def convert_to_ms(seconds: float) -> int | str:
+    """Return a duration in milliseconds, as text if it has a fraction, because statements hold no floats."""
+    text = f"{seconds * 1000:.12g}"
+    return int(text) if text.isdecimal() else text
+
+
 def quote_names(names: Iterable[str]) -> tuple[str, ...]:
     return tuple(f"`{name}`" for name in names)
 

@@ -28,6 +28,7 @@ STANDARD_NAMES = (*STANDARD_TEXTS, MINORITY_CANNOT_ELECT, SOMEBODY_LEADS)
 SAFETY, LIVENESS, SANITY = "safety", "liveness", "sanity"
 LIVENESS_KIND_NAMES = frozenset(kind.value for kind in LIVENESS_KINDS)
 REACHABLE = PropertyKind.REACHABLE.value
+INVARIANT = PropertyKind.INVARIANT.value
 
 
 def list_property_results(evidence: Evidence) -> tuple[PropertyRow, ...]:

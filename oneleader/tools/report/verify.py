@@ -24,10 +24,19 @@ from oneleader.build_id import is_this_build
 from oneleader.modelcheck.base.rounding import adopt_rounding
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.source import Source
 from oneleader.tools.report import earlier_formulas
+from oneleader.tools.report.changes import build_changes_section, is_authentic
 from oneleader.tools.report.format_1 import convert_quotations
 from oneleader.tools.report.html import render_page
-from oneleader.tools.report.model import FORMAT, Report, Statement, StepDuration
+from oneleader.tools.report.model import (
+    FIRST_FORMAT_WITH_DESIGN,
+    FIRST_FORMAT_WITH_WORDING,
+    FORMAT,
+    Report,
+    Statement,
+    StepDuration,
+)
 from oneleader.tools.report.properties import NEEDS_INPUTS
 from oneleader.tools.report.wording import Wording, WordingError, load_wording
 
@@ -57,6 +66,8 @@ ENGINE_DEPENDENT = {
     "simulated": "the simulation results",
 }
 """The fields of a report whose details depend on the engines, with their titles."""
+DESIGN_FIELDS = ("changes", "deployment", "scenario", "tolerance", "notes")
+"""The fields that describe the design. They must agree exactly, whichever build wrote them."""
 EXACT_COMPARISON_ROWS = 2
 """The first rows of a comparison, the smallest quorum and the crashes tolerated, do not depend on the engines."""
 MAX_QUOTE_CHARACTERS = 160
@@ -92,13 +103,15 @@ def parse_report(text: str) -> ReceivedReport:
     attached = CERTIFICATE.search(text)
     try:
         report = msgspec.json.decode(blocks["report"], type=Report)
-        is_current = report.format == FORMAT
+        has_wording = report.format >= FIRST_FORMAT_WITH_WORDING
         return ReceivedReport(
             text,
             report,
             msgspec.json.decode(blocks["measured"], type=tuple[StepDuration, ...]),
             b"" if attached is None else base64.b64decode(attached[1], validate=True),
-            msgspec.json.decode(blocks.get("wording", ""), type=Wording) if is_current else load_wording(report.format),
+            msgspec.json.decode(blocks.get("wording", ""), type=Wording)
+            if has_wording
+            else load_wording(report.format),
         )
     except (msgspec.MsgspecError, binascii.Error, RecursionError) as problem:
         raise InvalidReportError(f"the report's data is corrupt, or has an unsupported format: {problem}") from None
@@ -119,8 +132,60 @@ class VerificationResult:
     unverified: tuple[str, ...] = ()
 
 
+def find_evident_faults(received: ReceivedReport) -> tuple[str, ...]:
+    """Return the reasons to reject a report that can be found without a solver or a search."""
+    try:
+        return (*_list_inconsistencies(received), *_list_page_edits(received))
+    except WordingError as problem:
+        return (str(problem),)
+
+
+def _list_inconsistencies(received: ReceivedReport) -> Iterator[str]:
+    stored = received.report
+    is_own = is_this_build(stored.made_by)
+    if is_own and stored.format != FORMAT:
+        yield f"format: the report has format {stored.format}, which {stored.made_by} does not write"
+    if not is_own and received.version is None:
+        yield f"made_by: {_quote_value(stored.made_by)} is not a version of Oneleader"
+    if stored.spec.sha256 != Source(stored.spec.name, stored.spec.text).sha256:
+        yield "spec: the hash is not that of the spec in the report"
+    if stored.certificate is not None and stored.certificate.sha256 != hashlib.sha256(received.certificate).hexdigest():
+        yield "certificate: the hash is not that of the certificate in the report"
+    if is_own and stored.changes is not None:
+        baseline = stored.changes.baseline
+        if not is_authentic(baseline):
+            yield f"changes: the baseline is not the built-in spec {_quote_value(baseline.name)}"
+        if stored.changes != build_changes_section(baseline, stored.spec.text):
+            yield "changes: these are not the differences between the baseline and the spec"
+
+
+def _list_page_edits(received: ReceivedReport) -> Iterator[str]:
+    """Yield the lines in which the page differs from its data. The templates of an unknown wording are never run."""
+    stored = received.report
+    if is_this_build(stored.made_by):
+        if stored.format == FORMAT:
+            yield from _find_edits(received.text, render_page(stored, received.certificate, received.measured))
+    elif _is_wording_known(received):
+        yield from _find_edits(_strip_embedded(received.text), _strip_embedded(_render_again(received)))
+
+
+def _is_released(received: ReceivedReport) -> bool:
+    return _hash_assets(received.text) in RELEASED_ASSETS.values()
+
+
+def _is_wording_known(received: ReceivedReport) -> bool:
+    """Return whether the wording is a released one or this build's. That of formats 1 and 2 is not from the page."""
+    return _is_released(received) or received.wording == load_wording(received.report.format)
+
+
+def _render_again(received: ReceivedReport) -> str:
+    return render_page(received.report, received.certificate, received.measured, wording=received.wording)
+
+
 def compare_reports(received: ReceivedReport, made: Report, protocol: Protocol) -> VerificationResult:
     """Compare a received report with the one that this build computed from `protocol`, under the author's version."""
+    if faults := find_evident_faults(received):
+        return VerificationResult(faults, ())
     try:
         if is_this_build(received.report.made_by):
             return _compare_within_build(received, made)
@@ -131,10 +196,6 @@ def compare_reports(received: ReceivedReport, made: Report, protocol: Protocol) 
 
 def _compare_within_build(received: ReceivedReport, made: Report) -> VerificationResult:
     stored = received.report
-    if stored.format != FORMAT:
-        return VerificationResult(
-            (f"format: the report has format {stored.format}, which {stored.made_by} does not write",), ()
-        )
     differing = [*_list_differences("", msgspec.to_builtins(stored), msgspec.to_builtins(made))]
     other_tools = stored.tools != made.tools
     open_ = [text for path, text in differing if other_tools and BY_TOOLS.search(path)]
@@ -142,8 +203,7 @@ def _compare_within_build(received: ReceivedReport, made: Report) -> Verificatio
     if open_:
         tools = f"the report was made with {', '.join(stored.tools)}, but this machine has {', '.join(made.tools)}"
         open_ = [f"{tools}: {len(open_)} details cannot be compared, such as:", *open_]
-    edits = _find_edits(received.text, render_page(stored, received.certificate, received.measured))
-    return VerificationResult((*edits, *wrong), tuple(open_))
+    return VerificationResult(tuple(wrong), tuple(open_))
 
 
 BY_TOOLS = re.compile(r"^tools|^node\b|^compared\.figure$|\.fails\b")
@@ -152,23 +212,19 @@ BY_TOOLS = re.compile(r"^tools|^node\b|^compared\.figure$|\.fails\b")
 
 def _compare_across_builds(received: ReceivedReport, computed: Report, protocol: Protocol) -> VerificationResult:
     stored, wording = received.report, received.wording
-    if received.version is None:
-        return VerificationResult((f"made_by: {_quote_value(stored.made_by)} is not a version of Oneleader",), ())
     if omitted := tuple(_list_omitted_conditions(computed, wording)):
         return VerificationResult(omitted, ())
-    is_released = _hash_assets(received.text) in RELEASED_ASSETS.values()
-    # The templates of an unknown wording are never run. An earlier format's wording does not come from the page.
-    is_wording_known = is_released or wording == load_wording(stored.format)
+    is_released = _is_released(received)
+    if stored.format < FIRST_FORMAT_WITH_DESIGN:
+        computed = msgspec.structs.replace(computed, scenario=None, tolerance=None)
     wrong, unconfirmed = [*_list_unexplained_sections(stored, computed)], []
-    if is_wording_known:
-        rendered = render_page(stored, received.certificate, received.measured, wording=wording)
-        wrong += _find_edits(_strip_embedded(received.text), _strip_embedded(rendered))
-        if not is_released and _hash_assets(received.text) != _hash_assets(rendered):
+    if _is_wording_known(received):
+        if not is_released and _hash_assets(received.text) != _hash_assets(_render_again(received)):
             unconfirmed.append(f"the page's style sheets or script are not known to be those of {stored.made_by}")
         computed = wording.restrict(convert_quotations(computed, protocol) if stored.format == 1 else computed)
     else:
         unconfirmed.append(f"the page's wording is not known to be that of {stored.made_by}")
-    if stored.format != FORMAT:
+    if stored.format < FIRST_FORMAT_WITH_WORDING:
         computed = wording.apply(computed)
     stored_claims, computed_claims = _extract_claims(stored), _extract_claims(computed)
     if received.version in earlier_formulas.RELEASES:
@@ -177,6 +233,11 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     unverified = tuple(
         title for name, title in ENGINE_DEPENDENT.items() if getattr(stored, name) != getattr(computed, name)
     )
+    if stored.changes is not None and not is_authentic(stored.changes.baseline):
+        if is_released:  # The built-in spec may have changed since that release.
+            unverified += ("the text of the built-in spec with which it compares",)
+        else:
+            differences.append("changes: the baseline is not this version's built-in spec of that name")
     if is_released or stored.made_by in RELEASED_ASSETS or stored.standing is not computed.standing:
         return VerificationResult((*wrong, *unconfirmed, *differences), (), unverified)
     # An unknown build may state other things, so a difference does not show that the report was edited.
@@ -212,6 +273,7 @@ def _extract_claims(report: Report) -> dict[str, Any]:
     compared = report.compared
     claims = {
         **{name: getattr(report, name) for name in (*exact, "left_out", "lease_terms", "again", "certificate")},
+        **{name: getattr(report, name) for name in DESIGN_FIELDS},
         "node": SOLVER_VERSION.sub(r"\1", msgspec.json.encode(report.node).decode()),
         "runs": len(report.runs),
         "compared": compared and [compared.columns, [row.figures for row in compared.rows[:EXACT_COMPARISON_ROWS]]],
@@ -251,7 +313,7 @@ def _around(line: str, at: int) -> str:
 
 def _list_differences(path: str, stored: Any, computed: Any) -> Iterator[tuple[str, str]]:
     """Yield the path and a description of each difference between two nested values."""
-    if type(stored) is type(computed) and isinstance(stored, dict) and not _is_statement(stored):
+    if type(stored) is type(computed) and isinstance(stored, dict) and _have_same_fields(stored, computed):
         for key in stored:
             yield from _list_differences(f"{path}.{key}" if path else key, stored[key], computed[key])
     elif type(stored) is type(computed) and isinstance(stored, list | tuple) and len(stored) == len(computed):
@@ -259,6 +321,10 @@ def _list_differences(path: str, stored: Any, computed: Any) -> Iterator[tuple[s
             yield from _list_differences(f"{path}[{number}]", left, right)
     elif stored != computed:
         yield path, f"{path}: the report says {_quote_value(stored)}, but the result is {_quote_value(computed)}"
+
+
+def _have_same_fields(stored: dict[str, Any], computed: dict[str, Any]) -> bool:
+    return stored.keys() == computed.keys() and not _is_statement(stored)
 
 
 def _is_statement(value: Any) -> bool:

@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from oneleader.tools.report.model import FORMAT, Fact, Part, Statement, Text
+from oneleader.tools.report.model import FIRST_FORMAT_WITH_WORDING, FORMAT, Fact, Part, Statement, Text
 
 T = TypeVar("T")
 
@@ -95,14 +95,22 @@ class _PhraseFormatter(string.Formatter):
 
 @cache
 def load_wording(report_format: int = FORMAT) -> Wording:
-    """Return this release's wording, or that of an earlier format."""
+    """Return this release's wording, or that of a format whose pages do not embed one."""
     directory = files("oneleader.tools.report") / "templates"
-    if report_format != FORMAT:
+    if report_format < FIRST_FORMAT_WITH_WORDING:
         directory /= f"format_{report_format}"
     phrases, page, times = (
         (directory / name).read_text(encoding="utf-8") for name in ("phrases.toml", "report.html.j2", "times.html.j2")
     )
     return Wording(phrases=dict(_flatten(tomllib.loads(phrases))), page=page, times=times)
+
+
+@cache
+def load_brief_wording() -> Wording:
+    """Return this release's wording with the short phrases for the terminal in place of the full ones."""
+    text = (files("oneleader.tools.report") / "templates" / "brief.toml").read_text(encoding="utf-8")
+    full = load_wording()
+    return msgspec.structs.replace(full, phrases=full.phrases | dict(_flatten(tomllib.loads(text))))
 
 
 def _flatten(table: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, str]]:

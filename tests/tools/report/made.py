@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import cache
 
+from oneleader.codegen.python.package import generate_package
 from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
@@ -15,6 +17,8 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.spec.typecheck import load
 from oneleader.tools.report.evidence import ProvedProperties
+from oneleader.tools.report.model import NodeSettings
+from oneleader.tools.report.node_settings import Deployment, resolve_deployment
 from tests.paths import ROOT
 
 SPECS = ROOT / "spec"
@@ -23,6 +27,27 @@ LEASE, _ = load(SPECS / "protocols" / "lease.elect")
 RING, _ = load(SPECS / "protocols" / "ring.elect")
 LEADS = "one_leader_per_token"
 HOLDS = {LEADS: Result.HOLDS}
+
+
+@cache
+def load_built_in(name: str) -> Protocol:
+    return load(SPECS / "protocols" / f"{name}.elect")[0]
+
+
+def make_settings(nodes: int = 3, **settings: object) -> NodeSettings:
+    defaults = {
+        "members": tuple(f"node{number}" for number in range(1, nodes + 1)),
+        "founders": (),
+        "timers": {},
+        "given": {},
+        "uses_lock_service": False,
+    }
+    return NodeSettings(**dict.fromkeys(NodeSettings.__struct_fields__) | defaults | settings)
+
+
+def configure(protocol: Protocol, **settings: object) -> Deployment:
+    files = {module.name: module.text for module in generate_package(protocol, "oneleader.runtime")}
+    return resolve_deployment(make_settings(**settings), protocol, files)
 
 
 def explored(

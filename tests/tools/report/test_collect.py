@@ -12,6 +12,7 @@ from oneleader.tools.report.collect import collect_inputs
 from oneleader.tools.report.model import ClaimStatus, Report
 from oneleader.tools.report.optional_sections import Extras
 from oneleader.tools.report.wording import load_wording
+from tests.modelcheck.liveness.test_bounded_response import PINGS
 
 NOBODY = """protocol idle
 process node:
@@ -55,3 +56,12 @@ def test_displayed_runs_omit_internal_election_property() -> None:
         "one_leader_per_token",
         "token_never_goes_backwards",
     }
+
+
+@pytest.mark.usefixtures("quickly_compiled")
+@pytest.mark.parametrize(("capacity", "expected"), [(2, [("`channel <= 3`",)]), (6, [])])
+def test_deadline_that_was_checked_with_a_full_link_is_disclaimed(capacity: int, expected: list[tuple[str]]) -> None:
+    text = PINGS.replace("1 sink\n", f"1 sink, channel <= {capacity}\n").replace("within 4 s", "within 5 s")
+    protocol = check(Source("pings.elect", text))[0]
+    report = report_of(collect_inputs(protocol, False, lambda *_: None, Extras, DEFAULT_RUN), frozenset(), {}, "1")
+    assert [gap.values["bounds"] for gap in report.not_claimed if gap.kind == "not_claimed.full_link"] == expected

@@ -3,7 +3,8 @@
 `formats/` holds a certificate of version 3 and a report of format 2, from `prove --sizes 2 --out` and `report`. The
 report is stored without its style sheets and script, which may change within a format. It also holds format 1 reports
 of specs without generated code, written by release debf372c, which `tests/released` does not have.
-The certificate of version 4 claims only the guarantees of `raft`, and the report of format 3 is complete."""
+The certificate of version 4 claims only the guarantees of `raft`, and the reports of formats 3 and 4 are complete.
+The latter has a baseline, a node configuration and notes."""
 
 from __future__ import annotations
 
@@ -110,8 +111,9 @@ def test_version_4_certificate_holds(tmp_path: Path) -> None:
     assert (status, len(result["guarantees"])) == (0, 2)
 
 
-def test_format_3_report_holds_once_its_assets_are_released(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    html = read_fixture("report-v3")
+@pytest.mark.parametrize("name", ["report-v3", "report-v4"])
+def test_report_holds_once_its_assets_are_released(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    html = read_fixture(name)
     monkeypatch.setitem(RELEASED_ASSETS, parse_report(html).report.made_by, _hash_assets(html))
     status, output = check_report(html, tmp_path)
     assert status == 0, output

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
 from collections.abc import Callable
-from html.parser import HTMLParser
 
 import msgspec
 import pytest
@@ -37,8 +37,8 @@ from oneleader.tools.report.verify import (
     parse_report,
 )
 from oneleader.tools.report.wording import load_wording
+from tests.tools.report.page_support import HOSTILE, Tags
 
-HOSTILE = "</script><script>alert(1)</script><img src=x onerror=alert(2)> `*_|&lt; @all \N{RIGHT-TO-LEFT OVERRIDE}"
 SPEC = f'''# {HOSTILE}
 protocol forgetful
 
@@ -69,24 +69,9 @@ def report(quickly_compiled: None) -> Report:
 @pytest.fixture
 def attached(report: Report) -> Report:
     """With a certificate."""
-    return msgspec.structs.replace(report, certificate=Attachment(name="a.tar.xz", sha256="0" * 64, size=11))
-
-
-class Tags(HTMLParser):
-    """The elements of a page, and what is text in it."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.tags: list[str] = []
-        self.attributes: list[str] = []
-        self.text = ""
-
-    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        self.tags.append(tag)
-        self.attributes += (name for name, _ in attrs)
-
-    def handle_data(self, data: str) -> None:
-        self.text += data
+    return msgspec.structs.replace(
+        report, certificate=Attachment(name="a.tar.xz", sha256=hashlib.sha256(b"certificate").hexdigest(), size=11)
+    )
 
 
 def test_html_report_escapes_spec_text(report: Report) -> None:

@@ -1,4 +1,4 @@
-// The report's interactive features: copying a claim, playing runs, and expanding everything for printing.
+// The report's interactive features: copying a claim, playing runs, and opening the sections that are always printed.
 const report = JSON.parse(document.getElementById("report").textContent);
 
 for (const button of document.querySelectorAll("button[data-copies]")) {
@@ -39,11 +39,14 @@ for (const folded of document.querySelectorAll("details")) {
 }
 
 addEventListener("beforeprint", () => {
-    for (const folded of document.querySelectorAll("details:not([open])")) {
+    for (const folded of document.querySelectorAll("details.prints:not([open])")) {
         folded.dataset.printed = "";
         folded.open = true;
     }
 });
 addEventListener("afterprint", () => {
-    for (const folded of document.querySelectorAll("details[data-printed]")) folded.open = false;
+    for (const folded of document.querySelectorAll("details[data-printed]")) {
+        folded.open = false;
+        delete folded.dataset.printed;
+    }
 });

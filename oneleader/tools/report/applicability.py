@@ -1,0 +1,69 @@
+"""Decide whether the result for a property applies to a particular cluster."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from oneleader.modelcheck.search.verdict import Result
+from oneleader.modelcheck.semantics.initial_states import Beginning
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import ProcessKind, Protocol
+from oneleader.tools.report.evidence import Evidence
+from oneleader.tools.report.model import ClaimStatus
+from oneleader.tools.report.phrases import Sizes
+
+
+@immutable
+class Cluster:
+    """The sizes of a cluster, its constants if they are known, and its number of founders unless all nodes are."""
+
+    sizes: Sizes
+    given: Beginning = ()
+    founders: int | None = None
+
+
+def find_status(evidence: Evidence, name: str, cluster: Cluster) -> ClaimStatus:
+    """Return whether a property or a recovery goal is proved or checked for a cluster, or else `UNKNOWN`.
+
+    A proof covers all constants and founders. A search counts only if it had the cluster's own, and all of the faults
+    under which the spec states the property.
+    """
+    protocol, size = evidence.protocol, cluster.sizes[0]
+    proved_sizes = (sizes for proof in evidence.believed if name in proof.properties for sizes in proof.sizes)
+    if any(
+        all(own in (None, other) for own, other in zip(sizes, cluster.sizes, strict=True)) for sizes in proved_sizes
+    ):
+        return ClaimStatus.PROVED
+    if size is not None and any(
+        size >= 2 if own is None else size == own for own in evidence.list_recovery_sizes(name)
+    ):
+        return ClaimStatus.PROVED
+    excluded = next((claim.without for claim in protocol.properties if claim.name == name), frozenset())
+    faults = [fault for fault in protocol.faults if fault.kind not in excluded and fault.up_to != 0]
+    results = {
+        result.result
+        for search in evidence.explorations
+        if _is_model_of(search.model, cluster, protocol) and all(fault in search.model.faults for fault in faults)
+        for result in search.properties
+        if result.name == name
+    }
+    return ClaimStatus.CHECKED if results == {Result.HOLDS} else ClaimStatus.UNKNOWN
+
+
+def _is_model_of(model: Model, cluster: Cluster, protocol: Protocol) -> bool:
+    if (model.sizes, model.network) != (cluster.sizes, protocol.network):
+        return False
+    for variable in find_founder_variables(model.protocol):
+        if len(variable.initial) != (cluster.founders or max(model.sizes)):
+            return False
+    return not cluster.given or all(
+        _count_constants(kind, model.given) == _count_constants(kind, cluster.given) for kind in protocol.kinds
+    )
+
+
+def _count_constants(kind: ProcessKind, given: Beginning) -> Counter[object]:
+    """Count the processes with each combination of constants. Their positions matter only if the type is ordered."""
+    rows = zip(*(values for (owner, _), values in sorted(given) if owner == kind.name), strict=True)
+    return Counter(enumerate(rows) if kind.ordered else rows)

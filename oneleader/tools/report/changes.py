@@ -1,0 +1,102 @@
+"""Compare a spec with its baseline: an earlier version, or the built-in spec that it most resembles."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from difflib import SequenceMatcher
+from itertools import chain
+from typing import Literal, NamedTuple
+
+from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
+from oneleader.spec.source import Source
+from oneleader.spec.text_file import read_text
+from oneleader.tools.report.model import Baseline, ChangesSection, DiffLine
+
+MIN_SIMILARITY = 0.6
+"""The fraction of their lines that two specs must share for one to count as a copy of the other."""
+CONTEXT_LINES = 1
+CODE = re.compile(r'(?:"(?:\\.|[^"\\])*"|[^#])*')
+"""The part of a line before its comment."""
+TITLE = re.compile(r"protocol\b|leader\b|on (?:timeout )?\w+|\w+(?: \w+)?")
+"""The words at the start of a line that identify a declaration."""
+
+
+class _CodeLine(NamedTuple):
+    """A line without its comment. `title` identifies the declaration that it belongs to."""
+
+    number: int
+    text: str
+    title: str
+
+
+def find_built_in_baseline(text: str) -> Baseline | None:
+    """Return the built-in spec that shares the most lines with `text`, unless it shares too few."""
+    own = [line.text for line in _list_code(text)]
+
+    def measure_similarity(baseline: Baseline) -> float:
+        return SequenceMatcher(None, [line.text for line in _list_code(baseline.text)], own, autojunk=False).ratio()
+
+    closest = max(map(_load_built_in, list_builtin_specs(PROTOCOLS)), key=measure_similarity)
+    return closest if measure_similarity(closest) >= MIN_SIMILARITY else None
+
+
+def is_authentic(baseline: Baseline) -> bool:
+    """Return whether a baseline is this version's built-in spec of the same name, if it claims to be built in."""
+    return not baseline.is_built_in or (
+        baseline.name in list_builtin_specs() and baseline == _load_built_in(baseline.name)
+    )
+
+
+def _load_built_in(name: str) -> Baseline:
+    return Baseline(name=name, text=read_text(list_builtin_specs()[name]), is_built_in=True)
+
+
+def build_changes_section(baseline: Baseline, text: str) -> ChangesSection:
+    """Compare the spec `text` with its baseline, ignoring comments, blank lines and the order of declarations."""
+    old, new = _group_by_title(_list_code(baseline.text)), _group_by_title(_list_code(text))
+    lines = {title: tuple(_diff_lines(old.get(title, []), new.get(title, []))) for title in (*new, *old)}
+    return ChangesSection(
+        baseline=baseline,
+        sha256=Source(baseline.name, baseline.text).sha256,
+        added=tuple(title for title in new if title not in old),
+        changed=tuple(title for title in new if title in old and lines[title]),
+        removed=tuple(title for title in old if title not in new),
+        lines=tuple(chain.from_iterable(lines.values())),
+    )
+
+
+def _list_code(text: str) -> list[_CodeLine]:
+    lines: list[_CodeLine] = []
+    title = ""
+    for number, line in enumerate(text.split("\n"), 1):
+        match = CODE.match(line)
+        assert match is not None
+        if code := match[0].rstrip():
+            title = header[0] if (header := TITLE.match(code)) else title
+            lines.append(_CodeLine(number, code, title))
+    return lines
+
+
+def _group_by_title(lines: Sequence[_CodeLine]) -> dict[str, list[_CodeLine]]:
+    """Return the lines of each declaration. The handlers of one event count as one, because their order matters."""
+    groups: dict[str, list[_CodeLine]] = {}
+    for line in lines:
+        groups.setdefault(line.title, []).append(line)
+    return groups
+
+
+def _diff_lines(old: Sequence[_CodeLine], new: Sequence[_CodeLine]) -> Iterator[DiffLine]:
+    """Yield each changed line with its neighbors, after the first line of its handler or other declaration."""
+    matcher = SequenceMatcher(None, [line.text for line in old], [line.text for line in new], autojunk=False)
+    rows: list[DiffLine] = []
+    for tag, old_start, old_end, new_start, new_end in matcher.get_opcodes():
+        if tag != "equal":
+            rows += (DiffLine(mark="-", line=0, text=line.text) for line in old[old_start:old_end])
+        mark: Literal[" ", "+"] = " " if tag == "equal" else "+"
+        rows += (DiffLine(mark=mark, line=line.number, text=line.text) for line in new[new_start:new_end])
+    starts = [index for index, row in enumerate(rows) if TITLE.match(row.text)]
+    for start, end in zip([0, *starts], [*starts, len(rows)], strict=True):
+        changes = [index for index in range(start, end) if rows[index].mark != " "]
+        shown = {start, *(index + offset for index in changes for offset in range(-CONTEXT_LINES, CONTEXT_LINES + 1))}
+        yield from (rows[index] for index in range(start, end) if changes and index in shown)

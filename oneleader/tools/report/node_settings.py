@@ -1,0 +1,113 @@
+"""Take the settings that a report may show from a node configuration, and validate them for a spec.
+
+Only the keys of `NodeSettings` are ever copied, so addresses, paths, URLs and credentials cannot reach a report.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+
+from oneleader.codegen.python.in_memory import load_modules
+from oneleader.modelcheck.semantics.initial_states import Beginning
+from oneleader.runtime.config_error import ConfigError
+from oneleader.runtime.durations import resolve_timers
+from oneleader.runtime.given import GivenValues
+from oneleader.runtime.lease.terms import LeaseTerms
+from oneleader.runtime.member_names import number_members
+from oneleader.runtime.process import Timer
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import Protocol
+from oneleader.tools.report.model import NodeSettings
+from oneleader.tools.report.phrases import Sizes
+
+PLACEHOLDER_HOST = "placeholder.invalid"
+"""Stands in for the addresses, which the validation needs but never connects to."""
+
+
+@immutable
+class Deployment:
+    """Settings that are valid for a spec, and the values that follow from them.
+
+    Attributes:
+        sizes: The number of processes of each type. It is None for the clients of a lock service.
+        timers: The durations of all timers, including those that the settings do not override.
+        lease_terms: The terms for one leader at a time, or None if the spec does not confirm its leadership.
+    """
+
+    settings: NodeSettings
+    sizes: Sizes
+    given: Beginning
+    timers: Mapping[str, Timer]
+    lease_terms: LeaseTerms | None
+
+
+def read_node_settings(path: Path) -> NodeSettings:
+    """Return the allowed keys of a configuration file. Raises ConfigError."""
+    from oneleader.runtime.config import read_config  # It is slow to import, and most reports have no configuration.
+
+    config = read_config(path, node="")
+    return NodeSettings(
+        members=tuple(config.members),
+        founders=config.founders,
+        timers={name: str(duration) for name, duration in config.timers.items()},
+        given=config.given,
+        cleanup=None if config.cleanup is None else str(config.cleanup),
+        clock_drift=None if config.clock_drift is None else str(config.clock_drift),
+        exclusive=config.exclusive,
+        uses_lock_service=config.coordination is not None,
+    )
+
+
+def resolve_deployment(settings: NodeSettings, protocol: Protocol, files: Mapping[str, str]) -> Deployment:
+    """Validate the settings as a node that can lead would, with the generated package in `files`.
+
+    Raises:
+        ConfigError: Such a node would refuse to start.
+    """
+    from oneleader.runtime.config import Config, settings_of
+
+    leading = protocol.kinds[0].name if protocol.leader is None else protocol.leader.kind
+    with load_modules(protocol, files) as modules:
+        kinds = {kind: module.PROCESS for kind, module in modules.items()}
+        members = number_members(settings.members, kinds)
+        config = Config(
+            cluster="report",
+            node=next((text for text, name in members.items() if name.kind == leading), f"{leading}1"),
+            state="state",
+            members={name: f"{PLACEHOLDER_HOST}:{port}" for port, name in enumerate(settings.members, 1)},
+            founders=settings.founders,
+            coordination=f"etcd://{PLACEHOLDER_HOST}/lock" if settings.uses_lock_service else None,
+            timers=settings.timers,
+            given=settings.given,
+            cleanup=settings.cleanup,
+            clock_drift=settings.clock_drift,
+            exclusive=settings.exclusive,
+        )
+        validated = settings_of(config, kinds)
+        timers = resolve_timers(settings.timers, kinds)
+    if len(members) != len(settings.members):
+        raise ConfigError("members: a member is listed twice")
+    return Deployment(
+        settings,
+        tuple(
+            None if settings.uses_lock_service and kind.name == leading else validated.sizes[kind.name]
+            for kind in protocol.kinds
+        ),
+        _convert_given(protocol, validated.given),
+        {name: timer for of_kind in timers.values() for name, timer in of_kind.items()},
+        validated.lease_terms,
+    )
+
+
+def _convert_given(protocol: Protocol, given: GivenValues) -> Beginning:
+    """Return the constants in the form that a model has, with one value for each process in order."""
+    return tuple(
+        (
+            (kind.name, variable.name),
+            tuple(value for name, value in sorted(given.get(variable.name, {}).items()) if name.kind == kind.name),
+        )
+        for kind in protocol.kinds
+        for variable in kind.variables
+        if variable.given is not None
+    )

@@ -1,0 +1,49 @@
+"""Summarize a report for the terminal. Each assumption and each gap appears in a short form."""
+
+from __future__ import annotations
+
+import textwrap
+from collections import Counter
+from collections.abc import Iterable, Iterator
+
+from oneleader.modelcheck.search.verdict import Result
+from oneleader.spec.render import sanitize_line
+from oneleader.tools.report.model import ClaimStatus, Report, Text
+from oneleader.tools.report.properties import INVARIANT, PROVED
+from oneleader.tools.report.wording import load_brief_wording
+
+WIDTH = 120
+
+
+def summarize_report(report: Report) -> Iterator[str]:
+    """Yield the lines that follow the first claim. The report must have been computed by this build."""
+    wording = load_brief_wording()
+    for claim in report.claims[1:]:
+        if claim.standing is ClaimStatus.REFUTED:
+            yield f"  {sanitize_line(wording.format(claim.text))}"
+    if report.standing is not ClaimStatus.REFUTED:
+        yield from format_list("Properties", _count_results(report))
+    if report.standing.holds:
+        yield from format_list("Assumed", (fact.text for fact in report.assumptions))
+    yield from format_list("Not claimed", report.not_claimed)
+
+
+def _count_results(report: Report) -> Iterator[str]:
+    """Count the properties with each result, scope and caveat. The invariants that support a proof are left out."""
+    wording = load_brief_wording()
+    counts = Counter[str]()
+    for row in map(wording.apply, report.properties):
+        if (row.kind, row.answer) != (INVARIANT, PROVED):
+            answer = wording.label("result", row.answer)
+            scope = f" for {row.where}" if row.where and row.answer != Result.WITNESSED.value else ""
+            counts[answer + scope + (f" ({row.remark})" if row.remark else "")] += 1
+    return (f"{count} {result}" for result, count in counts.items())
+
+
+def format_list(title: str, items: Iterable[Text]) -> list[str]:
+    """Return the wrapped lines of a titled list, or none if it is empty."""
+    words = "; ".join(load_brief_wording().format(item).removesuffix(".") for item in items)
+    text = sanitize_line(f"{title}: {words}.") if words else ""
+    return textwrap.wrap(
+        text, WIDTH, initial_indent="  ", subsequent_indent="    ", break_long_words=False, break_on_hyphens=False
+    )

@@ -1,0 +1,184 @@
+"""Tabulate the fault tolerance of small clusters: what their quorums allow, and what is proved or checked for them.
+
+The numbers follow from the quorum definition alone, so they need no search. Whether the remaining nodes can really
+elect a leader is a separate row, which comes from the evidence.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from itertools import combinations
+
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee
+from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS
+from oneleader.modelcheck.proof.scope import find_singleton_kinds
+from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
+from oneleader.modelcheck.semantics.model import Model, Name
+from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, are_quorums_counted, meets_definition
+from oneleader.modelcheck.semantics.reference import process_at_first
+from oneleader.spec.constants import find_constant_quorum
+from oneleader.spec.founders import assign_founders
+from oneleader.spec.immutable import immutable
+from oneleader.spec.instance import Caps
+from oneleader.spec.own_quorum import QUORUM
+from oneleader.spec.protocol import Definition, PropertyKind, Protocol
+from oneleader.spec.types import Value, kind_of
+from oneleader.tools.report.applicability import Cluster, find_status
+from oneleader.tools.report.evidence import Evidence
+from oneleader.tools.report.model import ClaimStatus, Statement, Text, ToleranceRow, ToleranceSection, state
+from oneleader.tools.report.phrases import describe_sizes, join_statements, name_leadership
+
+NODE_COUNTS = (3, 4, 5)
+MAX_ENUMERATED_NODES = 10
+"""The size up to which all sets of nodes are tried, if it matters which nodes are in a quorum."""
+
+
+@immutable
+class _Quorums:
+    """What the quorums of one cluster allow.
+
+    Attributes:
+        smallest: The size of the smallest quorum.
+        spare: The largest number of nodes that can fail, whichever they are, with a quorum remaining.
+        splits: The sizes of the sides of each partition that can leave neither side with a quorum.
+    """
+
+    smallest: int
+    spare: int
+    splits: tuple[tuple[int, int], ...]
+
+
+def build_tolerance_section(evidence: Evidence) -> ToleranceSection | None:
+    """Return the table for 3, 4 and 5 nodes and for the configured cluster, or None if the spec has no leader."""
+    protocol = evidence.protocol
+    if protocol.leader is None:
+        return None
+    clusters = _list_clusters(evidence)
+    definition = _find_quorum(protocol)
+    remarks = [state("tolerance.no_quorum" if definition is None else "tolerance.without_quorum")]
+    rows: list[ToleranceRow] = []
+    if definition is not None:
+        rows += _describe_quorums([_compute_quorums(protocol, definition, cluster) for cluster in clusters])
+        remarks += [state("tolerance.own_quorum")] if definition.kind is not None else []
+        remarks += [state("tolerance.constants")] if find_constant_quorum(protocol) is not None else []
+    rows += _describe_results(evidence, clusters, has_quorums=definition is not None)
+    columns = tuple(describe_sizes(protocol, [cluster.sizes]) for cluster in clusters)
+    return ToleranceSection(columns=columns, rows=tuple(rows), remarks=tuple(remarks))
+
+
+def _list_clusters(evidence: Evidence) -> list[Cluster]:
+    protocol, deployment = evidence.protocol, evidence.deployment
+    single = find_singleton_kinds(protocol)
+    all_sizes = (tuple(1 if kind.name in single else count for kind in protocol.kinds) for count in NODE_COUNTS)
+    clusters = {sizes: Cluster(sizes) for sizes in all_sizes}
+    if deployment is not None and None not in deployment.sizes:
+        sizes = tuple(size or 0 for size in deployment.sizes)
+        clusters[sizes] = Cluster(sizes, deployment.given)
+    return [clusters[sizes] for sizes in sorted(clusters)]
+
+
+# Quorums -------------------------------------------------------------------------------------------------------------
+
+
+def _find_quorum(protocol: Protocol) -> Definition | None:
+    """Return the quorum definition, unless the spec has none or one for each of several process types."""
+    definitions = [definition for definition in protocol.definitions if definition.name.partition(":")[0] == QUORUM]
+    return definitions[0] if len(definitions) == 1 else None
+
+
+def _compute_quorums(protocol: Protocol, definition: Definition, cluster: Cluster) -> _Quorums | None:
+    """Return None if the quorums depend on unknown constants, the cluster is too large, or it has no quorum."""
+    kind, sizes = kind_of(definition.parameters[0].type), tuple(size or 0 for size in cluster.sizes)
+    has_constants = any(variable.given for other in protocol.kinds for variable in other.variables)
+    reads_constants = find_constant_quorum(protocol) is not None or (definition.kind is not None and has_constants)
+    model = Model(
+        assign_founders(protocol, sizes), sizes, Caps({}, {}, 0), protocol.network, (), 0, given=cluster.given
+    )
+    count = model.size(kind)
+    is_counted = definition.kind is None and are_quorums_counted(protocol, kind)
+    if (reads_constants and not cluster.given) or (count > MAX_ENUMERATED_NODES and not is_counted):
+        return None
+    everyone, is_quorum = frozenset(range(count)), _make_quorum_test(model, definition)
+    groups = [
+        [frozenset(range(size))] if is_counted else [*map(frozenset, combinations(everyone, size))]
+        for size in range(count + 1)
+    ]
+    if not is_quorum(everyone):
+        return None
+    return _Quorums(
+        smallest=next(size for size, sets in enumerate(groups) if any(map(is_quorum, sets))),
+        spare=next((down - 1 for down in range(1, count) if not all(map(is_quorum, groups[count - down]))), count - 1),
+        splits=tuple(
+            (size, count - size)
+            for size in range(1, count // 2 + 1)
+            if any(not is_quorum(side) and not is_quorum(everyone - side) for side in groups[size])
+        ),
+    )
+
+
+def _make_quorum_test(model: Model, definition: Definition) -> Callable[[frozenset[int]], bool]:
+    """Return the test for a quorum. If each node has its own definition, all members must initially accept it."""
+    kind = definition.kind
+    if kind is None:
+        return lambda members: meets_definition(model, definition, members)
+
+    def read(name: Name, variable: str) -> Value:
+        return process_at_first(model, name).values[model.variable_index[name.kind, variable]]
+
+    def is_accepted(members: frozenset[int]) -> bool:
+        bound = {definition.parameters[0].identity: members}
+        judges = members if kind == kind_of(definition.parameters[0].type) else range(model.size(kind))
+        scopes = [Scope(model, read, Name(kind, number), bound) for number in judges]
+        return bool(scopes) and all(evaluate(definition.body, scope) for scope in scopes)
+
+    return is_accepted
+
+
+def _describe_quorums(columns: Sequence[_Quorums | None]) -> Iterator[ToleranceRow]:
+    def describe_splits(quorums: _Quorums) -> Text:
+        splits = [state("tolerance.split", one=one, other=other) for one, other in quorums.splits]
+        return join_statements("commas", splits) or state("tolerance.none")
+
+    figures: dict[str, Callable[[_Quorums], Text]] = {
+        "smallest": lambda quorums: str(quorums.smallest),
+        "spare": lambda quorums: str(quorums.spare),
+        "splits": describe_splits,
+    }
+    for name, describe in figures.items() if any(columns) else ():
+        cells = tuple(state("tolerance.unknown") if quorums is None else describe(quorums) for quorums in columns)
+        yield ToleranceRow(title=state(f"tolerance.{name}"), cells=cells)
+
+
+# Results -------------------------------------------------------------------------------------------------------------
+
+
+def _describe_results(evidence: Evidence, clusters: Sequence[Cluster], *, has_quorums: bool) -> Iterator[ToleranceRow]:
+    protocol = evidence.protocol
+    assert protocol.leader is not None
+
+    def build_row(title: Statement, *names: str) -> ToleranceRow:
+        statuses = ({find_status(evidence, name, cluster) for name in names} for cluster in clusters)
+        return ToleranceRow(title=title, cells=tuple(map(_describe_best, statuses)))
+
+    if any(map(evidence.list_recovery_sizes, ELECTION_GOALS)):
+        yield build_row(state("tolerance.elects"), *ELECTION_GOALS)
+    elif recovering := [
+        claim.name
+        for claim in protocol.properties
+        if claim.kind is PropertyKind.RECOVERS and claim.quorum_of is not None and not claim.one_is_enough
+    ]:
+        yield from (build_row(state("tolerance.recovers", name=name), name) for name in recovering)
+    elif has_quorums:
+        yield build_row(state("tolerance.elects"))
+    yield build_row(state("tolerance.safety", **name_leadership(protocol)), ONE_LEADER_PER_TOKEN)
+    if evidence.has_guarantee(Guarantee.EXCLUSIVE):
+        index = [kind.name for kind in protocol.kinds].index(protocol.leader.kind)
+        are_proved = (evidence.has_guarantee_for(Guarantee.EXCLUSIVE, cluster.sizes[index]) for cluster in clusters)
+        cells = tuple(_describe_best({ClaimStatus.PROVED} if is_proved else set()) for is_proved in are_proved)
+        yield ToleranceRow(title=state("tolerance.exclusive"), cells=cells)
+
+
+def _describe_best(statuses: set[ClaimStatus]) -> Statement:
+    if ClaimStatus.PROVED in statuses:
+        return state("tolerance.proved")
+    return state("tolerance.checked" if ClaimStatus.CHECKED in statuses else "tolerance.unchecked")

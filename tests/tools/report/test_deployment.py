@@ -1,0 +1,133 @@
+"""A report shows only the allowed keys of a node configuration, and calls them covered only if they are."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+import msgspec
+import pytest
+
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee
+from oneleader.modelcheck.search.verdict import Result
+from oneleader.runtime.config_error import ConfigError
+from oneleader.spec.protocol import FaultKind
+from oneleader.tools.report.applicability import Cluster, find_status
+from oneleader.tools.report.deployment import build_deployment_section
+from oneleader.tools.report.evidence import Evidence
+from oneleader.tools.report.guarantees import claim_exclusivity, list_lease_terms
+from oneleader.tools.report.model import ClaimStatus, Coverage
+from oneleader.tools.report.node_settings import read_node_settings
+from oneleader.tools.report.wording import load_wording
+from tests.tools.report.made import LEADS, LEASE, RAFT, configure, explored, load_built_in, proved, verdict
+
+SECRETS = """
+cluster = "SECRET"
+state = "/SECRET/{node}.db"
+listen = "SECRET:1"
+http = "SECRET:2"
+trace = "/SECRET.trace"
+locks = "SECRET:3"
+coordination = "redis://user:SECRET@SECRET/0"
+lock = "SECRET"
+previous-spec = "SECRET"
+cleanup = "1 s"
+members = { node1 = "SECRET:4" }
+tls = { certificate = "SECRET", key = "SECRET", authority = "SECRET" }
+"""
+ALL_PROPERTIES = (LEADS, *(claim.name for claim in RAFT.properties))
+PROVED_RAFT = Evidence(RAFT, proved=(proved(RAFT, (None,), names=ALL_PROPERTIES),), guarantees=(Guarantee.EXCLUSIVE,))
+
+
+def list_coverage(evidence: Evidence, *, holds: bool = True, **settings: object) -> dict[str, Coverage]:
+    section = build_deployment_section(
+        replace(evidence, deployment=configure(evidence.protocol, **settings)), holds=holds
+    )
+    return {load_wording().format(row.name).replace("`", ""): row.coverage for row in section.rows}
+
+
+def test_only_allowed_keys_are_read(tmp_path: Path) -> None:
+    (tmp_path / "node.toml").write_text(SECRETS)
+    settings = read_node_settings(tmp_path / "node.toml")
+    assert (settings.members, settings.cleanup, settings.uses_lock_service) == (("node1",), "1 s", True)
+    assert b"SECRET" not in msgspec.json.encode(settings)
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"timers": {"election": "a password"}},
+        {"timers": {"password": "1 s"}},
+        {"cleanup": "a password"},
+        {"clock_drift": "a password"},
+        {"founders": ("a password",)},
+        {"given": {"password": {"node1": "secret"}}},
+        {"members": ("user:password",)},
+        {"members": ("node1", "node1")},
+    ],
+    ids=str,
+)
+def test_allowed_key_with_an_invalid_value_is_rejected(settings: dict[str, object]) -> None:
+    with pytest.raises(ConfigError):
+        configure(RAFT, **settings)
+
+
+def test_proved_spec_covers_other_timers_and_bounds() -> None:
+    coverage = list_coverage(PROVED_RAFT, timers={"election": "1 s .. 2 s"}, clock_drift="5 %")
+    assert set(coverage.values()) == {Coverage.FULL}
+    assert {"members", "timer election", "clock-drift", "cleanup"} <= set(coverage)
+
+
+def test_nothing_is_covered_unless_the_verdict_holds() -> None:
+    assert set(list_coverage(PROVED_RAFT, holds=False).values()) == {Coverage.NONE}
+
+
+def test_size_without_a_proof_or_a_search_is_not_covered() -> None:
+    evidence = Evidence(RAFT, (verdict(RAFT, explored(RAFT, (3,))),), (proved(RAFT, (4,)),))
+    coverage = [list_coverage(evidence, nodes=nodes)["members"] for nodes in (3, 4, 5)]
+    assert coverage == [Coverage.PARTIAL, Coverage.PARTIAL, Coverage.NONE]
+
+
+def test_search_without_a_fault_of_the_spec_covers_no_cluster() -> None:
+    search = explored(RAFT, (3,), without=frozenset({FaultKind.RESTART}))
+    assert find_status(Evidence(RAFT, (verdict(RAFT, search),)), LEADS, Cluster((3,))) is ClaimStatus.UNKNOWN
+
+
+def test_undecided_search_covers_no_cluster() -> None:
+    search = explored(RAFT, (3,), {LEADS: Result.UNDECIDED})
+    assert find_status(Evidence(RAFT, (verdict(RAFT, search),)), LEADS, Cluster((3,))) is ClaimStatus.UNKNOWN
+
+
+def test_search_covers_only_its_own_constants() -> None:
+    protocol = load_built_in("priority")
+    search = explored(protocol, (3,))
+    ((key, values),) = search.model.given
+    evidence = Evidence(protocol, (verdict(protocol, search),))
+    statuses = [find_status(evidence, LEADS, Cluster((3,), ((key, own),))) for own in (values[::-1], (7, 8, 9))]
+    assert statuses == [ClaimStatus.CHECKED, ClaimStatus.UNKNOWN]
+
+
+def test_lease_bounds_are_not_covered_without_the_guarantee() -> None:
+    limited = replace(PROVED_RAFT, largest_sizes=((Guarantee.EXCLUSIVE, 3),))
+    for coverage in (list_coverage(PROVED_RAFT, exclusive=False), list_coverage(limited, nodes=5)):
+        assert {coverage[name] for name in ("exclusive", "clock-drift", "cleanup")} == {Coverage.NONE}
+
+
+def test_timed_spec_covers_only_its_own_durations() -> None:
+    evidence = Evidence(LEASE, proved=(proved(LEASE, (None, 1, 1)[: len(LEASE.kinds)]),))
+    client = {"members": (), "uses_lock_service": True}
+    assert list_coverage(evidence, **client)["timer lease"] is Coverage.FULL
+    assert list_coverage(evidence, **client, timers={"lease": "1 min"})["timer lease"] is Coverage.NONE
+
+
+def test_property_with_a_deadline_is_not_covered_for_another_duration() -> None:
+    evidence = Evidence(load_built_in("production"))
+    assert list_coverage(evidence, timers={"election": "1 s .. 2 s"})["timer election"] is Coverage.PARTIAL
+
+
+def test_claim_and_failover_estimate_use_the_configured_bounds() -> None:
+    timers = {"election": "1 s .. 2 s", "heartbeat": "200 ms"}
+    evidence = replace(PROVED_RAFT, deployment=configure(RAFT, timers=timers, clock_drift="5 ppm", cleanup="250 ms"))
+    (claim,) = claim_exclusivity(evidence)
+    assert (claim.values["drift_percent"], claim.values["cleanup_ms"]) == ("0.0005", 250)
+    assert list(list_lease_terms(evidence))[-1].text.values == {"failover_ms": 1150, "promise_ms": 1250}

@@ -1,0 +1,63 @@
+"""The table of fault tolerance follows from the quorums, and says `proved` only where a proof applies."""
+
+from __future__ import annotations
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
+from oneleader.tools.report.evidence import Evidence
+from oneleader.tools.report.tolerance import build_tolerance_section
+from oneleader.tools.report.wording import load_wording
+from tests.modelcheck.proof.certificate.write_support import SPEC
+from tests.tools.report.made import RAFT, RING, configure, explored, load_built_in, proved, verdict
+
+WEIGHTED = SPEC.replace("    votes:", "    given heavy: bool\n    votes:", 1) + (
+    "define quorum(s: set of node): forall n in node: n.heavy implies n in s\n"
+)
+
+
+def tabulate(evidence: Evidence) -> dict[str, list[str]]:
+    """Return the rows by the last part of their kind. A cell is a figure, or the last part of its kind."""
+    return {
+        row.title.kind.partition(".")[2]: [
+            load_wording().format(cell) if isinstance(cell, str) or cell.values else cell.kind.partition(".")[2]
+            for cell in row.cells
+        ]
+        for row in build_tolerance_section(evidence).rows
+    }
+
+
+@pytest.mark.parametrize("name", ["raft", "members"])
+def test_majorities_of_three_to_five_nodes(name: str) -> None:
+    rows = tabulate(Evidence(load_built_in(name)))
+    assert (rows["smallest"], rows["spare"]) == (["2", "3", "3"], ["1", "1", "2"])
+    assert rows["splits"] == ["none", "2 + 2", "none"]
+
+
+def test_figures_follow_the_spec_s_own_quorum() -> None:
+    rows = tabulate(Evidence(api.parse(SPEC + "define quorum(s: set of node): s == node\n")))
+    assert (rows["smallest"], rows["spare"]) == (["3", "4", "5"], ["0", "0", "0"])
+
+
+def test_quorums_with_constants_are_computed_only_for_the_configured_cluster() -> None:
+    protocol = api.parse(WEIGHTED)
+    assert "spare" not in tabulate(Evidence(protocol))
+    deployment = configure(protocol, given={"heavy": {"node1": False, "node2": True, "node3": False}})
+    rows = tabulate(Evidence(protocol, deployment=deployment))
+    assert (rows["smallest"], rows["spare"]) == (["1", "unknown", "unknown"], ["0", "unknown", "unknown"])
+
+
+def test_results_are_stated_only_for_their_sizes() -> None:
+    checked = (verdict(RAFT, explored(RAFT, (4,))),)
+    rows = tabulate(Evidence(RAFT, checked, (proved(RAFT, (3,)),), recovery=(RecoveryProof(CAN_ELECT, 3, ()),)))
+    assert rows["safety"] == ["proved", "checked", "unchecked"]
+    assert rows["elects"] == ["proved", "unchecked", "unchecked"]
+
+
+def test_configured_size_gets_a_column() -> None:
+    assert tabulate(Evidence(RAFT, deployment=configure(RAFT, nodes=7)))["spare"] == ["1", "1", "2", "3"]
+
+
+def test_spec_without_quorums_has_no_figures() -> None:
+    assert list(tabulate(Evidence(RING))) == ["safety"]
