@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import argparse
 import shlex
+import shutil
 import statistics
 import sys
 import tempfile
@@ -54,6 +55,7 @@ class Case:
         spec: A file in this checkout, so that both checkouts get the same input.
         changes: The replacements that turn `spec` into `{spec}`.
         edits_spec: Whether `{spec}` is edited before the timed command.
+        clears_cache: Whether the timed command gets an empty cache, as on another person's machine.
         statuses: The exit statuses of a successful run.
     """
 
@@ -62,6 +64,7 @@ class Case:
     warm_up: str | None = UNRELATED_CHECK
     spec: str = RAFT
     edits_spec: bool = False
+    clears_cache: bool = False
     statuses: tuple[int, ...] = (0,)
     changes: Mapping[str, str] = field(default_factory=dict)
 
@@ -112,6 +115,7 @@ OWN_SPEC = {
 }
 """The path of a user's own election, which starts with empty caches."""
 
+_CHECK_REPORT = "report --check report.html", "report {spec} --out report.html"
 CASES = FIRST_RUNS | OWN_SPEC
 CASES |= {
     "check-edited": Case("`check` of an edited `raft`", "check {spec}", "check {spec}", edits_spec=True),
@@ -120,6 +124,8 @@ CASES |= {
     "check-violated": Case("`check vote_forgotten`", "check vote_forgotten", statuses=(1,)),
     "prove-edited": Case("`prove` of an edited `raft`", "prove {spec}", "prove {spec}", edits_spec=True),
     "report": Case("`report raft`", "report raft"),
+    "report-check": _own_spec_case("`report --check`", *_CHECK_REPORT),
+    "report-check-first": replace(_own_spec_case("`report --check`, empty cache", *_CHECK_REPORT), clears_cache=True),
     "lease": Case("`lease kubernetes`", "lease kubernetes", statuses=(0, 1, 3)),
     "lease-60": _lease_case("60s", "40s", "5s"),
     "lease-137": _lease_case("137s", "107s", "26s"),
@@ -151,6 +157,8 @@ def time_case(case: Case, checkout: Path, limit_seconds: float) -> FinishedProce
 
         if case.warm_up is not None:
             oneleader(case.warm_up)
+        if case.clears_cache:
+            shutil.rmtree(directory / "cache")
         if case.edits_spec:
             spec.write_text(_apply_changes(text, EDIT), encoding="utf-8")
         if case.arguments is not None:
