@@ -184,7 +184,7 @@ def _render_again(received: ReceivedReport) -> str:
 
 def compare_reports(received: ReceivedReport, made: Report, protocol: Protocol) -> VerificationResult:
     """Compare a received report with the one that this build computed from `protocol`, under the author's version."""
-    if faults := find_evident_faults(received):
+    if faults := tuple(_list_omitted_conditions(made, received.wording)) or find_evident_faults(received):
         return VerificationResult(faults, ())
     try:
         if is_this_build(received.report.made_by):
@@ -212,8 +212,6 @@ BY_TOOLS = re.compile(r"^tools|^node\b|^compared\.figure$|\.fails\b")
 
 def _compare_across_builds(received: ReceivedReport, computed: Report, protocol: Protocol) -> VerificationResult:
     stored, wording = received.report, received.wording
-    if omitted := tuple(_list_omitted_conditions(computed, wording)):
-        return VerificationResult(omitted, ())
     is_released = _is_released(received)
     if stored.format < FIRST_FORMAT_WITH_DESIGN:
         computed = msgspec.structs.replace(computed, scenario=None, tolerance=None)
