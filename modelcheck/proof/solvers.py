@@ -304,8 +304,8 @@ def cvc5_version() -> str:
 
 CVC5_OPTIONS: tuple[dict[str, str], ...] = (
     {"prenex-quant": "none"},
+    {"enum-inst": "true", "e-matching": "false"},  # It decides most of what the first leaves open, and quickly.
     {},
-    {"enum-inst": "true", "e-matching": "false"},
     {"finite-model-find": "true"},
     {"mbqi": "true"},
 )
@@ -313,6 +313,17 @@ CVC5_STRATEGIES: tuple[tuple[float, dict[str, str]], ...] = tuple(
     (share, options) for share in (0.005, 0.195) for options in CVC5_OPTIONS
 )
 """The (fraction of the time limit, options) pairs that cvc5 tries in turn on each query, until one gives an answer."""
+CVC5_BRIEF_SECONDS, CVC5_MAX_EXTENDED_SECONDS = 0.1, 5.0
+"""The limit of a first attempt with the two best options, and the most to which load extends a short attempt."""
+
+
+class _Cvc5Load(threading.local):
+    """The ratio of wall time to CPU time in the current thread's latest call of cvc5."""
+
+    slowdown = 1.0
+
+
+_cvc5_load = _Cvc5Load()
 
 
 def cvc5_answers(text: str, seconds: float) -> list[str]:
@@ -322,12 +333,20 @@ def cvc5_answers(text: str, seconds: float) -> list[str]:
     """
     head, *questions = text.split(BEGIN)
     answers = ["unknown"] * max(len(questions), 1)
-    for share, options in CVC5_STRATEGIES:
+    attempts = [(seconds * share, options) for share, options in CVC5_STRATEGIES]
+    if attempts[0][0] > CVC5_BRIEF_SECONDS and "(forall " in text:  # Instantiation ends quickly or never.
+        attempts[:0] = [(CVC5_BRIEF_SECONDS, options) for options in CVC5_OPTIONS[:2]]
+    for limit, options in attempts:
         undecided = [index for index, answer in enumerate(answers) if answer.startswith("unknown")]
         if not undecided:
             break
         script = head + "".join(BEGIN + questions[index] for index in undecided) if questions else text
-        output, _ = _run_cvc5(script, {"incremental": "true", **options}, seconds * share)
+        # cvc5 counts wall time. If load made the short attempts fail, the long ones would waste much more.
+        extended = min(limit * _cvc5_load.slowdown, CVC5_MAX_EXTENDED_SECONDS, seconds * CVC5_STRATEGIES[-1][0])
+        started, cpu_started = time.monotonic(), time.thread_time()
+        output, _ = _run_cvc5(script, {"incremental": "true", **options}, max(limit, extended))
+        elapsed, used = time.monotonic() - started, time.thread_time() - cpu_started
+        _cvc5_load.slowdown = min(elapsed / max(used, 1e-3), MAX_SLOWDOWN)
         if len(output) != len(undecided):
             return [next((line for line in output if line.startswith("error")), "error: no answer")] * len(answers)
         for index, answer in zip(undecided, output, strict=True):

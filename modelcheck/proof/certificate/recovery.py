@@ -13,13 +13,14 @@ from pathlib import Path
 from oneleader.build_id import is_this_build
 from oneleader.modelcheck.base.executor import process_pool
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents
+from oneleader.modelcheck.proof.certificate.query_core import answer_with_core
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult, read_or_empty
 from oneleader.modelcheck.proof.certificate.write import RECOVERY
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.recovery.goals import write_queries
 from oneleader.modelcheck.proof.scope import format_size
-from oneleader.modelcheck.proof.solvers import UNSAT, cvc5_answer
+from oneleader.modelcheck.proof.solvers import UNSAT
 from oneleader.spec.protocol import Protocol
 
 
@@ -46,7 +47,7 @@ def check_recovery(
         _compare_queries(folder, [path for path in manifest.files if path.startswith(RECOVERY)], queries)
     )
     with process_pool(solving.run.jobs, run=solving.run) as pool:
-        answers = dict(zip(queries, pool.map(cvc5_answer, queries.values(), repeat(solving.seconds)), strict=True))
+        answers = dict(zip(queries, pool.map(answer_with_core, queries.values(), repeat(solving.seconds)), strict=True))
     wrong += differences if is_this_build(manifest.made_by) else []
     wrong += [f"{path}: cvc5 found a state from which all schedules fail" for path in answers if answers[path] == "sat"]
     return SizeCheckResult(
