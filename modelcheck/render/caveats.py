@@ -95,8 +95,8 @@ def list_conditions(explorations: Sequence[Exploration]) -> Iterator[Fact]:
                 yield Fact(long, short)
 
 
-def list_gaps(verdicts: Sequence[Verdict], columns: Columns) -> Iterator[Fact]:
-    """Yield what the verdicts do not cover."""
+def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -> Iterator[Fact]:
+    """Yield what the verdicts do not cover. `unrun_count` is the number of planned checks without a verdict."""
     explorations = list_explorations(columns)
     outcomes = [exploration.outcome for exploration in explorations if exploration.outcome is not None]
     is_bounded = any(outcome.reached for outcome in outcomes) or any(
@@ -105,6 +105,10 @@ def list_gaps(verdicts: Sequence[Verdict], columns: Columns) -> Iterator[Fact]:
     yield Fact("other cluster sizes")
     if is_bounded:
         yield Fact("runs that exceed the bounds")
+    if omitted := _list_omitted_faults(verdicts[0].protocol, explorations):
+        yield Fact(f"{join_words(omitted)}, which the spec declares but these checks exclude")
+    if unrun_count and not any(exploration.answer is Answer.VIOLATED for exploration in explorations):
+        yield Fact(f"{count(unrun_count, 'later check')}, which did not run")
     if chosen := describe_fixed_constants(explorations[0].model):
         yield Fact(f"values other than {chosen} (see --given)")
     reasons: dict[str, str] = {}
@@ -123,6 +127,14 @@ def list_gaps(verdicts: Sequence[Verdict], columns: Columns) -> Iterator[Fact]:
     if (chance := bound_omission_probability(outcomes)) is not None:
         yield Fact(f"states that hash compaction may have missed: {describe_probability(chance)}")
     yield from (Fact(warning) for verdict in verdicts for warning in warn_of_small_sizes(verdict))
+
+
+def _list_omitted_faults(protocol: Protocol, explorations: Sequence[Exploration]) -> list[str]:
+    """Return the faults of processes or of the network that the spec has, and none of the searches."""
+    models = [exploration.model for exploration in explorations]
+    included = {name for model in models for name in (*model.network.faults, *(f.kind.value for f in model.faults))}
+    declared = (*protocol.network.faults, *(fault.kind.value for fault in protocol.faults if fault.up_to != 0))
+    return [name for name in dict.fromkeys(declared) if name not in included]
 
 
 def _list_open_properties(verdicts: Sequence[Verdict], columns: Columns) -> Iterator[Fact]:

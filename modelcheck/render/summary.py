@@ -43,6 +43,7 @@ class Findings:
         beyond: The lines that describe what `--for` found.
         printed_remarks: The remarks that the user has already seen, which are not repeated.
         standard: A standard property that is violated too, if the counterexample is about a declared one.
+        unrun_count: The number of planned checks that did not run, because an earlier one ended the command.
     """
 
     verdicts: tuple[Verdict, ...]
@@ -50,6 +51,7 @@ class Findings:
     beyond: tuple[str, ...] = ()
     printed_remarks: Collection[str] = ()
     standard: str | None = None
+    unrun_count: int = 0
 
     @property
     def explorations(self) -> list[Exploration]:
@@ -77,7 +79,7 @@ def describe_findings(findings: Findings, width: int = COLUMNS) -> list[str]:
         *format_section("Timers", describe_timers(protocol), width),
         *format_section("Results", _list_measurements(columns), width),
         *format_in_full("Caveats", list_conditions(findings.explorations), width),
-        *format_in_full("Not covered", list_gaps(findings.verdicts, columns), width),
+        *format_in_full("Not covered", list_gaps(findings.verdicts, columns, findings.unrun_count), width),
         *format_section("Larger bounds", findings.beyond, width),
         *format_section("Notes", [*_list_remarks(findings), *_explain_unreached_cells(findings, columns)], width),
         *_explain_answer(findings, suggest_for_conditions(findings.explorations), width),
@@ -107,7 +109,7 @@ def summarize_findings(findings: Findings, spec: str, width: int = COLUMNS) -> S
     context = (
         format_heading(findings.decisive.protocol),
         *claims,
-        *format_briefly("Not covered", list_gaps(findings.verdicts, columns), width),
+        *format_briefly("Not covered", list_gaps(findings.verdicts, columns, findings.unrun_count), width),
         *format_section("Larger bounds", findings.beyond, width),
     )
     notes = format_section("Notes", _list_remarks(findings), width)

@@ -105,7 +105,9 @@ class CheckResult(Result):
     def findings(self) -> Findings:
         """The input of the text renderers."""
         beyond = [line.strip() for line in format_raised_bounds(self.beyond)] if self.beyond is not None else []
-        return Findings(self.verdicts, self._worst, tuple(beyond))
+        return Findings(
+            self.verdicts, self._worst, tuple(beyond), unrun_count=self._planned - len(self.planned_verdicts)
+        )
 
     @property
     def _worst(self) -> Answer:

@@ -60,10 +60,29 @@ def test_nodes_with_the_size_of_the_first_check_reproduces_it(name: str) -> None
     protocol = api.load(list_builtin_specs()[name])
     row = protocol.checks[0].rows[0]
     index = [kind.name for kind in protocol.kinds].index(protocol.leader.kind)
-    (resized,) = check_from(resolve_sizes(protocol, str(row.sizes[0][index]), None), protocol, "--within").rows
+    (resized,) = check_from(
+        resolve_sizes(protocol, str(row.sizes[0][index]), None, [protocol.checks[0].name]), protocol, "--within"
+    ).rows
     assert resized.sizes == row.sizes[:1]
     for field in ("bounds", "channel", "without", "kept", "founders"):
         assert getattr(resized, field) == getattr(row, field)
+
+
+def test_nodes_prefers_the_check_with_more_faults_and_names_those_that_it_excludes(tmp_path):
+    checks = "faults: restart\ncheck quick: 1 node, count <= 1, without restart\ncheck full: 1 node, count <= 1\n"
+    (tmp_path / "my.elect").write_text(COUNTER.partition("check")[0] + checks, encoding="utf-8")
+    command = ("check", "my.elect", "--engine", "python", "--nodes", "2")
+    assert "faults: restart" in run_cli(*command, cwd=tmp_path).stdout
+    assert "restart" in run_cli(*command, "--check", "quick", cwd=tmp_path).stdout.partition("Not covered")[2]
+
+
+def test_checks_that_a_dead_handler_kept_from_running_are_a_gap(tmp_path):
+    (tmp_path / "my.elect").write_text(f"{COUNTER}action never if count > 9: count := 0\n", encoding="utf-8")
+    assert "1 later check" in " ".join(run_cli("check", "my.elect", "--engine", "python", cwd=tmp_path).stdout.split())
+
+
+def test_nodes_sets_the_type_of_that_name():
+    assert "3 node" in resolve_sizes(api.load("hosted_lock"), "3", None)
 
 
 @pytest.mark.parametrize(

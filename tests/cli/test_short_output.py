@@ -104,7 +104,8 @@ def test_check_states_every_assumption_and_gap_in_both_forms(text: str, options:
         context = summarize_findings(findings, "spec", width).context
         assert max(map(len, context)) <= width
         long = unwrap(describe_findings(findings, width))
-        assert_stated([*facts, *list_gaps(findings.verdicts, columns)], unwrap(context), long)
+        gaps = list_gaps(findings.verdicts, columns, findings.unrun_count)
+        assert_stated([*facts, *gaps], unwrap(context), long)
 
 
 @needs_compiler
