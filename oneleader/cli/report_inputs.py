@@ -39,6 +39,8 @@ def read_author_inputs(request: ReportOptions, protocol: Protocol) -> AuthorInpu
 
 
 def _read_baseline(spec: Path) -> Baseline:
+    if spec.suffix == ".toml":  # A syntax error would quote a line, which may hold a secret.
+        fail(f"--baseline: {spec} is not a spec; pass a node configuration with --config")
     source = read_without_directory(spec).source
     return Baseline(name=source.name, text=source.text, is_built_in=_is_built_in(spec))
 

@@ -16,7 +16,7 @@ from oneleader.tools.report.model import Baseline, ChangesSection, DiffLine
 MIN_SIMILARITY = 0.6
 """The fraction of their lines that two specs must share for one to count as a copy of the other."""
 CONTEXT_LINES = 1
-CODE = re.compile(r'(?:"(?:\\.|[^"\\])*"|[^#])*')
+CODE = re.compile(r'(?:"[^"]*"|[^#])*')
 """The part of a line before its comment."""
 TITLE = re.compile(r"protocol\b|leader\b|on (?:timeout )?\w+|\w+(?: \w+)?")
 """The words at the start of a line that identify a declaration."""

@@ -8,6 +8,8 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee
+from oneleader.modelcheck.render.labels import name_property
+from oneleader.modelcheck.search.verdict import collect_needs
 from oneleader.runtime.durations import format_duration_range
 from oneleader.spec.protocol import FaultKind, PropertyKind, Protocol
 from oneleader.tools.report.applicability import Cluster, find_status
@@ -31,11 +33,14 @@ def build_deployment_section(evidence: Evidence, *, holds: bool) -> DeploymentSe
     deployment = evidence.deployment
     if deployment is None:
         return None
-    rows = (
-        *_describe_cluster(evidence, deployment),
-        *_describe_timers(evidence, deployment),
-        *_describe_lease(evidence, deployment),
-    )
+    cluster, lease = tuple(_describe_cluster(evidence, deployment)), tuple(_describe_lease(evidence, deployment))
+    timers = tuple(_describe_timers(evidence, deployment))
+    if any(row.coverage is Coverage.NONE for row in timers):
+        reason = state("covered.other_timers")
+        cluster, lease = (
+            tuple(replace(row, coverage=Coverage.NONE, reason=reason) for row in rows) for rows in (cluster, lease)
+        )
+    rows = (*cluster, *timers, *lease)
     if not holds:
         rows = tuple(replace(row, coverage=Coverage.NONE, reason=state("covered.no_verdict")) for row in rows)
     return DeploymentSection(settings=deployment.settings, rows=rows)
@@ -49,7 +54,8 @@ def _describe_cluster(evidence: Evidence, deployment: Deployment) -> Iterator[Se
     for row in list_property_results(evidence):
         if row.kind not in (REACHABLE, INVARIANT) and row.name != SOMEBODY_LEADS:
             names[find_status(evidence, row.name, cluster)].append(row.name)
-    coverage = Coverage.PARTIAL if names[ClaimStatus.UNKNOWN] else Coverage.FULL
+    conditional = [name for name in collect_needs(list(evidence.explorations)) if name in names[ClaimStatus.CHECKED]]
+    coverage = Coverage.PARTIAL if names[ClaimStatus.UNKNOWN] or conditional else Coverage.FULL
     if not names[ClaimStatus.PROVED] and not names[ClaimStatus.CHECKED]:
         coverage = Coverage.NONE
     results = [
@@ -57,6 +63,7 @@ def _describe_cluster(evidence: Evidence, deployment: Deployment) -> Iterator[Se
         for status, members in names.items()
         if members
     ]
+    results += [state("covered.conditional", properties=_name_properties(conditional))] if conditional else []
     reason = state("covered.cluster", results=tuple(results))
     sizes = describe_sizes(evidence.protocol, [deployment.sizes])
     value = state("setting.named", sizes=sizes, names=settings.members) if settings.members else sizes
@@ -75,7 +82,7 @@ def _describe_cluster(evidence: Evidence, deployment: Deployment) -> Iterator[Se
 def _name_properties(names: list[str]) -> Text:
     if len(names) > MAX_NAMED_PROPERTIES:
         return state("count.properties", count=len(names))
-    return join_statements("and", quote_names(names))
+    return join_statements("and", quote_names(list(map(name_property, names))))
 
 
 def _format_constant(value: bool | int | str) -> str:

@@ -142,6 +142,8 @@ def _render_design(report: Report) -> Iterator[str]:
 def _render_changes(changes: ChangesSection) -> Iterator[str]:
     origin = "the built-in spec" if changes.baseline.is_built_in else "the author's file"
     yield f"The baseline is {origin} {format_inline_code(changes.baseline.name)}."
+    if not changes.baseline.is_built_in:
+        yield "**Not verified:** that this file is an earlier version of the spec."
     yield "Comments, blank lines and the order of declarations are ignored."
     if changes.lines:
         yield from format_code_block("\n".join(f"{line.mark} {line.text}" for line in changes.lines), "diff")

@@ -13,6 +13,7 @@ from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.proof.scope import find_singleton_kinds
 from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
+from oneleader.modelcheck.semantics.initial_states import find_given_values
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, are_quorums_counted, meets_definition
 from oneleader.modelcheck.semantics.reference import process_at_first
@@ -49,11 +50,13 @@ class _Quorums:
 
 
 def build_tolerance_section(evidence: Evidence) -> ToleranceSection | None:
-    """Return the table for 3, 4 and 5 nodes and for the configured cluster, or None if the spec has no leader."""
+    """Return the table for 3, 4 and 5 nodes and for the configured cluster.
+
+    Return None if the spec has no leader, or if its assumptions exclude all of these sizes.
+    """
     protocol = evidence.protocol
-    if protocol.leader is None:
+    if protocol.leader is None or not (clusters := _list_clusters(evidence)):
         return None
-    clusters = _list_clusters(evidence)
     definition = _find_quorum(protocol)
     remarks = [state("tolerance.no_quorum" if definition is None else "tolerance.without_quorum")]
     rows: list[ToleranceRow] = []
@@ -70,7 +73,11 @@ def _list_clusters(evidence: Evidence) -> list[Cluster]:
     protocol, deployment = evidence.protocol, evidence.deployment
     single = find_singleton_kinds(protocol)
     all_sizes = (tuple(1 if kind.name in single else count for kind in protocol.kinds) for count in NODE_COUNTS)
-    clusters = {sizes: Cluster(sizes) for sizes in all_sizes}
+    # A proof says nothing about a size that the assumptions exclude, and a node refuses it.
+    allowed = (
+        sizes for sizes in all_sizes if not protocol.assumptions or find_given_values(protocol, sizes) is not None
+    )
+    clusters = {sizes: Cluster(sizes) for sizes in allowed}
     if deployment is not None and None not in deployment.sizes:
         sizes = tuple(size or 0 for size in deployment.sizes)
         clusters[sizes] = Cluster(sizes, deployment.given)

@@ -117,7 +117,8 @@ def test_timed_spec_covers_only_its_own_durations() -> None:
     evidence = Evidence(LEASE, proved=(proved(LEASE, (None, 1, 1)[: len(LEASE.kinds)]),))
     client = {"members": (), "uses_lock_service": True}
     assert list_coverage(evidence, **client)["timer lease"] is Coverage.FULL
-    assert list_coverage(evidence, **client, timers={"lease": "1 min"})["timer lease"] is Coverage.NONE
+    coverage = list_coverage(evidence, **client, timers={"lease": "1 min"})
+    assert (coverage["timer lease"], coverage["members"]) == (Coverage.NONE, Coverage.NONE)
 
 
 def test_property_with_a_deadline_is_not_covered_for_another_duration() -> None:

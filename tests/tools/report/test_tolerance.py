@@ -40,6 +40,11 @@ def test_figures_follow_the_spec_s_own_quorum() -> None:
     assert (rows["smallest"], rows["spare"]) == (["3", "4", "5"], ["0", "0", "0"])
 
 
+def test_sizes_that_an_assumption_excludes_have_no_column():
+    rows = tabulate(Evidence(api.parse(SPEC + "assume large: size(node) >= 5\n")))
+    assert rows["smallest"] == ["3"]
+
+
 def test_quorums_with_constants_are_computed_only_for_the_configured_cluster() -> None:
     protocol = api.parse(WEIGHTED)
     assert "spare" not in tabulate(Evidence(protocol))
