@@ -67,12 +67,13 @@ def number_members(members: Collection[str], kinds: Mapping[str, Process[Any, An
 def name_addresses(entries: Iterable[object]) -> dict[str, str]:
     """Convert a list of members to a table. An entry is `NAME=HOST:PORT`, or `HOST:PORT` to name it after its host."""
     members: dict[str, str] = {}
-    for entry in entries:
+    for position, entry in enumerate(entries, 1):
         name, _, address = (part.strip() for part in str(entry).rpartition("="))
         if not name:
             host = _parse_host(address)
             if not host or _parse_ip_address(host) is not None:
-                raise ConfigError(f"members: invalid entry {entry!r}; expected NAME=HOST:PORT or HOSTNAME:PORT")
+                shown = f"number {position}" if "@" in str(entry) else repr(entry)  # It may hold a password.
+                raise ConfigError(f"members: invalid entry {shown}; expected NAME=HOST:PORT or HOSTNAME:PORT")
             name = _first_label(host)
         if name in members:
             raise ConfigError(f"members: {name} is listed twice; give each member a name, as in NAME=HOST:PORT")

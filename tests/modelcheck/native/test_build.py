@@ -254,7 +254,7 @@ def test_missing_configured_compiler_is_reported(setting, program, monkeypatch):
     (remark,) = prepare_engine(model(ORACLE, "3 nodes, term <= 1"), Options()).remarks
     assert remark.startswith(f"using the slower Python engine: {said}. By default it skips ")
     assert "set ONELEADER_CC to a working C compiler" in remark
-    assert "[compiler]" in remark
+    assert "pip install ziglang" in remark
 
 
 @pytest.mark.skipif(shutil.which("false") is None, reason="there is no `false`")
