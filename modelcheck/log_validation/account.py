@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 from oneleader.modelcheck.log_validation.facts import Fact, FactKind
 from oneleader.modelcheck.log_validation.timeline import Timeline
@@ -24,6 +25,7 @@ def list_elections(names: Sequence[str], timelines: Sequence[Timeline], facts: S
     for counter, shown in sorted(by_counter.items()):
         pairs = sorted({fact.vote for fact in shown if fact.vote is not None})
         winners = {fact.node for fact in shown if fact.kind is FactKind.LEADS}
+        times = clock.advance(shown)
         elections.append(
             Election(
                 counter=counter,
@@ -31,10 +33,20 @@ def list_elections(names: Sequence[str], timelines: Sequence[Timeline], facts: S
                 attempts=dict(Counter(names[fact.node] for fact in shown if fact.kind is FactKind.TRIES)),
                 votes=[Vote(names[voter], names[candidate]) for voter, candidate in pairs if voter != candidate],
                 winners=[names[node] for node in sorted(winners)],
-                seconds_without_leader=clock.advance(shown),
+                seconds_without_leader=times.without_leader,
+                is_lower_bound=times.is_lower_bound,
+                seconds_campaigning=times.campaigning,
             )
         )
     return elections
+
+
+class _Times(NamedTuple):
+    """The durations before a win, in seconds."""
+
+    without_leader: float | None = None
+    is_lower_bound: bool = False
+    campaigning: float | None = None
 
 
 class _VacancyClock:
@@ -46,18 +58,28 @@ class _VacancyClock:
         self._campaigning = {(fact.node, fact.position): fact for fact in facts if fact.kind in CAMPAIGN_KINDS}
         self._last_lead: Fact | None = None
 
-    def advance(self, shown: Sequence[Fact]) -> float | None:
-        """Take the facts of the next counter value, and return the seconds without a leader if they show a win."""
+    def advance(self, shown: Sequence[Fact]) -> _Times:
+        """Take the facts of the next counter value, and return the durations before the win that they show."""
         leads = [fact for fact in shown if fact.kind is FactKind.LEADS]
         if not leads:
-            return None
+            return _Times()
         previous, self._last_lead = self._last_lead, leads[-1]
         if (won_at := self._read_time(leads[0].node, leads[0].position)) is None:
-            return None
+            return _Times()
         is_next = previous is not None and self._excludes_leader_between(previous.counter, leads[0].counter)
-        starts = (self._find_step_down(previous) if previous and is_next else None, self._find_campaign_start(leads[0]))
-        # A leader that was paused or cut off steps down only after its successor has won.
-        return next((round(won_at - start, 3) for start in starts if start is not None and start <= won_at), None)
+
+        def measure(start: float | None) -> float | None:
+            # A leader that was paused or cut off steps down only after its successor has won.
+            return round(won_at - start, 3) if start is not None and start <= won_at else None
+
+        attempts = list(self._iter_attempts_backwards(leads[0]))
+        starts = [self._read_time(attempt.node, attempt.position) for attempt in attempts]
+        campaigning = measure(starts[-1]) if len(attempts) > 1 else None
+        if previous and is_next and (vacant := measure(self._find_step_down(previous))) is not None:
+            return _Times(vacant, campaigning=campaigning)
+        # During earlier attempts, the winner may only have been cut off from a leader.
+        last = measure(starts[0]) if attempts and attempts[0].counter == leads[0].counter else None
+        return _Times(last, is_lower_bound=last is not None, campaigning=campaigning)
 
     def _excludes_leader_between(self, low: int, high: int) -> bool:
         """Return whether no counter value lies between two, or no log has a gap in which a node could have led."""
@@ -77,21 +99,21 @@ class _VacancyClock:
             position += 1
         return None
 
-    def _find_campaign_start(self, win: Fact) -> float | None:
-        """Return the start of the winner's last attempt. During earlier ones, it may only have been cut off."""
+    def _iter_attempts_backwards(self, win: Fact) -> Iterator[Fact]:
+        """Yield the first line of each attempt that the winner made in a row, starting with the last attempt."""
         timeline = self._timelines[win.node]
-        start, position = None, win.position
+        start: Fact | None = None
+        position = win.position
         while not timeline.is_break(position):
             position -= 1
             if (fact := self._campaigning.get((win.node, position))) is not None:
-                if fact.counter != win.counter:
-                    break
-                start = position
-                if fact.kind is FactKind.TRIES:
-                    break
+                if start is not None and (start.kind is FactKind.TRIES or fact.counter != start.counter):
+                    yield start
+                start = fact
             elif timeline.events[position].claim.state and not timeline.events[position].claim.receives:
                 break
-        return None if start is None else self._read_time(win.node, start)
+        if start is not None:
+            yield start
 
     def _read_time(self, node: int, position: int) -> float | None:
         return parse_timestamp(self._timelines[node].events[position].line.text)

@@ -7,16 +7,18 @@ from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.log_validation.verdict import Election
 
-FIRST_ROWS, LAST_ROWS = 3, 5
+FIRST_ROWS, SLOWEST_ROWS, LAST_ROWS = 2, 3, 4
 MAX_ROWS = 10
 """The number of elections above which the table leaves out the middle, and a summary follows."""
 
 
 def describe_elections(elections: Sequence[Election], counter: str, marked: set[int]) -> Iterator[str]:
-    """Yield the table, which always includes the counter values in `marked`."""
+    """Yield the table, which always includes the slowest elections and the counter values in `marked`."""
     if not elections:
         return
     is_long = len(elections) > MAX_ROWS
+    slowest = sorted(filter(_find_longest_time, elections), key=_find_longest_time)[-SLOWEST_ROWS:]
+    marked = marked | {election.counter for election in slowest}
     rows = [(counter, "stood", "votes", "won", "no leader for")]
     for index, election in enumerate(elections):
         if not is_long or index < FIRST_ROWS or index >= len(elections) - LAST_ROWS or election.counter in marked:
@@ -32,20 +34,33 @@ def describe_elections(elections: Sequence[Election], counter: str, marked: set[
         yield from (f"  {sentence}" for sentence in _summarize(elections, counter))
 
 
+def _find_longest_time(election: Election) -> float:
+    return max(election.seconds_without_leader or 0, election.seconds_campaigning or 0)
+
+
 def _format_row(election: Election) -> tuple[str, str, str, str, str]:
     supporters = (
         (candidate, [vote.voter for vote in election.votes if vote.candidate == candidate])
         for candidate in election.candidates
     )
     votes = "; ".join(f"{', '.join(voters)} for {candidate}" for candidate, voters in supporters if voters)
-    seconds = election.seconds_without_leader
     return (
         str(election.counter),
         ", ".join(_describe_candidate(election, name) for name in sorted({*election.candidates, *election.attempts})),
         votes or "-",
         ", ".join(election.winners) or "-",
-        "" if seconds is None else _format_seconds(seconds),
+        _describe_times(election),
     )
+
+
+def _describe_times(election: Election) -> str:
+    vacant, campaigning = election.seconds_without_leader, election.seconds_campaigning
+    if vacant is None:
+        return ""
+    if not election.is_lower_bound:
+        return _format_seconds(vacant)
+    at_least = f"at least {_format_seconds(vacant)}" if vacant else "unknown"
+    return f"{at_least}; the winner tried for {_format_seconds(campaigning)}" if campaigning else at_least
 
 
 def _describe_candidate(election: Election, name: str) -> str:
@@ -65,7 +80,16 @@ def _summarize(elections: Sequence[Election], counter: str) -> Iterator[str]:
     timed = [(seconds, election.counter) for election in elections if (seconds := election.seconds_without_leader)]
     if timed:
         seconds, before = max(timed)
-        yield f"The longest time without a leader was {_format_seconds(seconds)}, before the win of {counter} {before}."
+        is_exact = all(
+            election.seconds_without_leader is not None and not election.is_lower_bound
+            for election in elections[1:]
+            if election.winners
+        )
+        duration = _format_seconds(seconds) if is_exact else f"at least {_format_seconds(seconds)}"
+        yield f"The longest time without a leader was {duration}, before the win of {counter} {before}."
+    if campaigns := [(seconds, one.counter) for one in elections if (seconds := one.seconds_campaigning)]:
+        seconds, before = max(campaigns)
+        yield f"The longest series of attempts took {_format_seconds(seconds)}, before the win of {counter} {before}."
     stood = Counter(candidate for election in elections for candidate in {*election.candidates, *election.attempts})
     won = Counter(winner for election in elections for winner in election.winners)
     supported = Counter(name for election in elections for name in {vote.candidate for vote in election.votes})

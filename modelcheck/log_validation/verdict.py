@@ -57,6 +57,16 @@ class Election(Part, kw_only=True):
             "last attempt. A step-down is timed by another node's clock than the win."
         ),
     ]
+    is_lower_bound: Annotated[
+        bool, with_description("Whether `seconds_without_leader` is only the duration of the winner's last attempt.")
+    ]
+    seconds_campaigning: Annotated[
+        float | None,
+        with_description(
+            "The time from the winner's first attempt in a row to its win, if it needed several. Another node may "
+            "have led meanwhile."
+        ),
+    ]
 
 
 class Explanation(Part, kw_only=True):

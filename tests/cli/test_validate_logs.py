@@ -104,9 +104,9 @@ def test_account_lists_candidates_votes_winners_and_times(decide):
         tuple(election.values())
         for election in decide(a=a, b=b, c="I am c\nfollower in 1\nfollower in 3\n")["elections"]
     ] == [
-        (1, ["node1"], {}, [{"voter": "node2", "candidate": "node1"}], ["node1"], 0.2),
-        (2, ["node2"], {}, [], [], None),
-        (3, ["node2"], {}, [{"voter": "node1", "candidate": "node2"}], ["node2"], 2.5),
+        (1, ["node1"], {}, [{"voter": "node2", "candidate": "node1"}], ["node1"], 0.2, True, None),
+        (2, ["node2"], {}, [], [], None, False, None),
+        (3, ["node2"], {}, [{"voter": "node1", "candidate": "node2"}], ["node2"], 2.5, False, None),
     ]
 
 

@@ -93,6 +93,7 @@ def test_attempts_of_a_node_that_was_cut_off_are_no_time_without_a_leader(tmp_pa
     logs = [[*lines, "11:00:02 election won: term=2 tally=2\n"]]
     (election,) = validate("hashicorp-raft", write_logs(tmp_path, logs), nodes=3).to_json()["elections"]
     assert (election["attempts"], election["seconds_without_leader"]) == ({"node1": 2}, 2)
+    assert (election["is_lower_bound"], election["seconds_campaigning"]) == (True, 3602)
 
 
 def test_identifier_without_an_address_is_not_another_node(tmp_path):
