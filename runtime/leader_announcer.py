@@ -102,7 +102,7 @@ class LeaderAnnouncer:
         ):
             self._warned_at = now
             log.warning(
-                "cluster %s has had no known leader for %s: %s",
+                "in cluster %s, this node has had no known leader for %s: %s",
                 self._settings.config.cluster,
                 format_duration(now - since),
                 self.explain_no_leader(),

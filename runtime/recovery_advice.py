@@ -15,8 +15,8 @@ KEEP_TOKENS: Final = "Starting over would reset the fencing tokens."
 CHANGE_MEMBERS: Final = (
     "Restore the previous [members] on all nodes.\n"
     "If this file was created with a wrong list, with which the node stayed out of elections, move it away instead.\n"
-    f"To change members, {MIGRATE}\n"
-    f"Then run `members add`, `members remove` or `members replace`.\n{KEEP_TOKENS}"
+    'To resize the cluster, follow "Change the number of nodes" in the manual.\n'
+    "It starts over with `tokens-above`, so that the fencing tokens keep rising."
 )
 
 

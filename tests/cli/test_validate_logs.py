@@ -106,7 +106,7 @@ def test_account_lists_candidates_votes_winners_and_times(decide):
     ] == [
         (1, ["node1"], {}, [{"voter": "node2", "candidate": "node1"}], ["node1"], 0.2, True, None),
         (2, ["node2"], {}, [], [], None, False, None),
-        (3, ["node2"], {}, [{"voter": "node1", "candidate": "node2"}], ["node2"], 2.5, False, None),
+        (3, ["node2"], {}, [{"voter": "node1", "candidate": "node2"}], ["node2"], 2.5, False, 1.5),
     ]
 
 

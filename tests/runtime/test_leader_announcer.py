@@ -64,12 +64,12 @@ def test_leaderless_node_logs_diagnosis(
 
     async def main() -> None:
         async with open_node(settings(tmp_path, ports, 1, SHORT), PROCESS) as node:
-            while not any("cluster test has had no known leader for" in one for one in caplog.messages):
+            while not any("cluster test, this node has had no known leader for" in one for one in caplog.messages):
                 await asyncio.sleep(0.01)
             assert node.status().leader is None
 
     with caplog.at_level("WARNING"):
         asyncio.run(main())
-    (line,) = (one for one in caplog.messages if "cluster test has had no known leader for" in one)
+    (line,) = (one for one in caplog.messages if "cluster test, this node has had no known leader for" in one)
     for number in (2, 3):
         assert f"node{number}: cannot connect to 127.0.0.1:{ports[number - 1]} (Connection refused)" in line

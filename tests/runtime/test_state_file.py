@@ -91,7 +91,9 @@ def test_check_rejects_what_the_node_rejects(fault: str, state: Path, caplog: py
     assert all(len(line) <= 120 for line in advice)
     assert len("".join(advice)) <= 500
     assert "docs/" not in started
-    if fault in DAMAGED:
+    if fault == "size":
+        assert "`tokens-above`" in started
+    elif fault in DAMAGED:
         assert "`members replace" in started
         assert "production_members" in started
         assert "reset the fencing tokens" in started

@@ -160,7 +160,10 @@ def test_nothing_is_loaded_or_stored_after_closing(tmp_path: Path) -> None:
         (replace(IDENTITY, protocol="ring"), "another protocol: expected protocol `ring`, found `raft`"),
         (replace(IDENTITY, spec=("cd" * 32,)), "another spec: expected spec `cdcd.*found `abab"),
         (replace(IDENTITY, cluster="green"), "another cluster: expected cluster `green`, found `blue`"),
-        (replace(IDENTITY, sizes={"node": 5}), "(?s)another size: expected size `5 node`, found `3 node`.*members add"),
+        (
+            replace(IDENTITY, sizes={"node": 5}),
+            "(?s)another size: expected size `5 node`, found `3 node`.*tokens-above",
+        ),
         (replace(IDENTITY, process=Name("node", 1)), "another process: expected process `node 2`, found `node 1`"),
         (replace(IDENTITY, process=Name("clerk", 0)), "another process: expected process `clerk 1`, found `node 1`"),
     ],
