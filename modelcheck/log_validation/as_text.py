@@ -98,9 +98,10 @@ def _describe_assumptions(run: Explanation) -> str:
 def _describe_rejection(rejection: Rejection, counter: str) -> Iterator[str]:
     yield from (f"  {_quote(line)}" for line in rejection.preceding)
     yield f"> {_quote(rejection.line)}"
+    context = [] if rejection.contradicts else rejection.other_nodes
     for heading, lines in (
         ("It contradicts:", [line for line in rejection.contradicts if line not in rejection.preceding]),
-        (f"The other logs, up to {counter} {rejection.counter}, end with:", rejection.other_nodes),
+        (f"The other logs, up to {counter} {rejection.counter}, end with:", context),
         ("Also unexplained:", rejection.also_unexplained),
     ):
         if lines:

@@ -36,7 +36,7 @@ def describe_contradiction(cluster: Cluster, contradiction: Contradiction) -> Re
         rule=contradiction.rule,
         preceding=_quote_preceding(timeline, position),
         contradicts=quote_events([cluster.timelines[rival_node].events[rival_position]]),
-        other_nodes=[],
+        other_nodes=_quote_other_nodes(cluster, timeline, contradiction.level),
         also_unexplained=[],
         run=[],
         run_lines=[],
@@ -45,8 +45,6 @@ def describe_contradiction(cluster: Cluster, contradiction: Contradiction) -> Re
 
 def describe_refutation(cluster: Cluster, refutation: Refutation) -> Rejection:
     timeline, level = cluster.timelines[refutation.node], refutation.level
-    others = (other for other in cluster.timelines if other is not timeline and other.find_end(level))
-    last_events = (other.events[other.find_end(level) - 1] for other in others)
     return Rejection(
         line=quote_events([refutation.event])[0],
         node=str(cluster.table.names[refutation.node]),
@@ -54,7 +52,7 @@ def describe_refutation(cluster: Cluster, refutation: Refutation) -> Rejection:
         rule=_state_rule(cluster, refutation),
         preceding=[] if refutation.position is None else _quote_preceding(timeline, refutation.position),
         contradicts=quote_events(refutation.contradicted),
-        other_nodes=[] if refutation.contradicted else quote_events(last_events),
+        other_nodes=_quote_other_nodes(cluster, timeline, level),
         also_unexplained=quote_events(refutation.also_unexplained),
         run=[],
         run_lines=[],
@@ -80,6 +78,11 @@ def add_run(rejection: Rejection, search: Search) -> tuple[Rejection, Trace | No
 
 def _quote_preceding(timeline: Timeline, position: int) -> list[LogLine]:
     return quote_events(timeline.events[max(position - PRECEDING_EVENTS, 0) : position])
+
+
+def _quote_other_nodes(cluster: Cluster, timeline: Timeline, level: int) -> list[LogLine]:
+    others = (other for other in cluster.timelines if other is not timeline and other.find_end(level))
+    return quote_events(other.events[other.find_end(level) - 1] for other in others)
 
 
 def _state_rule(cluster: Cluster, refutation: Refutation) -> str:

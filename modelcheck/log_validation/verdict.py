@@ -111,9 +111,7 @@ class Rejection(Part, kw_only=True):
     rule: Annotated[str, with_description("The rule that the line breaks, in words.")]
     preceding: Annotated[list[LogLine], with_description("The node's previous events.")]
     contradicts: Annotated[list[LogLine], with_description("The lines that rule it out.")]
-    other_nodes: Annotated[
-        list[LogLine], with_description("If no single line rules it out, each other node's last event up to `counter`.")
-    ]
+    other_nodes: Annotated[list[LogLine], with_description("Each other node's last event up to `counter`.")]
     also_unexplained: Annotated[list[LogLine], with_description("Other nodes' unexplained lines at `counter`.")]
     run: Annotated[list[str], with_description("The last steps of a run that explains the events before the line.")]
     run_lines: Annotated[
