@@ -8,6 +8,8 @@ There are two formats:
 
 A call claims both, so that it excludes the clients of either format. It also reads the names that format 1 gave the
 same call before its last optional parameters were added.
+
+The value of `key` is claimed as `JOB:key:DIGEST`, so that it is never mistaken for the arguments of another call.
 """
 
 from __future__ import annotations
@@ -25,7 +27,7 @@ import msgspec
 
 log = logging.getLogger("oneleader")
 
-FORMAT = 2
+ARGUMENTS_NAMESPACE, KEY_NAMESPACE = "2", "key"
 SHARED_CLAIMS = (
     "the job %r is called with different arguments, but runs only once per slot for all of them. Pass key= or "
     "by_arguments=True to run it once for each set of arguments, or by_arguments=False to silence this warning"
@@ -69,16 +71,15 @@ class CallNamer:
             if key is None:
                 raise TypeError(f"key: the function returned None for a call of the job {self._job!r}; return its ID")
             with _explain_errors("key", "return a plain value, such as an ID"):
-                claimed.append(self._format_name(enumerate(key if isinstance(key, tuple) else (key,))))
+                claimed.append(self._format_name(KEY_NAMESPACE, enumerate(key if isinstance(key, tuple) else (key,))))
         if not claimed and self._by_arguments is None:
             self._warn_if_arguments_differ(arguments)
         return ClaimNames(list(dict.fromkeys(claimed)) or [self._job], read)
 
     def _name_by_arguments(self, arguments: Mapping[str, Any]) -> tuple[list[str], list[str]]:
         omitted = [each.name for each in self._parameters if _equals_default(arguments[each.name], each)]
-        name = self._format_name(
-            (label, value) for parameter, label, value in self._label_values(arguments) if parameter not in omitted
-        )
+        values = ((label, value) for name, label, value in self._label_values(arguments) if name not in omitted)
+        name = self._format_name(ARGUMENTS_NAMESPACE, values)
         old_names = []
         for count in range(len(omitted), -1, -1):
             kept = {each.name: arguments[each.name] for each in self._parameters if each.name not in omitted[count:]}
@@ -100,9 +101,9 @@ class CallNamer:
                     yield parameter.name, position, item
                     position += 1
 
-    def _format_name(self, values: Iterator[tuple[int | str, object]]) -> str:
+    def _format_name(self, namespace: str, values: Iterator[tuple[int | str, object]]) -> str:
         labelled = {repr(label): _normalize(value) for label, value in values}
-        return f"{self._job}:{FORMAT}:{_hash_json(labelled)}"
+        return f"{self._job}:{namespace}:{_hash_json(labelled)}"
 
     def _warn_if_arguments_differ(self, arguments: Mapping[str, Any]) -> None:
         if len(self._seen) < 2:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import inspect
 import logging
 from collections.abc import Callable
@@ -104,6 +105,18 @@ def test_key_beside_by_arguments_honours_the_earlier_claims(file_url: str) -> No
     after = create_once(file_url, by_arguments=None, key=key)(job)
     assert [before(1, "eu"), during(1, "eu")] == [True, None]
     assert [during(2, "eu"), before(2, "eu"), after(2, "eu")] == [True, None, None]
+
+
+def test_key_is_not_mistaken_for_the_argument_of_another_call(file_url: str) -> None:
+    customers = {1: 2, 2: 3, 3: 3}
+    bill = create_once(file_url, key=customers.get)(lambda subscription: True)
+    assert [bill(1), bill(2), bill(3)] == [True, True, None]
+
+
+def test_stored_name_of_a_key_does_not_change() -> None:
+    digest = hashlib.sha256(b'{"0":"eu","1":{"number":"7e0"}}').hexdigest()[:32]
+    namer = CallNamer("job", inspect.Signature(), None, lambda: ("eu", 7))
+    assert namer.name_call({}, (), {}) == ClaimNames([f"job:key:{digest}"], [])
 
 
 def test_failed_call_is_retried_under_another_signature_with_a_higher_token(file_url: str) -> None:
