@@ -15,12 +15,14 @@ The value of `key` is claimed as `JOB:key:DIGEST`, so that it is never mistaken 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import hashlib
 import inspect
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from decimal import Decimal
+from enum import Enum
 from typing import Any, NamedTuple
 
 import msgspec
@@ -70,7 +72,8 @@ class CallNamer:
             key = self._key(*args, **kwargs)
             if key is None:
                 raise TypeError(f"key: the function returned None for a call of the job {self._job!r}; return its ID")
-            with _explain_errors("key", "return a plain value, such as an ID"):
+            with _explain_errors("key", "return a plain value, such as an ID, or a tuple such as ('user', 7)"):
+                _reject_objects(key)
                 claimed.append(self._format_name(KEY_NAMESPACE, enumerate(key if isinstance(key, tuple) else (key,))))
         if not claimed and self._by_arguments is None:
             self._warn_if_arguments_differ(arguments)
@@ -122,6 +125,19 @@ def _explain_errors(argument: str, advice: str) -> Iterator[None]:
         yield
     except (TypeError, ValueError, RecursionError) as error:
         raise TypeError(f"{argument}: {error}; {advice}") from None
+
+
+def _reject_objects(key: object) -> None:
+    """Raise `TypeError` for a part of a key whose class matters for equality, but is not in its JSON.
+
+    Hashing the name of the class instead would run the job again when the class is renamed.
+    """
+    is_record = dataclasses.is_dataclass(key) or isinstance(key, msgspec.Struct) or hasattr(key, "__attrs_attrs__")
+    if is_record or (isinstance(key, Enum) and not isinstance(key, int | float | str)):
+        raise TypeError(f"an instance of {type(key).__name__} cannot be told from one of another class")
+    if isinstance(key, dict | list | tuple | set | frozenset):
+        for part in key.items() if isinstance(key, dict) else key:
+            _reject_objects(part)
 
 
 def _hash_json(values: Mapping[str, Any]) -> str:

@@ -6,10 +6,14 @@ import hashlib
 import inspect
 import logging
 from collections.abc import Callable
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from decimal import Decimal
+from enum import Enum
+from http import HTTPStatus
 from zoneinfo import ZoneInfo
 
+import msgspec
 import psycopg
 import pytest
 
@@ -92,6 +96,23 @@ def test_key_identifies_a_call_whatever_the_signature(file_url: str) -> None:
     for value in (object(), None):
         with pytest.raises(TypeError, match=r"^key: "):
             second(1, value)
+
+
+@dataclass(frozen=True)
+class User:
+    id: int
+
+
+class Team(msgspec.Struct):
+    id: int
+
+
+@pytest.mark.parametrize("key", [User(7), Team(7), Enum("Plan", "FREE").FREE, ("eu", [{"who": {User(7)}}])])
+def test_key_that_depends_on_its_class_is_rejected(file_url: str, key: object) -> None:
+    bill = create_once(file_url, by_arguments=None, key=lambda who: who)(lambda who: True)
+    with pytest.raises(TypeError, match=r"^key: an instance of (User|Team|Plan) "):
+        bill(key)
+    assert [bill(("user", 7)), bill(("team", 7)), bill(HTTPStatus.OK), bill(200)] == [True, True, True, None]
 
 
 def test_key_beside_by_arguments_honours_the_earlier_claims(file_url: str) -> None:
