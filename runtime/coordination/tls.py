@@ -16,6 +16,12 @@ from pathlib import Path
 from oneleader.runtime.transport.reloading import ReloadingContext
 from oneleader.runtime.transport.tls import TlsFiles, TlsFilesError
 
+REDIS_BOOLEANS = {
+    **dict.fromkeys(("", "1", "t", "true", "y", "yes", "on"), True),
+    **dict.fromkeys(("0", "f", "false", "n", "no", "off"), False),
+}
+"""The values of `ssl_check_hostname`. As in redis-py, an empty one leaves the default."""
+
 
 def context_for(files: TlsFiles | None, *, host_names: bool = True) -> ssl.SSLContext:
     """Return a client context that uses the current contents of `files` for each new connection.
@@ -70,7 +76,8 @@ def _create_redis_context(files: TlsFiles | None, pairs: tuple[tuple[str, str], 
     requirement = options.get("ssl_cert_reqs", "required").lower().removeprefix("ssl.").removeprefix("cert_")
     if requirement not in ("required", "optional", "none"):
         raise ValueError("ssl_cert_reqs: expected required, optional or none")
-    checks_name = options.get("ssl_check_hostname", "true").lower() not in ("0", "f", "false", "n", "no", "off")
+    if (checks_name := REDIS_BOOLEANS.get(options.get("ssl_check_hostname", "").lower())) is None:
+        raise ValueError("ssl_check_hostname: expected true or false")
     context = context_for(files, host_names=checks_name and requirement != "none")
     if requirement == "none":
         context.verify_mode = ssl.CERT_NONE

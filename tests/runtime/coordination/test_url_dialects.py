@@ -74,6 +74,8 @@ def test_redis_url_equals_its_standard_form(url: str, standard: str) -> None:
         ("redis://127.0.0.1:1;redis://127.0.0.1:2", "several"),
         ("redis://127.0.0.1:1?ssl_cert_reqs=required", "rediss://"),
         ("rediss://127.0.0.1:1?ssl_cert_reqs=always", "ssl_cert_reqs"),
+        ("rediss://127.0.0.1:1?ssl_check_hostname=banana", "ssl_check_hostname"),
+        ("rediss://127.0.0.1:1?ssl_cert_reqs=none&ssl_check_hostname=flase", "ssl_check_hostname"),
         ("rediss://127.0.0.1:1?ssl_ca_certs=/missing", "ssl_ca_certs"),
         ("redis://127.0.0.1:1?ssl=verify-full", "rediss://"),
         ("redis://127.0.0.1:1?ssl=true&ssl=false", "contradicts"),
