@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import secrets
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -12,7 +11,7 @@ from datetime import datetime, timedelta, timezone
 from typing import Protocol, runtime_checkable
 
 from oneleader.locks.background import Keeper
-from oneleader.locks.claims import JobClaims, SlotStatus
+from oneleader.locks.claims import JobClaims, SlotStatus, create_owner
 from oneleader.locks.lease_client import compute_call_timeout
 from oneleader.locks.schedules import EPOCH, MILLISECOND, ZoneSlack
 from oneleader.runtime.coordination.client import Backoff, Calls
@@ -88,7 +87,7 @@ class ClaimClient(Keeper[int | SlotStatus]):
         """Whether the job's own transaction has committed."""
         self.completion_error: Exception | None = None
         self._calls = Calls(compute_call_timeout(request.ttl))
-        self._me = secrets.token_hex(8)
+        self._me = create_owner("" if request.slack is None else request.slack.calendar)
         self._token: int | None = None
         """The token of the claim that was written last, whether or not the store has acknowledged it."""
         self._is_bound = False
@@ -140,7 +139,7 @@ class ClaimClient(Keeper[int | SlotStatus]):
             if (lead := request.slot / 1000 - now) > MAX_CLOCK_LEAD_SECONDS:
                 raise ClockSkewError(f"{request} starts in {lead:.0f} s on the store's clock. Check both clocks")
             if (slack := request.slack) is not None:
-                self.slot = claims.find_shifted_slot(request.slot, slack.max_shift_ms, slack.min_spacing_ms)
+                self.slot = claims.find_shifted_slot(request.slot, slack.calendar, slack.max_shift_ms)
             status = claims.get_status(self.slot, self._me, now, exclusive=request.exclusive)
             self._token = None
             if status is SlotStatus.OWNED:

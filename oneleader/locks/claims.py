@@ -8,6 +8,7 @@ Release 0.2.0 rewrites the same record and drops the fields that it does not kno
 
 from __future__ import annotations
 
+import secrets
 from enum import Enum, auto
 
 import msgspec
@@ -23,11 +24,22 @@ class SlotClaim(msgspec.Struct, frozen=True, array_like=True):
     """The latest claim of one slot."""
 
     owner: str
-    """The unique ID of the call that made the claim. If it is bound, a colon and the transaction's ID follow."""
+    """The result of `create_owner`. If the claim is bound, a colon and the transaction's ID follow."""
     token: int
     expires_at: float
     """Until when the job counts as running. This can be in the future even if the claim has completed the slot."""
     completed: bool
+
+    @property
+    def calendar(self) -> str | None:
+        """The digest of the claim's calendar. It is empty if there is none, and None up to release 0.3.0."""
+        _, separator, calendar = self.owner.partition(":")[0].partition(".")
+        return calendar if separator else None
+
+
+def create_owner(calendar: str) -> str:
+    """Return a unique ID for a call, a dot and `calendar`. Every release keeps this text when it rewrites a record."""
+    return f"{secrets.token_hex(8)}.{calendar}"
 
 
 class SlotStatus(Enum):
@@ -63,15 +75,10 @@ class JobClaims(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
             return SlotStatus.BLOCKED if is_blocked and claim.expires_at <= now else SlotStatus.OWNED
         return SlotStatus.COMPLETED if claim.completed else SlotStatus.RUNNING
 
-    def find_shifted_slot(self, slot: int, max_shift: int, min_spacing: int) -> int:
-        """Return the slot as a client with other time zone data has claimed it, or else `slot`.
-
-        That claim is at most `max_shift` away. One with a neighbour within `min_spacing` is from a denser schedule.
-        """
-        near = [other for other in self.slots if abs(other - slot) <= max_shift]
-        if len(near) == 1 and sum(abs(other - near[0]) < min_spacing for other in self.slots) == 1:
-            return near[0]
-        return slot
+    def find_shifted_slot(self, slot: int, calendar: str, max_shift: int) -> int:
+        """Return the slot as a client with the same `calendar` but other time zone data claimed it, or else `slot`."""
+        near = (key for key, claim in self.slots.items() if abs(key - slot) <= max_shift and claim.calendar == calendar)
+        return slot if slot in self.slots else next(near, slot)
 
     def raise_tokens(self, minimum: int) -> JobClaims:
         return replace(self, last_token=max(self.last_token, minimum))

@@ -136,7 +136,7 @@ class Once:
         self._by_arguments = [by_arguments] if isinstance(by_arguments, str) else by_arguments
         self._skip_if_running, self._on_skip = skip_if_running, on_skip
         self._schedule = parse_schedule(per, timezone)
-        self._tolerance, self._slack = choose_tolerance(self._schedule, tolerance), self._schedule.compute_zone_slack()
+        self._tolerance = choose_tolerance(self._schedule, tolerance)
         self._ttl = convert_to_seconds(ttl, "ttl", MIN_TTL_SECONDS)
         self._timeout = convert_to_seconds(timeout, "timeout", 0)
         call_timeout = compute_call_timeout(self._ttl)
@@ -236,8 +236,8 @@ class Once:
         return start, (start - now).total_seconds()
 
     def _create_chain(self, names: ClaimNames, start: datetime) -> ClaimChain:
-        is_final = self._guarantee == "at-most-once"
-        request = ClaimRequest(self.name, start, is_final, self._skip_if_running, self._ttl, self._timeout, self._slack)
+        is_final, slack = self._guarantee == "at-most-once", self._schedule.compute_zone_slack(start)
+        request = ClaimRequest(self.name, start, is_final, self._skip_if_running, self._ttl, self._timeout, slack)
         requests = [replace(request, job=name, only_reads=name in names.read) for name in (*names.read, *names.claimed)]
         create_record = functools.partial(_create_record, self._settings)
         return ClaimChain(identify_store(self._settings.parsed_url), create_record, requests)

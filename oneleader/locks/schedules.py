@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import itertools
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
@@ -30,10 +31,11 @@ CLOCK_CHANGE = timedelta(hours=1)
 
 
 class ZoneSlack(NamedTuple):
-    """How far other time zone data can move a slot, and how far apart two slots are even then."""
+    """How far other time zone data can move a slot of one calendar."""
 
+    calendar: str
+    """A digest of the cron expression and the name of the zone."""
     max_shift_ms: int
-    min_spacing_ms: int
 
 
 @dataclass(frozen=True)
@@ -48,7 +50,7 @@ class FixedSchedule:
     def compute_min_length(self) -> timedelta:
         return self.length
 
-    def compute_zone_slack(self) -> ZoneSlack | None:
+    def compute_zone_slack(self, start: datetime) -> ZoneSlack | None:
         return None
 
 
@@ -87,13 +89,16 @@ class CalendarSchedule:
         times = sorted(timedelta(hours=hour, minutes=minute) for hour in fields.hours for minute in fields.minutes)
         return min(later - earlier for earlier, later in itertools.pairwise([*times, times[0] + DAY]))
 
-    def compute_zone_slack(self) -> ZoneSlack | None:
-        """Return None if the zone has no rules, or if a shifted slot could not be told from its neighbours."""
-        spacing = self.compute_min_length() - CLOCK_CHANGE
-        shift = min(MAX_ZONE_SHIFT, spacing / 2 - MINUTE)
-        if isinstance(self.zone, timezone) or shift < CLOCK_CHANGE:
+    def compute_zone_slack(self, start: datetime) -> ZoneSlack | None:
+        """Return None if the zone has no name, or if the slot at `start` could be mistaken for a shifted neighbour."""
+        zone_name = getattr(self.zone, "key", None)
+        if zone_name is None or start.astimezone(self.zone).fold:  # a repeated time can start a second slot
             return None
-        return ZoneSlack(shift // MILLISECOND, (spacing - shift) // MILLISECOND)
+        shift = min(MAX_ZONE_SHIFT, (self.compute_min_length() - CLOCK_CHANGE) / 2 - MINUTE)
+        if shift < CLOCK_CHANGE:
+            return None
+        calendar = " ".join([*self.expression.upper().split(), str(zone_name)])
+        return ZoneSlack(hashlib.sha256(calendar.encode()).hexdigest()[:12], shift // MILLISECOND)
 
     def _list_starts(self, match: datetime) -> list[datetime]:
         """Return the instants at which a matching local time starts a slot."""

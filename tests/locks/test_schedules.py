@@ -13,6 +13,7 @@ from apscheduler.triggers.cron import CronTrigger
 from cronsim import CronSim
 
 from oneleader import Claim, Once
+from oneleader.locks.claims import JobClaims, create_owner
 from oneleader.locks.schedules import parse_schedule
 from tests.support.commands import run_cli
 
@@ -98,6 +99,8 @@ def test_job_that_apscheduler_fires_twice_runs_once(file_url: str, per: str) -> 
 class ZoneVersion(tzinfo):
     """The rules of a zone in one version of the time zone data."""
 
+    key = "America/Asuncion"
+
     def __init__(self, hours: int) -> None:
         self._offset = timedelta(hours=hours)
 
@@ -136,6 +139,33 @@ def test_retry_with_another_version_of_a_zone_gets_the_same_slot(file_url: str) 
 def test_claims_of_a_denser_schedule_are_not_taken_for_the_day(file_url: str) -> None:
     assert all(claim_slot(file_url, "1h", None, f"10T0{hour}:00") for hour in (1, 2))
     assert claim_slot(file_url, "day", -4, "10T04:00") is not None
+
+
+@pytest.mark.parametrize(
+    "schedules",
+    [
+        [("day", "Europe/Berlin"), ("day", "Europe/London")],
+        [("0 9 * * *", "Europe/Berlin"), ("30 10 * * *", "Europe/Berlin")],
+        [("day", None), ("day", "Europe/Berlin")],
+    ],
+)
+def test_two_schedules_of_one_job_both_run(file_url: str, schedules: list[tuple[str, str | None]]) -> None:
+    for day, (per, zone) in itertools.product((1, 2, 3), schedules):
+        with Once(file_url, "a", per=per, timezone=zone, at=datetime(2025, 12, day, 12, tzinfo=UTC)) as claim:
+            assert claim is not None
+
+
+def test_repeated_time_is_not_taken_for_a_shifted_slot(file_url: str) -> None:
+    for hour in (4, 5):
+        at = datetime(2025, 11, 2, hour, tzinfo=UTC)
+        with Once(file_url, "a", per="0 */12 * * *", timezone="America/Havana", at=at) as claim:
+            assert claim is not None and claim.slot == at
+
+
+def test_claim_keeps_its_calendar_when_it_is_bound_to_a_transaction() -> None:
+    claims = JobClaims().claim(0, create_owner("berlin"), now=0, ttl=10, final=False).bind(0, 1, 42)
+    assert claims.list_transactions() == [(0, 42)]
+    assert [claims.find_shifted_slot(5, calendar, 5) for calendar in ("berlin", "london")] == [0, 5]
 
 
 class Clock:
