@@ -62,7 +62,7 @@ class ClaimRequest:
     timeout: float
     slack: ZoneSlack | None = None
     only_reads: bool = False
-    """Whether to leave a free slot unclaimed. The result is then `SlotStatus.FREE`."""
+    """Whether to only look for a claim of release 0.3.0 or earlier. Without one, the result is `SlotStatus.FREE`."""
 
     @property
     def slot(self) -> int:
@@ -138,6 +138,8 @@ class ClaimClient(Keeper[int | SlotStatus]):
             nonlocal status
             if (lead := request.slot / 1000 - now) > MAX_CLOCK_LEAD_SECONDS:
                 raise ClockSkewError(f"{request} starts in {lead:.0f} s on the store's clock. Check both clocks")
+            if request.only_reads:
+                claims = claims.select_legacy_claims()
             if (slack := request.slack) is not None:
                 self.slot = claims.find_shifted_slot(request.slot, slack.calendar, slack.max_shift_ms)
             status = claims.get_status(self.slot, self._me, now, exclusive=request.exclusive)

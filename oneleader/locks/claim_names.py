@@ -3,11 +3,12 @@
 There are two formats:
 
 1. `JOB:DIGEST`, of release 0.3.0, hashes the names of the parameters and the JSON of all their values.
-2. `JOB:2:DIGEST` hashes values by their position, gives equal values one form, and omits those that equal their
-   default. It survives a renamed parameter, and one that is added with a default.
+2. `JOB:2:DIGEST` hashes the function's full name and the values by their position. It gives equal values one form, and
+   omits those that equal their default. It survives a renamed parameter, and one that is added with a default.
 
-A call claims both, so that it excludes the clients of either format. It also reads the names that format 1 gave the
-same call before its last optional parameters were added.
+A call claims both, so that it excludes the clients of either format. Format 1 survives a renamed function. Two
+functions that differ in both their own names and those of their parameters share no claim. A call also reads the names
+that release 0.3.0 gave it before its last optional parameters were added.
 
 The value of `key` is claimed as `JOB:key:DIGEST`, so that it is never mistaken for the arguments of another call.
 """
@@ -16,10 +17,11 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import hashlib
 import inspect
 import logging
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from decimal import Decimal
 from enum import Enum
@@ -42,14 +44,18 @@ class ClaimNames(NamedTuple):
     claimed: Sequence[str]
     """In the order in which every client claims them, which prevents deadlocks."""
     read: Sequence[str] = ()
+    """Only the claims of release 0.3.0 count under these. Later releases also claim a name in format 2."""
+    inexact: Sequence[str] = ()
+    """The names that a call with other parameters can have too."""
 
 
 class CallNamer:
-    """Names the calls of a function with the signature `signature`. The other arguments are those of `Once`."""
+    """Names the calls of `function`, whose callers see `signature`. The other arguments are those of `Once`."""
 
     def __init__(
         self,
         job: str,
+        function: Callable[..., object],
         signature: inspect.Signature,
         by_arguments: bool | Sequence[str] | None,
         key: Callable[..., object] | None,
@@ -59,15 +65,18 @@ class CallNamer:
             raise TypeError(f"by_arguments: the job {job!r} has no parameter {unknown[0]!r}")
         self._job, self._by_arguments, self._key = job, by_arguments, key
         self._parameters = [parameter for name, parameter in signature.parameters.items() if name in selected]
+        self._function_name = _name_function(function)
         self._seen: set[str] = set()
 
     def name_call(self, arguments: Mapping[str, Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> ClaimNames:
         """Return the names of a call, whose `arguments` include the defaults. Raise `TypeError` if one is not plain."""
         claimed: list[str] = []
         read: list[str] = []
+        inexact: list[str] = []
         if self._by_arguments:
             with _explain_errors("by_arguments", "list only parameters with plain values, such as ['customer_id']"):
                 claimed, read = self._name_by_arguments(arguments)
+            inexact = [*read, *claimed[1:]]
         if self._key is not None:
             key = self._key(*args, **kwargs)
             if key is None:
@@ -77,12 +86,12 @@ class CallNamer:
                 claimed.append(self._format_name(KEY_NAMESPACE, enumerate(key if isinstance(key, tuple) else (key,))))
         if not claimed and self._by_arguments is None:
             self._warn_if_arguments_differ(arguments)
-        return ClaimNames(list(dict.fromkeys(claimed)) or [self._job], read)
+        return ClaimNames(list(dict.fromkeys(claimed)) or [self._job], read, inexact)
 
     def _name_by_arguments(self, arguments: Mapping[str, Any]) -> tuple[list[str], list[str]]:
         omitted = [each.name for each in self._parameters if _equals_default(arguments[each.name], each)]
         values = ((label, value) for name, label, value in self._label_values(arguments) if name not in omitted)
-        name = self._format_name(ARGUMENTS_NAMESPACE, values)
+        name = self._format_name(ARGUMENTS_NAMESPACE, [(None, self._function_name), *values])
         old_names = []
         for count in range(len(omitted), -1, -1):
             kept = {each.name: arguments[each.name] for each in self._parameters if each.name not in omitted[count:]}
@@ -104,7 +113,7 @@ class CallNamer:
                     yield parameter.name, position, item
                     position += 1
 
-    def _format_name(self, namespace: str, values: Iterator[tuple[int | str, object]]) -> str:
+    def _format_name(self, namespace: str, values: Iterable[tuple[int | str | None, object]]) -> str:
         labelled = {repr(label): _normalize(value) for label, value in values}
         return f"{self._job}:{namespace}:{_hash_json(labelled)}"
 
@@ -125,6 +134,14 @@ def _explain_errors(argument: str, advice: str) -> Iterator[None]:
         yield
     except (TypeError, ValueError, RecursionError) as error:
         raise TypeError(f"{argument}: {error}; {advice}") from None
+
+
+def _name_function(function: Callable[..., object]) -> str:
+    while isinstance(function, functools.partial):
+        function = function.func
+    named = function if hasattr(function, "__qualname__") else type(function)
+    module = getattr(named, "__module__", None)
+    return f"{'__main__' if module == '__mp_main__' else module}.{named.__qualname__}"  # as multiprocessing renames it
 
 
 def _reject_objects(key: object) -> None:

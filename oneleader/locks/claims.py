@@ -80,6 +80,10 @@ class JobClaims(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         near = (key for key, claim in self.slots.items() if abs(key - slot) <= max_shift and claim.calendar == calendar)
         return slot if slot in self.slots else next(near, slot)
 
+    def select_legacy_claims(self) -> JobClaims:
+        """Return the record with only the claims that releases up to 0.3.0 have made."""
+        return replace(self, slots={slot: claim for slot, claim in self.slots.items() if claim.calendar is None})
+
     def raise_tokens(self, minimum: int) -> JobClaims:
         return replace(self, last_token=max(self.last_token, minimum))
 

@@ -43,6 +43,10 @@ SKIPS: Mapping[SlotStatus, tuple[SkipReason, int, str]] = {
     SlotStatus.REMOVED: ("too-old", logging.WARNING, "it is older than the claims that are kept. Check the clock"),
 }
 """The reason, log level and explanation for each status that skips a call."""
+SIMILAR_CALL = (
+    "a call with equal values, but with other parameters or in another form, has claimed it. That is expected after a "
+    "change of the function. If two different functions share the job's name, give each its own"
+)
 
 ResultT = TypeVar("ResultT")
 
@@ -164,7 +168,7 @@ class Once:
         if self._guarantee == "exactly-once" and not takes_claim:
             raise TypeError(f"the job {self.name!r} needs a parameter `claim`, to write through claim.connection")
 
-        namer = CallNamer(self.name, visible, self._by_arguments, self._key)
+        namer = CallNamer(self.name, job, visible, self._by_arguments, self._key)
 
         def bind(args: tuple[Any, ...], kwargs: dict[str, Any]) -> tuple[ClaimNames, Callable[[Claim], Any]]:
             bound = visible.bind(*args, **kwargs)  # before claiming, so that a wrong call does not use up the slot
@@ -242,8 +246,10 @@ class Once:
         create_record = functools.partial(_create_record, self._settings)
         return ClaimChain(identify_store(self._settings.parsed_url), create_record, requests)
 
-    def _report_skip(self, request: ClaimRequest, status: SlotStatus) -> None:
+    def _report_skip(self, names: ClaimNames, request: ClaimRequest, status: SlotStatus) -> None:
         reason, level, explanation = SKIPS[status]
+        if reason == "claimed" and request.job in names.inexact:
+            level, explanation = logging.WARNING, SIMILAR_CALL
         log.log(level, "skipped %s, because %s", request, explanation)
         if self._on_skip is not None:
             self._on_skip(Skip(request.job, request.start, reason))
@@ -255,7 +261,7 @@ class Once:
             time.sleep(seconds_early)
         with self._create_chain(names, start) as chain:
             if chain.skipped is not None:
-                self._report_skip(*chain.skipped)
+                self._report_skip(names, *chain.skipped)
                 yield None
             elif self._guarantee == "exactly-once":
                 from oneleader.locks.transactions import complete_in_transaction
@@ -274,7 +280,7 @@ class Once:
             await asyncio.sleep(seconds_early)
         async with self._create_chain(names, start) as chain:
             if chain.skipped is not None:
-                self._report_skip(*chain.skipped)
+                self._report_skip(names, *chain.skipped)
                 yield None
             elif self._guarantee == "exactly-once":
                 from oneleader.locks.transactions import complete_in_async_transaction
