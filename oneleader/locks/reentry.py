@@ -1,20 +1,30 @@
-"""Notice a thread or task that is about to wait for a lock or a claim that only it could give back."""
+"""Notice a thread or task that is about to wait for a lock or a claim that only it could give back.
+
+Only a `with` statement ties a hold to its thread or task. After a direct call of `__enter__`, as by an `ExitStack` or
+an executor, any thread may end the hold, so waiting for it can be correct.
+"""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import dis
+import inspect
 import os
+import sys
 import threading
 from collections.abc import Callable, Hashable, Iterator
-from contextvars import ContextVar
 from dataclasses import dataclass
+from types import FrameType
 
 from oneleader.locks.forks import ProcessLocal
 from oneleader.runtime.coordination.urls import POSTGRESQL, LockUrl
 
 POSTGRESQL_LOCATION = ("host", "hostaddr", "port", "dbname", "service", "user", "options")
 """The parameters that can lead to another table. The user and the options select the schema."""
+AWAIT_INSTRUCTIONS = ("SEND", "YIELD_VALUE", "RESUME", "CACHE", "LOAD_CONST", "EXTENDED_ARG")
+"""The instructions that follow `GET_AWAITABLE` to wait for its result."""
+ASYNC_FLAGS = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 
 
 @dataclass(eq=False)
@@ -22,12 +32,11 @@ class _Hold:
     thread: threading.Thread
     task: asyncio.Task[object] | None
     is_valid: Callable[[], bool]
-    is_open: bool = True
+    frames: list[FrameType]
+    """The frames with a `with` statement that must end before the hold does."""
 
 
 _holds: ProcessLocal[dict[Hashable, _Hold]] = ProcessLocal(dict)
-_entered: ContextVar[tuple[_Hold, ...]] = ContextVar("oneleader_holds", default=())
-"""The holds around the current code. A pool's thread can be lent to another request while a block is open."""
 
 
 def identify_store(url: LockUrl) -> Hashable:
@@ -40,29 +49,73 @@ def identify_store(url: LockUrl) -> Hashable:
     return url.scheme, frozenset(url.hosts), os.path.normpath(url.path), url.database, url.options.get("prefix", "")
 
 
-@contextlib.contextmanager
-def record_hold(key: Hashable, is_valid: Callable[[], bool]) -> Iterator[None]:
+def record_hold(key: Hashable, is_valid: Callable[[], bool]) -> contextlib.AbstractContextManager[None]:
     """Record that the caller holds `key`, during the block and while `is_valid` returns True."""
+    return _register(key, _Hold(threading.current_thread(), find_current_task(), is_valid, _list_with_frames()))
+
+
+@contextlib.contextmanager
+def _register(key: Hashable, hold: _Hold) -> Iterator[None]:
     holds = _holds.get()
-    holds[key] = hold = _Hold(threading.current_thread(), find_current_task(), is_valid)
-    _entered.set((*(outer for outer in _entered.get() if outer.is_open), hold))
+    holds[key] = hold
     try:
         yield
     finally:
-        hold.is_open, hold.task, hold.is_valid = False, None, bool  # the context keeps it until the next hold
+        hold.frames = []
         if holds.get(key) is hold:
             holds.pop(key, None)
 
 
 def would_wait_for_itself(key: Hashable, *, blocks_thread: bool) -> bool:
-    """Return whether the holder of `key` cannot continue while the caller waits for it."""
+    """Return whether the holder of `key` certainly cannot continue while the caller waits for it."""
     hold = _holds.get().get(key)
     if hold is None or hold.thread is not threading.current_thread() or not hold.is_valid():
         return False
-    if hold.task is None:
-        return hold in _entered.get()
     task = find_current_task()
-    return task is hold.task or (blocks_thread and task is not None)
+    if task is not None and hold.task is not None and task is not hold.task:
+        return blocks_thread and any(frame.f_code.co_flags & ASYNC_FLAGS for frame in hold.frames)
+    return any(frame in hold.frames for frame in _walk_stack())
+
+
+def _walk_stack() -> Iterator[FrameType]:
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None:
+        yield frame
+        frame = frame.f_back
+
+
+def _list_with_frames() -> list[FrameType]:
+    """Return the frames whose `with` statements are entering the hold, directly or through `contextmanager`."""
+    frames = []
+    for frame in _walk_stack():
+        if _is_entering_with(frame):
+            frames.append(frame)
+            if not _starts_generator(frame.f_back):
+                break
+        elif frame.f_globals.get("__package__") != __package__ and not _starts_generator(frame):
+            break
+    return frames
+
+
+def _starts_generator(frame: FrameType | None) -> bool:
+    """Return whether `frame` enters the result of `contextmanager` or `asynccontextmanager`."""
+    if frame is None or frame.f_globals is not vars(contextlib):
+        return False
+    return frame.f_code.co_name in ("__enter__", "__aenter__")
+
+
+def _is_entering_with(frame: FrameType) -> bool:
+    """Return whether the current call of `frame` is the one with which a `with` or `async with` statement begins."""
+    code, offset = frame.f_code.co_code, frame.f_lasti
+    while offset > 0 and dis.opname[code[offset]] in AWAIT_INSTRUCTIONS:
+        offset -= 2
+    match dis.opname[code[offset]]:
+        case "GET_AWAITABLE":
+            return code[offset + 1] == 1  # the argument 1 stands for `__aenter__`
+        case "CALL":  # since Python 3.14
+            return dis.opname[code[offset - 2]] == "LOAD_SPECIAL"
+        case name:
+            return name == "BEFORE_WITH"
 
 
 def find_current_task() -> asyncio.Task[object] | None:

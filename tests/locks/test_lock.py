@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import contextvars
 import os
 import shutil
 import signal
+import threading
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 
-from oneleader import Lock, LockLostError
+from oneleader import Lock, LockLostError, Once
+from oneleader.locks.background import Keeper
 from tests.locks.stores_support import Store, start_python
 from tests.support.ports import free_ports
 from tests.support.processes import wait_until_blocked
@@ -115,6 +120,76 @@ def test_pooled_thread_may_wait_for_the_block_of_another_request(file_url: str) 
     with pytest.raises(TimeoutError, match="did not acquire"):
         contextvars.copy_context().run(Lock(file_url, "a", timeout=0.01).__enter__)
     first.__exit__(None, None, None)
+
+
+def test_reentry_through_a_context_manager_function_raises(file_url: str) -> None:
+    @contextlib.contextmanager
+    def locked():
+        with Lock(file_url, "a", timeout=TIMEOUT_SECONDS):
+            yield
+
+    @contextlib.asynccontextmanager
+    async def locked_async():
+        async with Lock(file_url, "a", timeout=TIMEOUT_SECONDS):
+            yield
+
+    async def scenario() -> None:
+        async with locked_async(), locked_async():
+            pytest.fail("entered twice")
+
+    with locked(), pytest.raises(RuntimeError, match="reentrant"), locked():
+        pytest.fail("entered twice")
+    with pytest.raises(RuntimeError, match="reentrant"):
+        asyncio.run(scenario())
+
+
+@pytest.mark.parametrize("kind", ["new lock", "shared lock", "job"])
+@pytest.mark.parametrize("entry", ["direct", "stack", "stack in a task", "executor", "generator"])
+def test_thread_waits_for_a_hold_that_another_thread_ends(
+    file_url: str, monkeypatch: pytest.MonkeyPatch, kind: str, entry: str
+) -> None:
+    shared, at = Lock(file_url, "a"), datetime(2020, 1, 1, tzinfo=UTC)
+    create: Callable[[], contextlib.AbstractContextManager[object]] = {
+        "new lock": lambda: Lock(file_url, "a"),
+        "shared lock": lambda: shared,
+        "job": lambda: Once(file_url, "a", per="1h", at=at, guarantee="at-least-once"),
+    }[kind]
+    first, second, stack, start = create(), create(), contextlib.ExitStack(), Keeper.start
+    closer = threading.Thread(target=stack.close)
+
+    def start_and_end_first(*args: object, **kwargs: object) -> object:
+        closer.start()
+        return start(*args, **kwargs)
+
+    @contextlib.contextmanager
+    def wrap():
+        with first:
+            yield
+
+    def enter_both(call: Callable[[Callable[[], object]], object] = lambda function: function()) -> None:
+        if entry == "direct":
+            first.__enter__()
+            stack.push(first)
+        elif entry == "executor":
+            call(first.__enter__)
+            stack.push(first)
+        else:
+            stack.enter_context(wrap() if entry == "generator" else first)
+        monkeypatch.setattr(Keeper, "start", start_and_end_first)
+        call(second.__enter__)
+        second.__exit__(None, None, None)
+
+    async def enter_in_task() -> None:
+        enter_both()
+
+    if entry == "executor":
+        with ThreadPoolExecutor(1) as pool:
+            enter_both(lambda function: pool.submit(function).result())
+    elif entry == "stack in a task":
+        asyncio.run(enter_in_task())
+    else:
+        enter_both()
+    closer.join()
 
 
 def break_lock(tmp_path: Path) -> None:
