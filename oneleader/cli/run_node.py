@@ -28,7 +28,17 @@ from oneleader.spec.text_file import TextDecodeError, read_text
 DEFAULT = "production"
 PACKAGE = "elector"
 MAX_CACHED_PACKAGES = 16
-URL_OPTIONS = ("name", "ttl", "timeout", "once_per", "timezone", "at_least_once", "skip_if_running", "insecure")
+URL_OPTIONS = (
+    "name",
+    "ttl",
+    "timeout",
+    "once_per",
+    "timezone",
+    "tolerance",
+    "at_least_once",
+    "skip_if_running",
+    "insecure",
+)
 BEGIN = f"""
 import contextlib, os, sys
 for descriptor in map(int, os.listdir("/dev/fd")):

@@ -20,7 +20,7 @@ from oneleader.locks.command import run_once, run_with_lock
 from oneleader.locks.durations import convert_to_seconds
 from oneleader.locks.jobs import Once
 from oneleader.locks.lock import DEFAULT_TTL_SECONDS, MIN_TTL_SECONDS, Lock
-from oneleader.locks.schedules import parse_schedule
+from oneleader.locks.schedules import choose_tolerance, parse_schedule
 from oneleader.runtime.config_check import BAD_CONFIG, FAILED
 from oneleader.runtime.coordination.service import RejectedError, UnavailableError
 from oneleader.runtime.guardian import CANNOT_EXECUTE
@@ -65,7 +65,9 @@ def _create_guard(request: RunOptions, name: str, ttl: float) -> Lock | Once:
         text = request.timeout
         timeout = None if text is None else convert_to_seconds(0 if text == "0" else text, "--timeout", 0)
         return Lock(request.config, name, ttl=ttl, timeout=timeout, insecure=request.insecure)
-    parse_schedule(request.once_per, request.timezone, ("--once-per", "--timezone"))  # so that errors name the flags
+    # `Once` checks these values too, but its errors would not name the flags.
+    schedule = parse_schedule(request.once_per, request.timezone, ("--once-per", "--timezone"))
+    tolerance = choose_tolerance(schedule, 0 if request.tolerance == "0" else request.tolerance, "--tolerance")
     return Once(
         request.config,
         name,
@@ -73,6 +75,7 @@ def _create_guard(request: RunOptions, name: str, ttl: float) -> Lock | Once:
         timezone=request.timezone,
         guarantee="at-least-once" if request.at_least_once else "at-most-once",
         skip_if_running=request.skip_if_running,
+        tolerance=tolerance,
         ttl=ttl,
         insecure=request.insecure,
     )
@@ -104,6 +107,7 @@ def _reject_unused_options(request: RunOptions) -> None:
         ("--at-least-once", request.at_least_once),
         ("--skip-if-running", request.skip_if_running),
         ("--timezone", request.timezone is not None),
+        ("--tolerance", request.tolerance is not None),
     ):
         if is_given and request.once_per is None:
             _fail(f"{flag} needs --once-per")

@@ -97,7 +97,8 @@ class Once:
         on_skip: Called with a `Skip` when a call is skipped.
         at: A time in the slot to claim. By default, each call reads this host's clock.
         tolerance: How far this host's clock may be behind the scheduler's. A call that is at most this early for a slot
-            waits for it. The default is 5 s, or a tenth of a slot if that is less. It does not apply to `at`.
+            waits for it. The default is 5 s, or a tenth of a slot if that is less. Pass 0 for a job that is
+            scheduled at the end of its slot. It does not apply to `at`.
         ttl: How long an unfinished claim outlives a caller that has crashed.
         timeout: How long to keep retrying while the store is unreachable.
         tls: The CAs to trust, and an optional client certificate.

@@ -143,13 +143,15 @@ def parse_schedule(
     return schedule
 
 
-def choose_tolerance(schedule: FixedSchedule | CalendarSchedule, tolerance: Duration | None) -> timedelta:
+def choose_tolerance(
+    schedule: FixedSchedule | CalendarSchedule, tolerance: Duration | None, name: str = "tolerance"
+) -> timedelta:
     """Return how early a call may be for a slot, or raise `ValueError` if `tolerance` is too long for the schedule."""
     length = schedule.compute_min_length().total_seconds()
     if tolerance is None:
         return timedelta(seconds=min(DEFAULT_TOLERANCE_SECONDS, TOLERANCE_FRACTION * length))
-    if (seconds := convert_to_seconds(tolerance, "tolerance", 0)) > length / 2:
-        raise ValueError(f"tolerance: expected at most half of a slot, which is {length / 2:g} s, got {tolerance!r}")
+    if (seconds := convert_to_seconds(tolerance, name, 0)) > length / 2:
+        raise ValueError(f"{name}: expected at most half of a slot, which is {length / 2:g} s, got {tolerance!r}")
     return timedelta(seconds=seconds)
 
 

@@ -54,6 +54,8 @@ def test_once_per_retries_only_if_asked(
         ("URL --once-per 1h --timeout 1s -- true", "--timeout"),
         ("URL --once-per 1h --timezone Europe/Berlin -- true", "--timezone"),
         ("URL --once-per day --timezone Berlin -- true", "--timezone"),
+        ("URL --tolerance 0s -- true", "--once-per"),
+        ("URL --once-per 1h --tolerance 31min -- true", "--tolerance"),
         ("URL --skip-if-running -- true", "--once-per"),
         ("file:///dev/null/locks -- true", "Not a directory"),
         ("file:///dev/null/locks --once-per 1h -- true", "Not a directory"),

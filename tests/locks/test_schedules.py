@@ -217,6 +217,15 @@ def test_run_counts_an_early_tick_for_the_next_slot(file_url: str, monkeypatch: 
     assert ended.stdout == "2025-01-01T01:00:00+00:00\n"
 
 
+@pytest.mark.parametrize("tolerance", ["0", "0s"])
+def test_run_without_tolerance_keeps_a_late_tick_in_its_slot(
+    file_url: str, monkeypatch: pytest.MonkeyPatch, tolerance: str
+) -> None:
+    Clock(monkeypatch).time = datetime(2025, 1, 1, 23, 59, 59, tzinfo=UTC)
+    ended = run_cli("run", file_url, "--once-per", "day", "--tolerance", tolerance, "--", "printenv", "ONELEADER_SLOT")
+    assert ended.stdout == "2025-01-01T00:00:00+00:00\n"
+
+
 @pytest.mark.parametrize(
     ("per", "zone", "named"),
     [

@@ -209,6 +209,15 @@ class RunOptions:
     timezone: Annotated[
         str | None, Option("With --once-per: the time zone of the calendar.", metavar="ZONE", shown="UTC")
     ] = None
+    tolerance: Annotated[
+        str | None,
+        Option(
+            "With --once-per: a run that is at most this early for a slot waits for it. Pass 0s for a run at the end "
+            "of its slot.",
+            metavar="TIME",
+            shown="5s, or a tenth of a slot if that is less",
+        ),
+    ] = None
     skip_if_running: Annotated[
         bool, Option("With --once-per: skip the command while an earlier run is active on any host.")
     ] = False
