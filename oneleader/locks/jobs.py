@@ -43,6 +43,10 @@ SKIPS: Mapping[SlotStatus, tuple[SkipReason, int, str]] = {
     SlotStatus.REMOVED: ("too-old", logging.WARNING, "it is older than the claims that are kept. Check the clock"),
 }
 """The reason, log level and explanation for each status that skips a call."""
+SIMILAR_CALL = (
+    "a call with equal values, but with other parameters or in another form, has claimed it. That is expected after a "
+    "change of the function. If two different functions share the job's name, give each its own"
+)
 
 ResultT = TypeVar("ResultT")
 
@@ -93,7 +97,8 @@ class Once:
         on_skip: Called with a `Skip` when a call is skipped.
         at: A time in the slot to claim. By default, each call reads this host's clock.
         tolerance: How far this host's clock may be behind the scheduler's. A call that is at most this early for a slot
-            waits for it. The default is 5 s, or a tenth of a slot if that is less. It does not apply to `at`.
+            waits for it. The default is 5 s, or a tenth of a slot if that is less. Pass 0 for a job that is
+            scheduled at the end of its slot. It does not apply to `at`.
         ttl: How long an unfinished claim outlives a caller that has crashed.
         timeout: How long to keep retrying while the store is unreachable.
         tls: The CAs to trust, and an optional client certificate.
@@ -136,7 +141,7 @@ class Once:
         self._by_arguments = [by_arguments] if isinstance(by_arguments, str) else by_arguments
         self._skip_if_running, self._on_skip = skip_if_running, on_skip
         self._schedule = parse_schedule(per, timezone)
-        self._tolerance, self._slack = choose_tolerance(self._schedule, tolerance), self._schedule.compute_zone_slack()
+        self._tolerance = choose_tolerance(self._schedule, tolerance)
         self._ttl = convert_to_seconds(ttl, "ttl", MIN_TTL_SECONDS)
         self._timeout = convert_to_seconds(timeout, "timeout", 0)
         call_timeout = compute_call_timeout(self._ttl)
@@ -164,7 +169,7 @@ class Once:
         if self._guarantee == "exactly-once" and not takes_claim:
             raise TypeError(f"the job {self.name!r} needs a parameter `claim`, to write through claim.connection")
 
-        namer = CallNamer(self.name, visible, self._by_arguments, self._key)
+        namer = CallNamer(self.name, job, visible, self._by_arguments, self._key)
 
         def bind(args: tuple[Any, ...], kwargs: dict[str, Any]) -> tuple[ClaimNames, Callable[[Claim], Any]]:
             bound = visible.bind(*args, **kwargs)  # before claiming, so that a wrong call does not use up the slot
@@ -236,14 +241,16 @@ class Once:
         return start, (start - now).total_seconds()
 
     def _create_chain(self, names: ClaimNames, start: datetime) -> ClaimChain:
-        is_final = self._guarantee == "at-most-once"
-        request = ClaimRequest(self.name, start, is_final, self._skip_if_running, self._ttl, self._timeout, self._slack)
+        is_final, slack = self._guarantee == "at-most-once", self._schedule.compute_zone_slack(start)
+        request = ClaimRequest(self.name, start, is_final, self._skip_if_running, self._ttl, self._timeout, slack)
         requests = [replace(request, job=name, only_reads=name in names.read) for name in (*names.read, *names.claimed)]
         create_record = functools.partial(_create_record, self._settings)
         return ClaimChain(identify_store(self._settings.parsed_url), create_record, requests)
 
-    def _report_skip(self, request: ClaimRequest, status: SlotStatus) -> None:
+    def _report_skip(self, names: ClaimNames, request: ClaimRequest, status: SlotStatus) -> None:
         reason, level, explanation = SKIPS[status]
+        if reason == "claimed" and request.job in names.inexact:
+            level, explanation = logging.WARNING, SIMILAR_CALL
         log.log(level, "skipped %s, because %s", request, explanation)
         if self._on_skip is not None:
             self._on_skip(Skip(request.job, request.start, reason))
@@ -255,7 +262,7 @@ class Once:
             time.sleep(seconds_early)
         with self._create_chain(names, start) as chain:
             if chain.skipped is not None:
-                self._report_skip(*chain.skipped)
+                self._report_skip(names, *chain.skipped)
                 yield None
             elif self._guarantee == "exactly-once":
                 from oneleader.locks.transactions import complete_in_transaction
@@ -274,7 +281,7 @@ class Once:
             await asyncio.sleep(seconds_early)
         async with self._create_chain(names, start) as chain:
             if chain.skipped is not None:
-                self._report_skip(*chain.skipped)
+                self._report_skip(names, *chain.skipped)
                 yield None
             elif self._guarantee == "exactly-once":
                 from oneleader.locks.transactions import complete_in_async_transaction
