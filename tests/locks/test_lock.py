@@ -146,7 +146,7 @@ def test_reentry_through_a_context_manager_function_raises(file_url: str) -> Non
 @pytest.mark.parametrize("kind", ["new lock", "shared lock", "job"])
 @pytest.mark.parametrize("entry", ["direct", "stack", "stack in a task", "executor", "generator"])
 def test_thread_waits_for_a_hold_that_another_thread_ends(
-    file_url: str, monkeypatch: pytest.MonkeyPatch, kind: str, entry: str
+    file_url: str, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest, kind: str, entry: str
 ) -> None:
     shared, at = Lock(file_url, "a"), datetime(2020, 1, 1, tzinfo=UTC)
     create: Callable[[], contextlib.AbstractContextManager[object]] = {
@@ -156,6 +156,7 @@ def test_thread_waits_for_a_hold_that_another_thread_ends(
     }[kind]
     first, second, stack, start = create(), create(), contextlib.ExitStack(), Keeper.start
     closer = threading.Thread(target=stack.close)
+    request.addfinalizer(stack.close)
 
     def start_and_end_first(*args: object, **kwargs: object) -> object:
         closer.start()
