@@ -73,7 +73,8 @@ class Lock:
         ModuleNotFoundError: The service needs a library that is not installed.
 
     Entering raises `RejectedError` if the service cannot be used as it is configured. An outage is retried. A lock
-    is not reentrant: code that would wait for a `with` statement around it gets a `RuntimeError`.
+    is not reentrant: code that enters this object twice, or would wait for a `with` statement around it, gets a
+    `RuntimeError`.
     """
 
     def __init__(
@@ -121,11 +122,9 @@ class Lock:
         await self._async_blocks.pop().__aexit__(kind, error, trace)
 
     def _require_not_entered(self, *, blocks_thread: bool) -> None:
-        if not would_wait_for_itself(self._identity, blocks_thread=blocks_thread):
-            return
         for blocks in (self._blocks, self._async_blocks):
             blocks.require_not_entered(f"the lock {self.name!r}")
-        if self._timeout != 0:
+        if self._timeout != 0 and would_wait_for_itself(self._identity, blocks_thread=blocks_thread):
             raise (RuntimeError if self._timeout is None else ReentryWithinTimeoutError)(
                 f"the lock {self.name!r} is not reentrant, and this thread or task already holds it; pass the lease to "
                 "the inner code, or use `async with` if another task of this event loop holds it"

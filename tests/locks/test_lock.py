@@ -122,6 +122,14 @@ def test_pooled_thread_may_wait_for_the_block_of_another_request(file_url: str) 
     first.__exit__(None, None, None)
 
 
+def test_one_object_cannot_be_entered_twice_through_a_stack(file_url: str) -> None:
+    lock = Lock(file_url, "a", timeout=TIMEOUT_SECONDS)
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(lock)
+        with pytest.raises(RuntimeError, match="reentrant"):
+            stack.enter_context(lock)
+
+
 def test_reentry_through_a_context_manager_function_raises(file_url: str) -> None:
     @contextlib.contextmanager
     def locked():
@@ -143,15 +151,14 @@ def test_reentry_through_a_context_manager_function_raises(file_url: str) -> Non
         asyncio.run(scenario())
 
 
-@pytest.mark.parametrize("kind", ["new lock", "shared lock", "job"])
+@pytest.mark.parametrize("kind", ["lock", "job"])
 @pytest.mark.parametrize("entry", ["direct", "stack", "stack in a task", "executor", "generator"])
 def test_thread_waits_for_a_hold_that_another_thread_ends(
     file_url: str, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest, kind: str, entry: str
 ) -> None:
-    shared, at = Lock(file_url, "a"), datetime(2020, 1, 1, tzinfo=UTC)
+    at = datetime(2020, 1, 1, tzinfo=UTC)
     create: Callable[[], contextlib.AbstractContextManager[object]] = {
-        "new lock": lambda: Lock(file_url, "a"),
-        "shared lock": lambda: shared,
+        "lock": lambda: Lock(file_url, "a"),
         "job": lambda: Once(file_url, "a", per="1h", at=at, guarantee="at-least-once"),
     }[kind]
     first, second, stack, start = create(), create(), contextlib.ExitStack(), Keeper.start
