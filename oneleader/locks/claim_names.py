@@ -151,7 +151,7 @@ def _reject_objects(key: object) -> None:
     """
     is_record = dataclasses.is_dataclass(key) or isinstance(key, msgspec.Struct) or hasattr(key, "__attrs_attrs__")
     if is_record or (isinstance(key, Enum) and not isinstance(key, int | float | str)):
-        raise TypeError(f"an instance of {type(key).__name__} cannot be told from one of another class")
+        raise TypeError(f"an instance of {type(key).__name__} is indistinguishable from one of another class")
     if isinstance(key, dict | list | tuple | set | frozenset):
         for part in key.items() if isinstance(key, dict) else key:
             _reject_objects(part)

@@ -134,7 +134,7 @@ def is_waiting(pid: int) -> bool:
 @pytest.mark.parametrize("phase", EXCEPTIONS)
 def test_every_signal_has_the_same_effect(file_url: str, tmp_path: Path, phase: str) -> None:
     if phase == "running":
-        # A fault kills the wrapper. Each `run` therefore has its own lock, and tini's command is told to die with it.
+        # A fault kills the wrapper. Each `run` therefore has its own lock, and tini's command is set to exit with it.
         run = "sh", "-c", f'exec "$0" -m oneleader run {file_url} --name $$ --ttl 1h -- "$@"', sys.executable
         expected, found = observe_running(["tini", "-s", "--", "setpriv", "--pdeathsig", "KILL"]), observe_running(run)
     else:
