@@ -14,6 +14,7 @@ from pathlib import Path
 import msgspec
 
 from tests.chaos.blocks import History, judge_blocks
+from tests.chaos.losing import Losing
 from tests.chaos.world import World
 from tests.paths import ROOT
 
@@ -56,7 +57,16 @@ def judged(world: World) -> Figures:
     _judge_leaders(world, found, owners)
     _judge_blocks(world, found)
     _judge_traces(world, found)
+    if not isinstance(world, Losing):
+        _judge_durability(world, found)
     return found
+
+
+def _judge_durability(world: World, found: Figures) -> None:
+    """Report nodes that rejoined. The model allows that, so the traces do not show a write that the runtime lost."""
+    for path in world.folder.glob("*.log"):
+        if "is rejoining the cluster" in path.read_text(encoding="utf-8", errors="replace"):
+            found.problems.append(f"{path.stem} lost state, although it kept its disk")
 
 
 def _judge_blocks(world: World, found: Figures) -> None:

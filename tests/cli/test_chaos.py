@@ -152,7 +152,7 @@ def test_chaos_detects_injected_runtime_bug(tmp_path: Path, mistake: str) -> Non
         application = ("tests.chaos.mistaken", mistake)
         request = Request(folder, 10.0, seed, network="proxy", disks=disks, application=application)
         if problems := judged(asyncio.run(suffer(request))).problems:
-            assert any("no behaviour of the model" in problem for problem in problems)
+            assert any("no behaviour of the model" in problem or "lost state" in problem for problem in problems)
             return
     pytest.fail(f"{TRIES} runs have not found it")
 

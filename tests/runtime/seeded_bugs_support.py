@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from oneleader.runtime.replica import Replica
-from oneleader.runtime.storage import StorageError
+from oneleader.runtime.storage import Storage, StorageError
 from oneleader.runtime.timers import Timers
 
 Patch = Callable[[pytest.MonkeyPatch], None]
@@ -35,14 +35,19 @@ def _fields(state: Any) -> dict[str, Any]:
 
 
 def go_on_after_a_failed_store(patch: pytest.MonkeyPatch) -> None:
-    """An error of the disk is passed over."""
-    kept = Replica._store
+    """Ignore an error of the disk, both in a step and in the thread in which a real node writes."""
+    kept, write = Replica._store, Storage.store
 
     def careless(self: Replica, before: Any, after: Any) -> None:
         with contextlib.suppress(StorageError):
             kept(self, before, after)
 
+    def write_carelessly(*arguments: Any, **options: Any) -> None:
+        with contextlib.suppress(StorageError):
+            write(*arguments, **options)
+
     patch.setattr(Replica, "_store", careless)
+    patch.setattr(Storage, "store", write_carelessly)
 
 
 def stopped_timer_fires(patch: pytest.MonkeyPatch) -> None:
