@@ -116,6 +116,19 @@ def test_long_account_is_summarized(run):
     assert_golden(GOLDEN / "log_account.txt", stdout[stdout.index("Elections") : stdout.index("Lines matched")])
 
 
+def test_long_account_keeps_the_slowest_election(run):
+    a, b = "I am a\n", "I am b\n"
+    for term in range(1, 21):
+        a += f"10:{term:02}:00 candidate in {term}\n10:{term:02}:{30 if term == 10 else 1:02} leader in {term}\n"
+        a += f"10:{term:02}:59 follower in {term}\n"
+        b += f"vote for a in {term}\n"
+    stdout = run("--nodes", "3", a=a, b=b).stdout
+    table = stdout[stdout.index("Elections") : stdout.index("Lines matched")]
+    terms = {line.split()[0] for line in table.splitlines()}
+    assert "10" in terms
+    assert "9" not in terms
+
+
 def test_later_terms_are_checked_after_a_rejection(decide):
     alone = "I am a\ncandidate in 1\nleader in 1\nfollower in 3\ncandidate in 4\nleader in 4\nvote for b in 6\n"
     b = "I am b\nfollower in 0\nfollower in 3\nfollower in 5\ncandidate in 6\nleader in 6\n"
