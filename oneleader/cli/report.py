@@ -4,54 +4,36 @@ from __future__ import annotations
 
 import shlex
 import sys
-from collections.abc import Callable
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 from click.exceptions import Exit
 
-from oneleader import __version__
-from oneleader.api.generating import GeneratedPackage
-from oneleader.cli.console import exit_on_error, fail, handle_output_errors, write_bytes
+from oneleader.cli.console import fail, handle_output_errors, write_bytes
 from oneleader.cli.options.nodes import PRODUCTION
 from oneleader.cli.options.reporting import ALL, FORMATS, PARTS, ReportOptions
+from oneleader.cli.report_build import EXIT_UNKNOWN, build_report
 from oneleader.cli.report_inputs import read_author_inputs, read_without_directory
-from oneleader.cli.report_sections import (
-    compute_optional_sections,
-    find_unavailable_sections,
-    try_generate_node,
-    validate_given,
-)
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.solvers import MissingSolverError
-from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.runtime.config_error import ConfigError
 from oneleader.spec.protocol import Protocol
-from oneleader.tools.report.build import CHECKS, COMPARISON, REFUTATIONS, report_of
+from oneleader.tools.report.build import COMPARISON, REFUTATIONS
 from oneleader.tools.report.certificates import build_certificate
-from oneleader.tools.report.collect import Certify, collect_inputs
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import render_markdown
 from oneleader.tools.report.model import (
-    FORMAT,
-    NO_INPUTS,
     AuthorInputs,
     ClaimStatus,
-    NodeSettings,
     Report,
     StepDuration,
 )
-from oneleader.tools.report.node_settings import Deployment, resolve_deployment
-from oneleader.tools.report.optional_sections import Extras
 from oneleader.tools.report.pdf import PdfError, find_browser, render_pdf
 from oneleader.tools.report.summary import summarize_report
 from oneleader.tools.report.wording import load_wording
 
 HTML, MARKDOWN, PDF = FORMATS
 STATUS = {ClaimStatus.PROVED: 0, ClaimStatus.CHECKED: 0, ClaimStatus.REFUTED: 1, ClaimStatus.UNKNOWN: 3}
-EXIT_UNKNOWN = 3
 
 
 def run(request: ReportOptions) -> None:
@@ -95,53 +77,6 @@ def _write_report(
             next_step = f" A reviewer can verify it with: oneleader report --check {shlex.quote(str(out))}"
             print(f"Saved the report to {out}.{next_step if form == HTML else ''}")
     raise Exit(STATUS[report.standing])
-
-
-def build_report(
-    protocol: Protocol,
-    requested_parts: frozenset[str],
-    certify: Certify,
-    context: RunContext,
-    version: str = __version__,
-    generate: Callable[[Protocol], GeneratedPackage | str] = try_generate_node,
-    report_format: int = FORMAT,
-    given: tuple[str, ...] = (),
-    author: AuthorInputs = NO_INPUTS,
-) -> tuple[Report, bytes, tuple[StepDuration, ...]]:
-    """Return a report, its certificate if any, and its timings. Exit on failure. `given` is as in `--given`.
-
-    Raises:
-        ConfigError: The author's settings are invalid for the spec.
-    """
-    if not protocol.checks:
-        fail(f"{protocol.source.name} has no check; add `check quick: 3 nodes, ...`")
-    sizes = validate_given(protocol, given)
-    with exit_on_error():
-        try:
-            context.report("validating the generated code")
-            emitted = generate(protocol)
-            deployment = None if author.settings is None else _resolve_settings(author.settings, protocol, emitted)
-            impossible = find_unavailable_sections(protocol, emitted, report_format)
-            parts = requested_parts - set(impossible)
-
-            def extras() -> Extras:
-                return compute_optional_sections(protocol, emitted, parts, context, given, sizes)
-
-            inputs = collect_inputs(protocol, CHECKS in parts, certify, extras, context)
-        except EngineUnavailableError as error:
-            fail(str(error))
-        except MissingSolverError as error:
-            print(f"oneleader: {error}", file=sys.stderr)
-            raise Exit(EXIT_UNKNOWN) from None
-    inputs = replace(inputs, evidence=replace(inputs.evidence, deployment=deployment))
-    certificate = b"" if inputs.certified is None else inputs.certified.content
-    return report_of(inputs, parts, impossible, version, given, author), certificate, inputs.measured
-
-
-def _resolve_settings(settings: NodeSettings, protocol: Protocol, emitted: GeneratedPackage | str) -> Deployment:
-    if isinstance(emitted, str):
-        raise ConfigError(f"no node can be generated from {protocol.source.name}, so none can be configured: {emitted}")
-    return resolve_deployment(settings, protocol, emitted.files)
 
 
 def _infer_format(out: Path | None) -> str:

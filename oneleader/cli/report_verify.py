@@ -13,7 +13,7 @@ from oneleader import __version__
 from oneleader.build_id import is_this_build
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read
 from oneleader.cli.options.reporting import ReportOptions
-from oneleader.cli.report import build_report
+from oneleader.cli.report_build import build_report
 from oneleader.cli.report_sections import try_generate_node, try_generate_node_for_format_1
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
