@@ -34,7 +34,7 @@ RECORDED = "leaders_are_recorded"
 
 
 @immutable
-class Claim:
+class LeanProperty:
     """A property, with its name in the spec (`key`) and in Lean (`name`).
 
     `is_clause` is true if it is always part of the invariant, and `is_type` is true if it is a type invariant.
@@ -48,12 +48,12 @@ class Claim:
     is_type: bool = False
 
 
-def iter_state_claims(lean_names: LeanNames) -> Iterator[Claim]:
+def iter_state_claims(lean_names: LeanNames) -> Iterator[LeanProperty]:
     """Yield all state properties: the type invariants, the spec's own properties and the standard ones."""
     yield from _build_type_claims(lean_names)
     if ("failed",) in lean_names.fields:
         description = "No value is out of range, no assertion fails, and no unreachable code is reached."
-        yield Claim(
+        yield LeanProperty(
             "failure",
             lean_names.names.allocate("failure"),
             Text(f"¬s.{lean_names.fields['failed',]}", NOT),
@@ -62,7 +62,9 @@ def iter_state_claims(lean_names: LeanNames) -> Iterator[Claim]:
         )
     for prop in select_properties(lean_names.protocol, *IN_EVERY_STATE):
         formula = translate_property(lean_names, prop, Context(lean_names, lean_names.names.open_scope()))
-        yield Claim(prop.name, lean_names.names.allocate(prop.name), formula, quote_source(lean_names, prop.span))
+        yield LeanProperty(
+            prop.name, lean_names.names.allocate(prop.name), formula, quote_source(lean_names, prop.span)
+        )
     if lean_names.protocol.leader is not None:
         yield from _build_standard_claims(lean_names, lean_names.protocol.leader)
 
@@ -73,7 +75,7 @@ def translate_property(lean_names: LeanNames, prop: Property, context: Context) 
     return body if prop.about is None else quantify("∀", (Bound("self", lean_names.kinds[prop.about]),), body)
 
 
-def _build_type_claims(lean_names: LeanNames) -> Iterator[Claim]:
+def _build_type_claims(lean_names: LeanNames) -> Iterator[LeanProperty]:
     """Yield the range invariants of variables and message parameters that have bounded integer types."""
     for kind in lean_names.protocol.kinds:
         type_ = lean_names.kinds[kind.name]
@@ -90,7 +92,7 @@ def _build_type_claims(lean_names: LeanNames) -> Iterator[Claim]:
             for number, limit in enumerate(emit_range_conditions(value, inner), 1):
                 name = lean_names.names.allocate(f"type_of_{variable.name}{'' if number == 1 else '_too'}")
                 description = comment(f"{variable.name}: {variable.type}")
-                yield Claim(name, name, quantify("∀", bound, limit), description, True, True)
+                yield LeanProperty(name, name, quantify("∀", bound, limit), description, True, True)
     for message in lean_names.protocol.messages:
         names = [f"x{i + 1}" for i in range(len(message.parameters))]
         of_names = [
@@ -103,15 +105,19 @@ def _build_type_claims(lean_names: LeanNames) -> Iterator[Claim]:
                 formula = quantify("∀", (*ends, *of_names), implication(sent, limit))
                 claim_name = lean_names.names.allocate(f"type_in_{message.name}_{parameter}")
                 description = comment(f"{message.name}'s {parameter}: {kind_of}")
-                yield Claim(claim_name, claim_name, formula, description, is_clause=True, is_type=True)
+                yield LeanProperty(claim_name, claim_name, formula, description, is_clause=True, is_type=True)
 
 
-def _build_standard_claims(lean_names: LeanNames, leader: Leader) -> Iterator[Claim]:
+def _build_standard_claims(lean_names: LeanNames, leader: Leader) -> Iterator[LeanProperty]:
     type_, led = lean_names.kinds[leader.kind], f"s.{lean_names.fields['led',]}"
 
-    def claim(name: str, description: str, names: str, formula: str, more: str = "", clause: bool = False) -> Claim:
+    def claim(
+        name: str, description: str, names: str, formula: str, more: str = "", clause: bool = False
+    ) -> LeanProperty:
         quantified = f"∀ ({names} : {type_}){more}, {formula}"
-        return Claim(name, lean_names.names.allocate(name), Text(quantified, BINDER), comment(description), clause)
+        return LeanProperty(
+            name, lean_names.names.allocate(name), Text(quantified, BINDER), comment(description), clause
+        )
 
     yield claim(
         RECORDED,
@@ -179,7 +185,7 @@ def iter_leader_definitions(lean_names: LeanNames, leader: Leader) -> Iterator[D
 # Steps ---------------------------------------------------------------------------------------------------------------
 
 
-def iter_step_claims(lean_names: LeanNames) -> Iterator[Claim]:
+def iter_step_claims(lean_names: LeanNames) -> Iterator[LeanProperty]:
     """Yield the step properties. Each must hold of every step that changes something that it reads."""
     for prop in select_properties(lean_names.protocol, PropertyKind.STEP):
         context = Context(lean_names, lean_names.names.open_scope(), after="s'")
@@ -189,7 +195,9 @@ def iter_step_claims(lean_names: LeanNames) -> Iterator[Claim]:
         ]
         unchanged = conjunction(*(equality for equality in same if equality is not None))
         formula = disjunction(unchanged, translate_property(lean_names, prop, context))
-        yield Claim(prop.name, lean_names.names.allocate(prop.name), formula, quote_source(lean_names, prop.span))
+        yield LeanProperty(
+            prop.name, lean_names.names.allocate(prop.name), formula, quote_source(lean_names, prop.span)
+        )
 
 
 def _state_unchanged(lean_names: LeanNames, kind: str, where: str) -> Text | None:

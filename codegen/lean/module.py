@@ -14,7 +14,7 @@ from oneleader.codegen.instance import (
     refuse_founders,
     refuse_what_no_export_has,
 )
-from oneleader.codegen.lean.claims import Claim, iter_leader_definitions, iter_state_claims, iter_step_claims
+from oneleader.codegen.lean.claims import LeanProperty, iter_leader_definitions, iter_state_claims, iter_step_claims
 from oneleader.codegen.lean.constants import emit_constants
 from oneleader.codegen.lean.counting import emit_classes, emit_instances, format_instance_binders
 from oneleader.codegen.lean.expressions import Context, reads_state, translate_expression
@@ -264,7 +264,7 @@ def _render_step_relation(output: HandlerOutput) -> list[str]:
     ]
 
 
-def _render_claim(claim: Claim, lean_names: LeanNames) -> str:
+def _render_claim(claim: LeanProperty, lean_names: LeanNames) -> str:
     return "\n".join(
         [*claim.comments, f"def {claim.name} (s : {lean_names.state}) : Prop :=", f"  {claim.formula.text}", ""]
     )

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import field
 
-from oneleader.codegen.lean.claims import RECORDED, Claim
+from oneleader.codegen.lean.claims import RECORDED, LeanProperty
 from oneleader.codegen.lean.constants import name_given_classes
 from oneleader.codegen.lean.handlers import HandlerOutput, StepConstructor
 from oneleader.codegen.lean.names import LeanNames
@@ -31,7 +31,7 @@ class ProofHints:
 
 
 def emit_theorems(
-    output: HandlerOutput, of_states: list[Claim], of_steps: list[Claim], advice: ProofHints
+    output: HandlerOutput, of_states: list[LeanProperty], of_steps: list[LeanProperty], advice: ProofHints
 ) -> Iterator[str]:
     """Yield the definition of the invariant and the theorems about it."""
     lean_names = output.lean_names
@@ -120,7 +120,9 @@ def emit_next_state(lean_names: LeanNames, step: StepConstructor) -> str:
     return f"(remembered ({step.state}))" if lean_names.protocol.leader is not None else f"({step.state})"
 
 
-def emit_main_theorem(lean_names: LeanNames, of_states: list[Claim], of_steps: list[Claim]) -> Iterator[str]:
+def emit_main_theorem(
+    lean_names: LeanNames, of_states: list[LeanProperty], of_steps: list[LeanProperty]
+) -> Iterator[str]:
     """Yield the main theorem, for any number of processes and the spec's own quorums, with no other assumptions."""
     numbers = lean_names.names.open_scope()
     many = {kind: numbers.allocate(f"number_of_{kind}s") for kind in lean_names.of_any_number}
@@ -161,8 +163,8 @@ def _warn_if_vacuous(lean_names: LeanNames) -> Iterator[str]:
 
 
 def _select_hypotheses(
-    lean_names: LeanNames, claim: Claim, clauses: list[Claim], advice: ProofHints
-) -> tuple[Claim, ...]:
+    lean_names: LeanNames, claim: LeanProperty, clauses: list[LeanProperty], advice: ProofHints
+) -> tuple[LeanProperty, ...]:
     """Return the clauses that the proof of a claim may assume."""
     uses = advice.uses.get(claim.key)
     if uses is None:
@@ -191,7 +193,7 @@ def _list_process_terms(lean_names: LeanNames, kind: str) -> list[str]:
     return terms
 
 
-def _introduce_hypotheses(output: HandlerOutput, given: tuple[Claim, ...], held: str) -> str:
+def _introduce_hypotheses(output: HandlerOutput, given: tuple[LeanProperty, ...], held: str) -> str:
     """Return the tactics that name the hypotheses. The last ones apply only to processes that are marked `seen`."""
     taken = [
         f"have h{format_subscript(number)} := Invariant.{claim.name} {held}" for number, claim in enumerate(given, 1)
@@ -203,7 +205,7 @@ def _introduce_hypotheses(output: HandlerOutput, given: tuple[Claim, ...], held:
     return "; ".join((*taken, *looks, f"clear {held}"))
 
 
-def _build_proof(output: HandlerOutput, claim: Claim, given: tuple[Claim, ...], more: str = "") -> str:
+def _build_proof(output: HandlerOutput, claim: LeanProperty, given: tuple[LeanProperty, ...], more: str = "") -> str:
     """Return the tactic that unfolds the relevant definitions and proves a claim."""
     lean_names = output.lean_names
     written = ["put", *output.queries, *dict.fromkeys(item.name for item in (claim, *given))]
@@ -226,7 +228,7 @@ def _format_lemmas(facts: list[str]) -> str:
     return f" [{', '.join(facts)}]" if facts else ""
 
 
-def _select_quorum_lemmas(lean_names: LeanNames, claim: Claim, given: tuple[Claim, ...]) -> list[str]:
+def _select_quorum_lemmas(lean_names: LeanNames, claim: LeanProperty, given: tuple[LeanProperty, ...]) -> list[str]:
     """Return the quorum lemmas that are relevant to a claim and its hypotheses."""
     facts = []
     for name in lean_names.quorums.values():

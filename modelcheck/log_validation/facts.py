@@ -14,7 +14,7 @@ from typing import NamedTuple
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.log_validation.log_map import LogMap
 from oneleader.modelcheck.log_validation.moves import Move, MoveTable
-from oneleader.modelcheck.log_validation.timeline import Claim, Event, Timeline
+from oneleader.modelcheck.log_validation.timeline import Event, LoggedStep, Timeline
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import OptionType, ProcessType, Value
@@ -82,13 +82,13 @@ class ElectionRoles:
         )
         self.vote_messages = set(electing) if self.vote_slot is None else stored[self.vote_slot]
 
-    def shows_attempt(self, claim: Claim) -> bool:
+    def shows_attempt(self, claim: LoggedStep) -> bool:
         """Return whether a line only announces the state that a new node enters when its first timer fires."""
         views = self.list_views(claim)
         is_announcement = not (claim.receives or claim.sends) and self._start_view not in views
         return is_announcement and not self._trying_views.isdisjoint(views)
 
-    def list_views(self, claim: Claim) -> list[tuple[Value, ...]]:
+    def list_views(self, claim: LoggedStep) -> list[tuple[Value, ...]]:
         """Return the states of node 0 that a line may describe, ignoring what it says about other nodes."""
         stated = [(slot, value) for slot, value in claim.state if slot not in self._node_slots]
         return [view for view in self._views if all(view[slot] == value for slot, value in stated)]
@@ -111,7 +111,7 @@ def list_facts(table: MoveTable, roles: ElectionRoles, timelines: Sequence[Timel
     A line without a counter value counts for the last value that its node has logged.
     """
     facts = []
-    meanings: dict[Claim, list[tuple[FactKind, int | None]]] = {}
+    meanings: dict[LoggedStep, list[tuple[FactKind, int | None]]] = {}
     for node, timeline in enumerate(timelines):
         latest = None
         for position, event in enumerate(timeline.events):
@@ -134,7 +134,7 @@ def _find_counter(kind: FactKind, event: Event, latest: int | None) -> int | Non
 
 
 def _iter_meanings(
-    table: MoveTable, roles: ElectionRoles, node: int, claim: Claim
+    table: MoveTable, roles: ElectionRoles, node: int, claim: LoggedStep
 ) -> Iterator[tuple[FactKind, int | None]]:
     views = roles.list_views(claim)
     leads = {view[-1] for view in views}

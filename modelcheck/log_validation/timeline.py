@@ -21,8 +21,8 @@ UNKNOWN = object()
 
 
 @dataclass(frozen=True, eq=False)
-class Claim:
-    """What a line says about a step, apart from counter values. Equal claims are the same object.
+class LoggedStep:
+    """What a line says about a step, apart from counter values. Equal instances are the same object.
 
     Attributes:
         state: The slots of `MoveTable.views` that it describes, with their values after the step.
@@ -42,7 +42,7 @@ class Event(NamedTuple):
     """A line with its meaning, and the counter values that it gives for the state and for the two messages."""
 
     line: Line
-    claim: Claim
+    claim: LoggedStep
     counter: int | None
     received_counter: int | None
     sent_counter: int | None
@@ -236,7 +236,7 @@ class _EventReader:
         self.table = table
         self.node = node
         self.nodes = nodes
-        self.claims: dict[tuple[object, ...], Claim | None] = {}
+        self.claims: dict[tuple[object, ...], LoggedStep | None] = {}
         self.claim_groups = [
             [term.group for term in rule.terms if term.group and not isinstance(term.type, NatType)]
             for rule in table.log_map.rules
@@ -293,7 +293,7 @@ class _EventReader:
             )
         )
 
-    def _make_claim(self, rule: Rule, line: Line) -> Claim | None:
+    def _make_claim(self, rule: Rule, line: Line) -> LoggedStep | None:
         log_map = self.table.log_map
         receives = self._match_forms(rule.receives, line, is_sent=False)
         sends = self._match_forms(rule.sends, line, is_sent=True) or None
@@ -301,7 +301,7 @@ class _EventReader:
             return None
         values = {name: self._evaluate(term, line) for name, term in rule.state.items() if name != log_map.counter}
         reported = rule if sends else rule._replace(sends=None)
-        return Claim(
+        return LoggedStep(
             state=tuple((self.table.slots[name], value) for name, value in values.items() if value is not UNKNOWN),
             receives=receives,
             sends=sends,

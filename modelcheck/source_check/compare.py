@@ -157,7 +157,7 @@ def _group_subjects(spec: Declarations, protocol: ir.Protocol) -> dict[frozenset
     about = {claim.name: claim.about for claim in protocol.properties}
     for item in spec.select(syntax.PropertyItem):
         without = frozenset(map(str, item.without if protocol.timed else ()))
-        claim = (subjects.Step if item.keyword == "step" else subjects.Claim)(
+        claim = (subjects.Step if item.keyword == "step" else subjects.PropertySubject)(
             item, spec.resolve_kind(item.kind) or about[item.name.text]
         )
         groups.setdefault(without, []).append(claim)

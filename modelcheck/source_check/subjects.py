@@ -277,7 +277,7 @@ def _has_error(name: str, form: Form, sample: Sample) -> bool:
 
 
 @dataclass
-class Claim(_ClusterSubject):
+class PropertySubject(_ClusterSubject):
     """A property. A condition with a runtime error is false, and must also violate some safety property."""
 
     item: syntax.PropertyItem
@@ -308,7 +308,7 @@ class Claim(_ClusterSubject):
 
 
 @dataclass
-class Step(Claim):
+class Step(PropertySubject):
     """A step property, which must also apply to every step that changes a variable that its condition reads."""
 
     def run_text(self, evaluator: Evaluator, sample: Sample) -> Value:

@@ -34,13 +34,13 @@ from oneleader.spec.types import EnumType, NatType
 from oneleader.tools.explorer.executed_lines import Lines, find_executed_lines, map_points_to_lines
 from oneleader.tools.explorer.schema import (
     Arrow,
-    Claim,
     Clause,
     Conclusion,
     Frame,
     InFlightMessage,
     Note,
     ProcessStatus,
+    PropertyValue,
     Run,
     Value,
 )
@@ -231,7 +231,7 @@ def iter_in_flight(model: Model, state: State, arrived: frozenset[Packet]) -> It
 
 def evaluate_properties(
     model: Model, before: State | None, after: State, unjudged: frozenset[str], *, fails: bool = False
-) -> Iterator[Claim]:
+) -> Iterator[PropertyValue]:
     """Evaluate the properties on a state and the step into it. After a failing step, only the failure is evaluated."""
     active_faults = {fault.kind for fault in model.faults if fault.up_to != 0}
     for item in list_checked_properties(model):
@@ -240,7 +240,7 @@ def evaluate_properties(
             if item.name != FAILURE:
                 yield _evaluate_standard(model, item, after, asked=not fails and item.name not in unjudged)
             elif fails:
-                yield Claim(
+                yield PropertyValue(
                     name=FAILURE, kind="standard", text=item.text, holds=False, wanted=False, clauses=(), remark=""
                 )
             continue
@@ -256,7 +256,7 @@ def evaluate_properties(
         elif asked:
             holds = is_hit_in_state(model, item, after) != item.is_violation
             clauses = _evaluate_clauses(model, declared, after, None)
-        yield Claim(
+        yield PropertyValue(
             name=declared.name,
             kind=declared.kind.value,
             text=declared.description or show(declared.expression),
@@ -268,7 +268,7 @@ def evaluate_properties(
     for declared in model.protocol.properties:
         if declared.kind in LIVENESS_KINDS:
             text, kind = declared.description or show(declared.expression), declared.kind.value
-            yield Claim(
+            yield PropertyValue(
                 name=declared.name, kind=kind, text=text, holds=None, wanted=False, clauses=(), remark="liveness"
             )
 
@@ -278,10 +278,14 @@ def _evaluate_clauses(model: Model, declared: Property, state: State, after: Sta
     return tuple(Clause(text=result.text, holds=result.holds, reasons=result.reasons) for result in results)
 
 
-def _evaluate_standard(model: Model, item: CheckedProperty, state: State, *, asked: bool) -> Claim:
+def _evaluate_standard(model: Model, item: CheckedProperty, state: State, *, asked: bool) -> PropertyValue:
     if not asked:
-        return Claim(name=item.name, kind="standard", text=item.text, holds=None, wanted=False, clauses=(), remark="")
+        return PropertyValue(
+            name=item.name, kind="standard", text=item.text, holds=None, wanted=False, clauses=(), remark=""
+        )
     holds = not is_hit_in_state(model, item, state)
     reasons = () if holds else explain_standard(model, item.name, state).clauses
     clauses = () if holds else (Clause(text=item.text, holds=False, reasons=reasons),)
-    return Claim(name=item.name, kind="standard", text=item.text, holds=holds, wanted=False, clauses=clauses, remark="")
+    return PropertyValue(
+        name=item.name, kind="standard", text=item.text, holds=holds, wanted=False, clauses=clauses, remark=""
+    )

@@ -62,7 +62,7 @@ class Clause(Part, frozen=True):
     reasons: tuple[str, ...]
 
 
-class Claim(Part, frozen=True):
+class PropertyValue(Part, frozen=True):
     """The value of a property in a state, or on the step into it.
 
     `holds` is null if the property does not apply here. `wanted` marks a reachability property.
@@ -92,7 +92,7 @@ class Frame(Part, frozen=True):
     notes: tuple[Note, ...]
     processes: dict[str, ProcessStatus]
     messages: tuple[InFlightMessage, ...]
-    claims: tuple[Claim, ...]
+    claims: tuple[PropertyValue, ...]
     lines: tuple[int, ...]
 
 

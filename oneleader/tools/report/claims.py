@@ -27,7 +27,7 @@ from oneleader.spec.lint_writes import WRITES_FOLLOW_TOKENS
 from oneleader.spec.protocol import IN_EVERY_STATE, LIVENESS_KINDS, FaultKind, PropertyKind, Protocol
 from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProperties, RefutedProperty
 from oneleader.tools.report.guarantees import claim_exclusivity, claim_rejoining
-from oneleader.tools.report.model import Claim, ClaimStatus, Statement, state
+from oneleader.tools.report.model import ClaimStatus, QuotableClaim, Statement, state
 from oneleader.tools.report.phrases import (
     NETWORK_FAULTS,
     describe_bounded_sizes,
@@ -54,7 +54,7 @@ STANDARD_VIOLATIONS = (
 )
 
 
-def build_claims(evidence: Evidence, version: str) -> tuple[Claim, ...]:
+def build_claims(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:
     """Return the claims, with violations first. The first claim is the one to quote."""
     spec = evidence.protocol.source.sha256[:HASH_DIGITS]
     violations, proofs = list(_describe_violations(evidence)), list(_describe_proofs(evidence))
@@ -69,7 +69,7 @@ def build_claims(evidence: Evidence, version: str) -> tuple[Claim, ...]:
         (ClaimStatus.PROVED, [*(() if proofs else exclusivity), *recovery, *claim_rejoining(evidence)]),
     )
     return tuple(
-        Claim(standing=standing, text=state("claim.stamped", claim=text, version=version, spec=spec))
+        QuotableClaim(standing=standing, text=state("claim.stamped", claim=text, version=version, spec=spec))
         for standing, texts in groups
         for text in texts
     )

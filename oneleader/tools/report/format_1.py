@@ -13,7 +13,7 @@ from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.assumptions import state_timing
 from oneleader.tools.report.build import COMPARISON
-from oneleader.tools.report.model import Claim, Fact, OmittedSection, Report, Statement, state
+from oneleader.tools.report.model import Fact, OmittedSection, QuotableClaim, Report, Statement, state
 from oneleader.tools.report.wording import load_wording
 
 SIZES_ADDED_LATER = re.compile(r"^1 [^;]+; 2 [^;]+; (?=3 )")
@@ -34,7 +34,7 @@ def convert_quotations(report: Report, protocol: Protocol) -> Report:
     )
 
 
-def _convert_initialization_error(claim: Claim) -> Claim:
+def _convert_initialization_error(claim: QuotableClaim) -> QuotableClaim:
     wording = load_wording(1)
     text = wording.format(wording.restrict(claim.text))
     if "initialization fails: " in text:

@@ -49,7 +49,7 @@ class ClaimStatus(Enum):
         return self in (ClaimStatus.PROVED, ClaimStatus.CHECKED)
 
 
-class Claim(Part, frozen=True):
+class QuotableClaim(Part, frozen=True):
     """A sentence that can be quoted verbatim."""
 
     standing: ClaimStatus
@@ -365,7 +365,7 @@ class Report(Part, frozen=True, kw_only=True):
     tools: tuple[str, ...]
     asked: tuple[str, ...]
     spec: Spec
-    claims: tuple[Claim, ...]
+    claims: tuple[QuotableClaim, ...]
     not_claimed: tuple[Text, ...]
     properties: tuple[PropertyRow, ...]
     assumptions: tuple[Fact, ...]

@@ -19,9 +19,9 @@ from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import escape_text, format_inline_code, render_markdown
 from oneleader.tools.report.model import (
     Attachment,
-    Claim,
     ClaimStatus,
     ComparisonSection,
+    QuotableClaim,
     Report,
     Row,
     SimulationSection,
@@ -158,7 +158,7 @@ def forged(change: Callable[[Report], Report], report: Report) -> tuple[str, ...
 
 
 def test_forged_claim_in_report_data_is_detected(report: Report) -> None:
-    claim = Claim(standing=ClaimStatus.PROVED, text="For any number of nodes, all is well: proved.")
+    claim = QuotableClaim(standing=ClaimStatus.PROVED, text="For any number of nodes, all is well: proved.")
     wrong = forged(lambda one: msgspec.structs.replace(one, claims=(claim,)), report)
     assert any("all is well" in line for line in wrong)
     wrong = forged(lambda one: msgspec.structs.replace(one, not_claimed=()), report)
@@ -182,7 +182,7 @@ def test_unknown_build_report_with_other_wording_is_not_confirmed(report: Report
 
 
 def test_report_from_an_unknown_build_is_rejected_if_its_verdict_differs(report: Report) -> None:
-    claim = Claim(standing=ClaimStatus.PROVED, text=report.claims[0].text)
+    claim = QuotableClaim(standing=ClaimStatus.PROVED, text=report.claims[0].text)
     assert forged(lambda one: msgspec.structs.replace(one, made_by="Oneleader 9.9", claims=(claim,)), report)
 
 
