@@ -64,7 +64,7 @@ SUITES = {Result.CAUGHT: (), Result.ONLY_EXHAUSTIVE: ("--exhaustive", "--hypothe
 """The options of each run in order, under the result that a failing test gives."""
 
 
-class Outcome(msgspec.Struct, frozen=True):
+class RegressionResult(msgspec.Struct, frozen=True):
     """The result for the fault `name`. `detail` is the first test that failed, or why the run was inconclusive."""
 
     name: str
@@ -146,7 +146,7 @@ def passes_without_fault(test: str, options: Sequence[str]) -> bool:
     return process.exit_status == 0 and re.search(r"^1 passed", process.output, re.MULTILINE) is not None
 
 
-def measure(name: str, fault: Fault) -> Outcome:
+def measure(name: str, fault: Fault) -> RegressionResult:
     """Run the default suites on a mutant, and the exhaustive ones if those pass."""
     with copy_repository(edit_sources(fault.edits)) as copy:
         for result, options in SUITES.items():
@@ -154,18 +154,20 @@ def measure(name: str, fault: Fault) -> Outcome:
             if process.exit_status == 0:
                 continue
             if test is not None and passes_without_fault(test, options):
-                return Outcome(name, result, test)
+                return RegressionResult(name, result, test)
             print(process.output, file=sys.stderr)
             if test is None:
-                return Outcome(name, Result.INCONCLUSIVE, f"no test failed, but the status was {process.exit_status}")
-            return Outcome(name, Result.INCONCLUSIVE, f"{test} does not pass without the fault")
-    return Outcome(name, Result.MISSED)
+                return RegressionResult(
+                    name, Result.INCONCLUSIVE, f"no test failed, but the status was {process.exit_status}"
+                )
+            return RegressionResult(name, Result.INCONCLUSIVE, f"{test} does not pass without the fault")
+    return RegressionResult(name, Result.MISSED)
 
 
-def format_tables(outcomes: Sequence[Outcome], faults: Mapping[str, Fault]) -> str:
+def format_tables(outcomes: Sequence[RegressionResult], faults: Mapping[str, Fault]) -> str:
     """Format the totals, and then a row for each fault."""
 
-    def format_detail(outcome: Outcome) -> str:
+    def format_detail(outcome: RegressionResult) -> str:
         # The ID of a case can be a whole spec, so only the saved results have it.
         return f"`{outcome.detail.partition('[')[0]}`" if outcome.result in SUITES else outcome.detail
 
@@ -187,15 +189,15 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     if unknown := [name for name in options.faults if name not in faults]:
         parser.error(f"unknown fault {unknown[0]!r} (see {FAULTS.name})")
     if options.shown is not None:
-        outcomes = saved.read(options.shown, Outcome)
+        outcomes = saved.read(options.shown, RegressionResult)
     else:
 
-        def measure_fault(name: str) -> Outcome:
+        def measure_fault(name: str) -> RegressionResult:
             outcome = measure(name, faults[name])
             print(f"{name}: {outcome.result} {outcome.detail}", file=sys.stderr, flush=True)
             return outcome
 
-        outcomes = saved.measure_and_merge(options.faults, faults, options.save, Outcome, measure_fault)
+        outcomes = saved.measure_and_merge(options.faults, faults, options.save, RegressionResult, measure_fault)
         outcomes.sort(key=lambda outcome: list(faults).index(outcome.name))
         if options.save is not None:
             saved.write(options.save, outcomes)

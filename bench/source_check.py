@@ -75,7 +75,7 @@ class Fault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     harmless_in: dict[str, str] = {}
 
 
-class Outcome(msgspec.Struct, frozen=True):
+class DetectionResult(msgspec.Struct, frozen=True):
     """The result for the fault `name`.
 
     Attributes:
@@ -199,7 +199,7 @@ def is_mismatch(protocol: Protocol) -> bool:
     return False
 
 
-def measure(name: str, fault: Fault, specs: Mapping[str, Spec]) -> Outcome:
+def measure(name: str, fault: Fault, specs: Mapping[str, Spec]) -> DetectionResult:
     """Run the source check on the specs whose typed form a fault changes."""
     with mutate_front_end(fault) as replaced:
         forms = {key: translate(spec.file) for key, spec in specs.items() if not replaced.isdisjoint(spec.executed)}
@@ -209,16 +209,16 @@ def measure(name: str, fault: Fault, specs: Mapping[str, Spec]) -> Outcome:
         sample, others = ranked[:PAIRS_PER_FAULT], ranked[PAIRS_PER_FAULT:]
         caught = tuple(spec for spec in sample if is_mismatch(changed[spec]))
         is_caught = bool(caught) or any(is_mismatch(changed[spec]) for spec in others)
-    return Outcome(name, len(changed), caught, tuple(spec for spec in sample if spec not in caught), is_caught)
+    return DetectionResult(name, len(changed), caught, tuple(spec for spec in sample if spec not in caught), is_caught)
 
 
-def format_tables(outcomes: Sequence[Outcome], faults: Mapping[str, Fault]) -> str:
+def format_tables(outcomes: Sequence[DetectionResult], faults: Mapping[str, Fault]) -> str:
     """Format the totals, and then a row for each fault."""
 
-    def list_unexplained(outcome: Outcome) -> list[str]:
+    def list_unexplained(outcome: DetectionResult) -> list[str]:
         return [spec for spec in outcome.missed if spec not in faults[outcome.name].harmless_in]
 
-    def count(group: Sequence[Outcome]) -> dict[str, int]:
+    def count(group: Sequence[DetectionResult]) -> dict[str, int]:
         missed, unexplained = (sum(len(item.missed) for item in group), sum(map(len, map(list_unexplained, group))))
         return {
             "Faults": len(group),
@@ -262,17 +262,17 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     if options.effort < 1:
         parser.error("--effort must be positive")
     if options.shown is not None:
-        outcomes = saved.read(options.shown, Outcome)
+        outcomes = saved.read(options.shown, DetectionResult)
     else:
         specs = load_specs()
 
-        def measure_fault(name: str) -> Outcome:
+        def measure_fault(name: str) -> DetectionResult:
             outcome = measure(name, faults[name], specs)
             print(outcome, file=sys.stderr, flush=True)
             return outcome
 
         with patch.multiple(search, **{limit: getattr(search, limit) * options.effort for limit in LIMITS}):
-            outcomes = saved.measure_and_merge(options.faults, faults, options.save, Outcome, measure_fault)
+            outcomes = saved.measure_and_merge(options.faults, faults, options.save, DetectionResult, measure_fault)
         outcomes.sort(key=lambda outcome: list(faults).index(outcome.name))
         if options.save is not None:
             saved.write(options.save, outcomes)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from oneleader.modelcheck.log_validation.account_text import describe_elections
-from oneleader.modelcheck.log_validation.validate import Outcome
+from oneleader.modelcheck.log_validation.validate import LogValidationResult
 from oneleader.modelcheck.log_validation.verdict import Explanation, LaterLines, LogLine, LogVerdict, Rejection
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.control_characters import to_single_line
@@ -14,7 +14,7 @@ MAX_LISTED = 5
 MAX_PATTERN_CHARACTERS = 70
 
 
-def describe_outcome(outcome: Outcome) -> Iterator[str | Trace]:
+def describe_outcome(outcome: LogValidationResult) -> Iterator[str | Trace]:
     """Yield the lines of the report, and the trace to draw among them. Control characters are made visible."""
     verdict = outcome.verdict
     if outcome.trace is not None and outcome.trace.steps and verdict.rejection is not None:

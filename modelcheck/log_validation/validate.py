@@ -47,7 +47,7 @@ CHART_SPAN = 2
 """The number of counter values over which a run is sought, to draw what led to a direct contradiction."""
 
 
-class Outcome(NamedTuple):
+class LogValidationResult(NamedTuple):
     """A verdict and, for an unexplained line, the steps that lead to it and a function that checks the later lines."""
 
     verdict: LogVerdict
@@ -57,7 +57,7 @@ class Outcome(NamedTuple):
 
 def validate_logs(
     protocol: Protocol, log_map: LogMap, files: Sequence[tuple[str | None, str]], nodes: int | None, context: RunContext
-) -> Outcome:
+) -> LogValidationResult:
     """Decide whether a run of the spec explains the files, each given with its node's identity or None.
 
     The logs are rejected only if every cluster size and every owner of an anonymous log that is tried leads to a
@@ -84,7 +84,7 @@ def validate_logs(
         elections=[],
         advice=[],
     )
-    outcomes: list[Outcome] = []
+    outcomes: list[LogValidationResult] = []
     try:
         logs = read_logs(log_map, files, context)
         rules = zip(log_map.rules, logs.matches, strict=True)
@@ -104,7 +104,7 @@ def validate_logs(
                     return outcome
     except LIMIT_ERRORS as limit:
         reason, advice = _describe_limit(limit)
-        return _doubt(_get_furthest(outcomes) if outcomes else Outcome(verdict), reason, [advice])
+        return _doubt(_get_furthest(outcomes) if outcomes else LogValidationResult(verdict), reason, [advice])
     if not outcomes:
         raise LogInputError("the logs do not say which node wrote them; pass each file as NAME=FILE")
     undecided = [outcome for outcome in outcomes if outcome.verdict.answer == "unknown"]
@@ -120,7 +120,7 @@ def _describe_limit(limit: Exception) -> tuple[str, str]:
     return "the time limit was reached", "raise the time limit with --time"
 
 
-def _get_furthest(outcomes: list[Outcome]) -> Outcome:
+def _get_furthest(outcomes: list[LogValidationResult]) -> LogValidationResult:
     return max(outcomes, key=lambda outcome: (-len(outcome.verdict.nodes), outcome.verdict.explained_events))
 
 
@@ -128,7 +128,7 @@ def _conclude(verdict: LogVerdict, answer: Answer) -> LogVerdict:
     return replace(verdict, answer=answer, exit_status=EXIT_STATUS[answer])
 
 
-def _doubt(outcome: Outcome, reason: str, advice: list[str]) -> Outcome:
+def _doubt(outcome: LogValidationResult, reason: str, advice: list[str]) -> LogValidationResult:
     """Make an outcome unknown, unless it already is for a more specific reason."""
     if outcome.verdict.reason is not None:
         return outcome
@@ -142,7 +142,7 @@ def _check_assignment(
     logs: LogSet,
     owners: tuple[int, ...],
     context: RunContext,
-) -> Outcome:
+) -> LogValidationResult:
     timelines = []
     nodes = []
     notes = list(logs.notes)
@@ -171,7 +171,7 @@ def _check_assignment(
     return _doubt(outcome, f"a line is unexplained, but {doubts[0]}", advice)
 
 
-def _decide(verdict: LogVerdict, cluster: Cluster, facts: Sequence[Fact]) -> Outcome:
+def _decide(verdict: LogVerdict, cluster: Cluster, facts: Sequence[Fact]) -> LogValidationResult:
     search = None
     try:
         search = Search(cluster)
@@ -185,18 +185,18 @@ def _decide(verdict: LogVerdict, cluster: Cluster, facts: Sequence[Fact]) -> Out
             )
         if (failure := search.explain()) is None:
             verdict = replace(verdict, explained_events=verdict.events, explanation=_explain(search, facts))
-            return Outcome(_conclude(verdict, "explained"))
+            return LogValidationResult(_conclude(verdict, "explained"))
     except LIMIT_ERRORS as limit:
         reason, remedy = _describe_limit(limit)
         if search is None:
-            return _doubt(Outcome(verdict), reason, [remedy])
+            return _doubt(LogValidationResult(verdict), reason, [remedy])
         advice = [*_advise(cluster, search.floor, search.floor + WINDOW_SPAN), remedy]
         verdict = replace(verdict, explained_events=sum(at.position for at in search.current))
-        return _doubt(Outcome(verdict), f"{reason} in {verdict.counter} {search.floor}", advice)
+        return _doubt(LogValidationResult(verdict), f"{reason} in {verdict.counter} {search.floor}", advice)
     if isinstance(failure, Undecided):
         verdict = replace(verdict, explained_events=sum(at.position for at in search.current))
         reason = f"no run was found for {verdict.counter} {failure.floor} to {failure.top}, but one may exist"
-        return _doubt(Outcome(verdict), reason, _advise(cluster, failure.floor, failure.top))
+        return _doubt(LogValidationResult(verdict), reason, _advise(cluster, failure.floor, failure.top))
     outcome = _reject(verdict, search, describe_refutation(cluster, failure), sum(failure.explained))
     return outcome._replace(check_later=partial(check_later_lines, cluster, failure.level))
 
@@ -207,13 +207,13 @@ def _list_positions_before(timelines: Sequence[Timeline], contradiction: Contrad
     return positions
 
 
-def _reject(verdict: LogVerdict, search: Search, rejection: Rejection, explained_events: int) -> Outcome:
+def _reject(verdict: LogVerdict, search: Search, rejection: Rejection, explained_events: int) -> LogValidationResult:
     rejection, trace = add_run(rejection, search)
     # The spec's description may say how real systems differ from it.
     description = search.cluster.table.model.protocol.description
     notes = [*verdict.notes, *([f'the spec is described as "{description}"'] if description else [])]
     verdict = replace(verdict, explained_events=explained_events, rejection=rejection, notes=notes)
-    return Outcome(_conclude(verdict, "not explained"), trace)
+    return LogValidationResult(_conclude(verdict, "not explained"), trace)
 
 
 def _name_event(cluster: Cluster, step: RunStep) -> str:

@@ -27,7 +27,7 @@ DEFAULT_SECONDS = 300.0
 class LogResult(Result):
     """The result of `validate_logs`. Its `answer` is `"explained"`, `"not explained"` or `"unknown"`."""
 
-    def __init__(self, outcome: validate.Outcome) -> None:
+    def __init__(self, outcome: validate.LogValidationResult) -> None:
         self.outcome = outcome
 
     @property

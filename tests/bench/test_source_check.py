@@ -82,12 +82,12 @@ def test_correct_front_end_raises_no_alarm(path):
 
 
 def test_page_matches_saved_results():
-    outcomes = saved.read(RESULTS / "source_check.json", source_check.Outcome)
+    outcomes = saved.read(RESULTS / "source_check.json", source_check.DetectionResult)
     assert [outcome.name for outcome in outcomes] == list(FAULTS)
     page = (RESULTS / "source_check.md").read_text(encoding="utf-8")
     assert read_block(page, source_check.COMMAND) == source_check.format_tables(outcomes, FAULTS)
 
 
 def test_no_spec_with_a_caught_difference_is_called_harmless():
-    for outcome in saved.read(RESULTS / "source_check.json", source_check.Outcome):
+    for outcome in saved.read(RESULTS / "source_check.json", source_check.DetectionResult):
         assert FAULTS[outcome.name].harmless_in.keys().isdisjoint(outcome.caught)
