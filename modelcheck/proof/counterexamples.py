@@ -288,12 +288,14 @@ def explore_checks(
     # Importing the search engines takes half a second, and not every proof needs them.
     from oneleader.modelcheck.search.checks import Options, run_check
     from oneleader.modelcheck.search.engines import EngineUnavailableError
-    from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
+    from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions
 
     # Override the faults only if the user did, so that a check's own restrictions otherwise apply.
     faults = proof.faults if proof.faults != proof.original.faults else None
     limits = Limits(threads=run.jobs, seconds=seconds, max_states=max_states, run=run.quiet())
-    choice = Choice(reduced_after=None if max_states else CHECK_THRESHOLD_STATES)  # This shares results with `check`.
+    choice = EngineOptions(
+        reduced_after=None if max_states else CHECK_THRESHOLD_STATES
+    )  # This shares results with `check`.
     options = Options(limits, choice, network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver())
     for check in proof.original.checks if checks is None else checks:
         protocol = proof.original

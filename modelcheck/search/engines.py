@@ -38,7 +38,7 @@ from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.adaptive_abstraction import AbstractingSearch
 from oneleader.modelcheck.search.adaptive_por import ReducingSearch, Search
 from oneleader.modelcheck.search.memoizing_engine import MemoizingSearch, can_memoize
-from oneleader.modelcheck.search.options import Choice, EngineKind, Options
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import list_checked_properties
@@ -171,7 +171,7 @@ def prepare_native_engine(model: Model, options: Options, *, is_long: bool = Fal
     )
 
 
-def precompile_search(model: Model, choice: Choice, run: RunContext) -> None:
+def precompile_search(model: Model, choice: EngineOptions, run: RunContext) -> None:
     """Run the analyses of a later `prepare_native_engine` without a time limit, and start an optimized build.
 
     Raises CompilerNotFoundError or UnsupportedModelError.
@@ -269,7 +269,7 @@ class _NativeSearchAdapter:
         )
 
 
-def describe_symmetry(model: Model, choice: Choice) -> str:
+def describe_symmetry(model: Model, choice: EngineOptions) -> str:
     """Describe which process types symmetry reduction applies to, or why it is off."""
     if SYMMETRY not in choice.reductions:
         return "off: disabled by --without"

@@ -17,7 +17,7 @@ from oneleader.modelcheck.native.precompile import can_start_build, prepare
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.native.tiers import precompile_shared
 from oneleader.modelcheck.search.engines import precompile_search
-from oneleader.modelcheck.search.options import Choice
+from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import PropertyKind
 
@@ -34,7 +34,7 @@ MAX_MODELS_AHEAD = 3
 
 
 def precompile_ahead(
-    model: Model, outcome: Outcome, later_models: Sequence[Model], choice: Choice, run: RunContext
+    model: Model, outcome: Outcome, later_models: Sequence[Model], choice: EngineOptions, run: RunContext
 ) -> None:
     """Start the builds that are needed after a successful safety search, in the order in which they are needed."""
     for start_build in _plan_builds(model, outcome, later_models, choice):
@@ -46,7 +46,7 @@ def precompile_ahead(
 
 
 def _plan_builds(
-    model: Model, outcome: Outcome, later_models: Sequence[Model], choice: Choice
+    model: Model, outcome: Outcome, later_models: Sequence[Model], choice: EngineOptions
 ) -> Iterator[partial[None]]:
     """Yield a call for the shared library of each further size, and for each search that will probably be long."""
     for other in (model, *later_models[:MAX_MODELS_AHEAD]):
@@ -62,7 +62,7 @@ def _plan_builds(
                 yield partial(precompile_leads_to, other, claim, choice.reductions)
 
 
-def precompile_size(model: Model, choice: Choice, run: RunContext) -> None:
+def precompile_size(model: Model, choice: EngineOptions, run: RunContext) -> None:
     """Start compiling the library that all models of this size share."""
     # The other reductions are run-time parameters, so their analyses can wait.
     precompile_shared(emit(model, compute_reductions(model, choice.reductions & {SYMMETRY})).program, run)

@@ -35,7 +35,7 @@ class EngineKind(Enum):
 
 
 @immutable
-class Choice:
+class EngineOptions:
     """The user's choice of engine and reductions.
 
     Attributes:
@@ -74,7 +74,7 @@ class Options:
     """
 
     limits: Limits = Limits()
-    choice: Choice = Choice()
+    choice: EngineOptions = EngineOptions()
     network: Network | None = None
     faults: tuple[Fault, ...] | None = None
     only: frozenset[str] | None = None

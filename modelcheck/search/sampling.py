@@ -19,7 +19,7 @@ from oneleader.modelcheck.native.random_walk import compile_walker, walk
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.native.trace_reconstruction import reconstruct_trace
 from oneleader.modelcheck.search.engines import Engine, EngineUnavailableError, describe_symmetry
-from oneleader.modelcheck.search.options import Choice, EngineKind, Sampling
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Sampling
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.shrink import SHORTENING_SECONDS, shrink_trace
 from oneleader.modelcheck.traces.trace import Trace
@@ -28,7 +28,7 @@ ANALYSIS_SECONDS = 10.0
 """The time budget passed to the search for reductions, which may use half of it."""
 
 
-def prepare_sampling_engine(model: Model, choice: Choice, sampling: Sampling, run: RunContext) -> Engine:
+def prepare_sampling_engine(model: Model, choice: EngineOptions, sampling: Sampling, run: RunContext) -> Engine:
     """Prepare an engine that runs random walks.
 
     Raises:

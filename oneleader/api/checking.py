@@ -25,7 +25,7 @@ from oneleader.modelcheck.search.checks import Options, open_background, recall_
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
 from oneleader.modelcheck.search.no_compiler import count_python_states
-from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
+from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Exploration, Verdict, collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS, QUORUMS_INTERSECT, property_names
@@ -176,7 +176,7 @@ def check(
 
 
 def _add_default_engine(options: Options, run: RunContext) -> Options:
-    return replace(options, choice=Choice(reduced_after=CHECK_THRESHOLD_STATES)).with_limits(threads=run.jobs)
+    return replace(options, choice=EngineOptions(reduced_after=CHECK_THRESHOLD_STATES)).with_limits(threads=run.jobs)
 
 
 def recall_explorations(protocol: Protocol, check: Check) -> tuple[Exploration, ...] | None:

@@ -54,8 +54,8 @@ from oneleader.modelcheck.search.exploration import RemarkCallback
 from oneleader.modelcheck.search.options import (
     CHECK_THRESHOLD_STATES,
     POR_THRESHOLD_STATES,
-    Choice,
     EngineKind,
+    EngineOptions,
     Sampling,
 )
 from oneleader.modelcheck.search.standard_violation import find_standard_violation
@@ -247,7 +247,7 @@ def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
     return replace(plan, options=options, beyond_seconds=_parse_extra_seconds(request.beyond))
 
 
-def _choose_engine(request: CheckOptions) -> Choice:
+def _choose_engine(request: CheckOptions) -> EngineOptions:
     is_native = not request.sample and request.engine != EngineKind.PYTHON.value
     # These options need fully optimized builds, so a second search costs seconds.
     is_slow_to_compile = request.hash_compaction or any((request.resume, request.disk, request.on))
@@ -261,7 +261,7 @@ def _choose_engine(request: CheckOptions) -> Choice:
         fail("--hash-compaction cannot be combined with --disk, --on, --sample or --engine python")
     if request.hash_compaction and request.beyond is not None:
         fail("--for cannot be combined with --hash-compaction, which may miss states")
-    return Choice(
+    return EngineOptions(
         EngineKind(request.engine),
         ALL - {REDUCTIONS[name] for name in request.without},
         None if request.without else reduce_after,

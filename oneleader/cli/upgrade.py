@@ -39,7 +39,7 @@ from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import EngineUnavailableError
-from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
+from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.as_json import upgrade_to_json
 from oneleader.modelcheck.upgrades.as_text import report
@@ -153,7 +153,7 @@ def choose_search_options(world: World, context: RunContext, resume: Path | None
     """Return the options of an upgrade check. All commands use the same, so that each reuses the others' searches."""
     # Within the default bounds, the searches are shorter than an optimizing compilation.
     context = context.limit_optimization(QUICKLY_COMPILED if world.within is None else OPTIMISED)
-    choice = Choice(reduced_after=CHECK_THRESHOLD_STATES) if resume is None else Choice()
+    choice = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES) if resume is None else EngineOptions()
     return Options(Limits(context.jobs, seconds=seconds, run=context), choice, checkpoint_directory=resume)
 
 

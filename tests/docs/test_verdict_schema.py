@@ -13,7 +13,7 @@ from referencing import Registry, Resource
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.render.verdict_json import verdict_to_json
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.overrides import check_from, parse_faults, parse_network
 from oneleader.spec.source import Source
@@ -91,7 +91,10 @@ CASES: dict[str, tuple[Callable[[], Verdict], Answer]] = {
         Answer.VIOLATED,
     ),
     "holds": (lambda: verdict(change=TAME), Answer.HOLDS),
-    "holds, in Python": (lambda: verdict(options=Options(choice=Choice(EngineKind.PYTHON)), change=TAME), Answer.HOLDS),
+    "holds, in Python": (
+        lambda: verdict(options=Options(choice=EngineOptions(EngineKind.PYTHON)), change=TAME),
+        Answer.HOLDS,
+    ),
     "vacuous": (lambda: verdict(change=(LEADER, "reachable much: term > 5\n")), Answer.VIOLATED),
     "it can be put off forever": (lambda: verdict(change=(LEADER, LED)), Answer.VIOLATED),
     "it comes about": (
@@ -105,13 +108,13 @@ CASES: dict[str, tuple[Callable[[], Verdict], Answer]] = {
     "out of reach within the bounds, in Python": (
         lambda: verdict(
             "2 nodes, term <= 1",
-            Options(choice=Choice(EngineKind.PYTHON)),
+            Options(choice=EngineOptions(EngineKind.PYTHON)),
             (LEADER, "recovers high: forall n in node: n.term > 5\naction grow:\n    term := term + 1\n"),
         ),
         Answer.UNKNOWN,
     ),
     "reduced and compacted": (
-        lambda: verdict("3 nodes, term <= 2", Options(choice=Choice(reduced_after=1, fingerprints=1)), TAME),
+        lambda: verdict("3 nodes, term <= 2", Options(choice=EngineOptions(reduced_after=1, fingerprints=1)), TAME),
         Answer.HOLDS,
     ),
     "unknown": (lambda: verdict(options=Options(Limits(max_depth=1)), change=TAME), Answer.UNKNOWN),

@@ -18,7 +18,7 @@ from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, 
 from oneleader.modelcheck.native.engine import build_explorer
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.checks import Options, explore
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.renaming import canonicalize, count_orbits, list_permutations, orbit, permute_state
 from oneleader.modelcheck.traces.trace import is_behaviour
@@ -130,7 +130,7 @@ def test_reductions_change_no_verdict(found: Explored) -> None:
 def test_engines_give_same_verdict(found: Explored) -> None:
     """With all reductions, and stopping at the first violation, whose trace the reference semantics can take."""
     native, plain = (
-        explore(found.model, Options(choice=Choice(wanted))) for wanted in (EngineKind.NATIVE, EngineKind.PYTHON)
+        explore(found.model, Options(choice=EngineOptions(wanted))) for wanted in (EngineKind.NATIVE, EngineKind.PYTHON)
     )
     assert native.answer is plain.answer
     assert native.reason == plain.reason

@@ -19,7 +19,7 @@ from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
 from oneleader.modelcheck.search.checks import Options, explore
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.modelcheck.semantics.properties import list_checked_properties
 from oneleader.spec.protocol import Assign, Constant, Handler, OnMessage, Pass
@@ -98,7 +98,7 @@ def _strip_handlers(found: Explored, choice: int) -> Model:
     )
 )
 def test_abstraction_changes_only_the_statistics(whole: Model) -> None:
-    reference = Options(choice=Choice(EngineKind.PYTHON))
+    reference = Options(choice=EngineOptions(EngineKind.PYTHON))
     searched = explore(whole, reference.with_limits(stop_at_violation=False, max_states=3000)).outcome
     assume(searched is not None and searched.status is not Status.DEPTH)
     violated = {hit.checked.name for hit in searched.violations}
@@ -106,7 +106,7 @@ def test_abstraction_changes_only_the_statistics(whole: Model) -> None:
     eligible = {name for name in names if find_abstraction(replace(whole, only=frozenset({name}))) is not None}
     for only in (eligible, eligible - violated, sorted(eligible - violated)[:1]):
         model = replace(whole, only=frozenset(only))
-        expected, actual = explore(model, reference), explore(model, Options(choice=Choice(reduced_after=1)))
+        expected, actual = explore(model, reference), explore(model, Options(choice=EngineOptions(reduced_after=1)))
         event(f"{actual.answer}, {actual.outcome.abstractions}")
         assert (actual.answer, actual.properties) == (expected.answer, expected.properties)
         if actual.outcome.abstractions:
@@ -125,7 +125,7 @@ def test_abstraction_reaches_all_that_the_model_does(whole: Model, data: st.Data
     model = replace(whole, only=frozenset({name}))
     abstraction = find_abstraction(model)
     assume(abstraction is not None)
-    options = Options(Limits(stop_at_violation=False, max_states=3000), Choice(EngineKind.PYTHON))
+    options = Options(Limits(stop_at_violation=False, max_states=3000), EngineOptions(EngineKind.PYTHON))
     concrete, abstract = (explore(searched, options).outcome for searched in (model, abstraction.model))
     assume(abstract is not None and abstract.status is not Status.DEPTH)
     event(str(abstraction.names))

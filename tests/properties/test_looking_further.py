@@ -27,7 +27,7 @@ from oneleader.modelcheck.mutations.classify import (
 from oneleader.modelcheck.mutations.mutants import Mutation, generate_mutants
 from oneleader.modelcheck.search import iterative_bounds
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.protocol import Protocol
@@ -49,7 +49,7 @@ def protocol_of(text: str) -> Protocol:
 
 
 def by_the_reference(protocol: Protocol, only: frozenset[str] = ONLY) -> Verdict:
-    return run_check(protocol, protocol.checks[0], Options(choice=Choice(engine=EngineKind.PYTHON), only=only))
+    return run_check(protocol, protocol.checks[0], Options(choice=EngineOptions(engine=EngineKind.PYTHON), only=only))
 
 
 def fails(verdict: Verdict) -> bool:

@@ -22,7 +22,7 @@ from oneleader.modelcheck.native import build
 from oneleader.modelcheck.native.engine import build_explorer
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.options import Choice
+from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.sharded.search import Distribution
 from oneleader.modelcheck.sharded.worker_pool import LocalPool
 from oneleader.spec.overrides import check_from
@@ -158,8 +158,8 @@ def test_por_verdict_and_trace_match_plain_and_sharded_search(found: Explored, w
     names = {claim.name for claim in found.model.protocol.properties if claim.name.startswith("aimed")}
     for only in (names - set(wrong), names - set(wrong[1:])):
         model = replace(found.model, only=frozenset(only))
-        plain = explore(model, Options(choice=Choice(reduced_after=None)))
-        early = Options(choice=Choice(reduced_after=1))
+        plain = explore(model, Options(choice=EngineOptions(reduced_after=None)))
+        early = Options(choice=EngineOptions(reduced_after=1))
         reduced = explore(model, early)
         with LocalPool(1, workers) as team:
             parted = explore(model, replace(early, limits=Limits(memory_bytes=1), distribution=Distribution(team)))

@@ -10,7 +10,7 @@ from hypothesis import given
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, compute_reductions
 from oneleader.modelcheck.native.engine import build_explorer
 from oneleader.modelcheck.search.checks import Options, explore
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.semantics.renaming import count_orbits
@@ -70,14 +70,14 @@ def test_reductions_change_no_verdict(found: Explored) -> None:
 @given(timed_models())
 def test_engines_give_same_verdict(found: Explored) -> None:
     native, plain = (
-        explore(found.model, Options(choice=Choice(wanted))) for wanted in (EngineKind.NATIVE, EngineKind.PYTHON)
+        explore(found.model, Options(choice=EngineOptions(wanted))) for wanted in (EngineKind.NATIVE, EngineKind.PYTHON)
     )
     assert native.answer is plain.answer
     # The native engine counts the states that remain after its reductions, such as symmetry.
     assert STATE_COUNTS.sub("", native.reason) == STATE_COUNTS.sub("", plain.reason)
     if native.reason != plain.reason:
         unreduced = [
-            explore(found.model, Options(choice=Choice(engine, reductions=frozenset()))).reason
+            explore(found.model, Options(choice=EngineOptions(engine, reductions=frozenset()))).reason
             for engine in (EngineKind.NATIVE, EngineKind.PYTHON)
         ]
         assert unreduced[0] == unreduced[1]

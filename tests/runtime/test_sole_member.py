@@ -12,7 +12,7 @@ from oneleader.generated.production.node import PROCESS
 from oneleader.generated.raft.node import PROCESS as RAFT
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.runtime.config import Config, settings_of
 from oneleader.runtime.node import open_node
@@ -102,14 +102,14 @@ def test_sole_member_of_textbook_election_leads(name, tmp_path):
 
 def test_raft_holds_with_one_node():
     protocol, _ = load(list_builtin_specs()["raft"])
-    options = Options(choice=Choice(EngineKind.PYTHON))
+    options = Options(choice=EngineOptions(EngineKind.PYTHON))
     (exploration,) = run_check(protocol, check_from("1 node, term <= 2", protocol, "test"), options).explorations
     assert exploration.answer is Answer.HOLDS
 
 
 def test_checker_finds_a_sole_member_that_never_leads():
     protocol = load_without_own_messages("production")
-    options = Options(choice=Choice(EngineKind.PYTHON), only=frozenset({"a_leader_is_followed"}))
+    options = Options(choice=EngineOptions(EngineKind.PYTHON), only=frozenset({"a_leader_is_followed"}))
     (exploration,) = run_check(protocol, check_from("1 node, term <= 2", protocol, "test"), options).explorations
     assert exploration.answer is Answer.VIOLATED
 

@@ -8,7 +8,7 @@ import pytest
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -21,7 +21,7 @@ EXPECTED_WARNINGS = {"lease_without_fence": ["W0605"], "lock_without_fence": ["W
 def verdict(name: str, text: str, engine: EngineKind) -> Verdict:
     protocol, _ = check(Source(f"{name}.elect", text))
     (only,) = protocol.checks
-    return run_check(protocol, only, Options(Limits(threads=2), Choice(engine)))
+    return run_check(protocol, only, Options(Limits(threads=2), EngineOptions(engine)))
 
 
 def test_every_broken_spec_has_a_fix() -> None:

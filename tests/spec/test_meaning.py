@@ -5,7 +5,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineKind
-from oneleader.modelcheck.search.options import Choice
+from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.source_check.compare import compare_with_text
 from oneleader.modelcheck.upgrades.mixed_cluster import UpgradeMode, World, build_mixed_cluster
 
@@ -34,7 +34,9 @@ def find_violation(declarations):
     """Return the violated property and the number of steps to it, or None."""
     protocol = api.parse(f"{HEAD}{declarations}\n")
     compare_with_text(protocol)
-    (exploration,) = run_check(protocol, protocol.checks[0], Options(choice=Choice(EngineKind.PYTHON))).explorations
+    (exploration,) = run_check(
+        protocol, protocol.checks[0], Options(choice=EngineOptions(EngineKind.PYTHON))
+    ).explorations
     if exploration.trace is None:
         return None
     counterexample = api.Counterexample(exploration.trace)

@@ -13,7 +13,7 @@ from oneleader.codegen.python.package import generate_package
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.runtime.steps import Reset
@@ -45,7 +45,7 @@ def verdict(name: str, check: str, engine: EngineKind = EngineKind.AUTO) -> Verd
     protocol, _ = load(PROTOCOLS / f"{name}.elect")
     (wanted,) = (found for found in protocol.checks if found.name == check)
     prover = ScheduleProver() if check == "full" and name in RECOVERY_IS_PROVED else None
-    return run_check(protocol, wanted, Options(Limits(threads=2), Choice(engine), recovery_prover=prover))
+    return run_check(protocol, wanted, Options(Limits(threads=2), EngineOptions(engine), recovery_prover=prover))
 
 
 def test_etcd_leader_does_not_adopt_waiting_key() -> None:
@@ -145,7 +145,7 @@ def test_small_rings_have_a_leader_too() -> None:
 def test_rumur_counts_the_same_states(name: str, row: str) -> None:
     """All of them: without symmetry, and without taking states for one another that differ in what is dead."""
     protocol, _ = load(PROTOCOLS / f"{name}.elect")
-    options = Options(Limits(threads=2), Choice(EngineKind.NATIVE, frozenset()))
+    options = Options(Limits(threads=2), EngineOptions(EngineKind.NATIVE, frozenset()))
     (exploration,) = run_check(protocol, check_from(row, protocol, "test"), options).explorations
     assert exploration.outcome is not None
     result = run_rumur(export_murphi(exploration.model))

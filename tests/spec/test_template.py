@@ -3,7 +3,7 @@
 import pytest
 
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.format import format_source
 from oneleader.spec.source import Source
@@ -28,7 +28,7 @@ def test_template_is_formatted_and_fits_100_columns() -> None:
 @pytest.mark.parametrize("engine", [EngineKind.AUTO, EngineKind.PYTHON])
 def test_template_passes_quick_check(engine: EngineKind) -> None:
     protocol, _ = check(Source("lighthouse.elect", TEXT))
-    verdict = run_check(protocol, CHECKS["quick"], Options(choice=Choice(engine)))
+    verdict = run_check(protocol, CHECKS["quick"], Options(choice=EngineOptions(engine)))
     assert verdict.answer is Answer.HOLDS, verdict.reason
 
 

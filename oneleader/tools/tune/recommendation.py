@@ -13,7 +13,7 @@ MESSAGE_RATE_FRACTION = 0.9
 
 
 @immutable
-class Choice:
+class SettingSelection:
     """The chosen setting, or None if no setting is acceptable.
 
     `acceptable` holds the settings whose whole confidence interval is within the limit on spurious elections. `alike`
@@ -25,7 +25,7 @@ class Choice:
     alike: tuple[Measurement, ...]
 
 
-def choose_setting(results: Sequence[Measurement], allowed: float) -> Choice:
+def choose_setting(results: Sequence[Measurement], allowed: float) -> SettingSelection:
     """Choose the fastest setting that has at most `allowed` spurious elections per day.
 
     Speed is judged by the upper bound of the p99 failover time. A setting that is not significantly slower is preferred
@@ -33,7 +33,7 @@ def choose_setting(results: Sequence[Measurement], allowed: float) -> Choice:
     """
     acceptable = tuple(result for result in results if is_acceptable(result, allowed))
     if not acceptable:
-        return Choice(None, (), ())
+        return SettingSelection(None, (), ())
     fastest = min(acceptable, key=lambda result: result.slow.high)
     alike = tuple(
         result
@@ -46,7 +46,7 @@ def choose_setting(results: Sequence[Measurement], allowed: float) -> Choice:
     own = next((result for result in acceptable if result.setting.own), None)
     if own is not None and not _is_clearly_better(taken, own):
         taken = fastest if _is_clearly_better(fastest, own) else own
-    return Choice(taken, acceptable, alike)
+    return SettingSelection(taken, acceptable, alike)
 
 
 def _is_clearly_better(result: Measurement, own: Measurement) -> bool:

@@ -13,7 +13,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.measurements import Measurement
 from oneleader.tools.tune.pool import Workers
 from oneleader.tools.tune.probe import SweepParameters
-from oneleader.tools.tune.recommendation import Choice, choose_setting
+from oneleader.tools.tune.recommendation import SettingSelection, choose_setting
 from oneleader.tools.tune.sweep import bound_false_election_rate, measure_setting
 
 FAILOVERS, WINDOWS = 1000, 960
@@ -34,7 +34,7 @@ class Verdict:
     validation.
     """
 
-    choice: Choice
+    choice: SettingSelection
     again: Measurement | None = None
     slower: Measurement | None = None
     """The measurement with all latencies and pauses twice as long."""

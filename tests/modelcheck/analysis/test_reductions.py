@@ -18,7 +18,7 @@ from oneleader.modelcheck.analysis.reductions import (
 )
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.models import build_model, build_models
-from oneleader.modelcheck.search.options import Choice
+from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.semantics.model import Model, Name, Packet
 from oneleader.spec.overrides import check_from
 from oneleader.spec.source import Source
@@ -225,8 +225,8 @@ def test_variable_is_live_if_its_value_reaches_a_later_read() -> None:
 
 @pytest.mark.parametrize("wanted", [{DEAD_VARIABLES}, {DEAD_MESSAGES}, {ALWAYS_ARMED}, {SYMMETRY}, ALL])
 def test_each_reduction_keeps_verdict_witnesses_and_coverage(wanted: set[str]) -> None:
-    plain = explore(raft(), Options(choice=Choice(reductions=frozenset())))
-    reduced = explore(raft(), Options(choice=Choice(reductions=frozenset(wanted))))
+    plain = explore(raft(), Options(choice=EngineOptions(reductions=frozenset())))
+    reduced = explore(raft(), Options(choice=EngineOptions(reductions=frozenset(wanted))))
     assert plain.outcome is not None
     assert reduced.outcome is not None
     assert reduced.answer is plain.answer
@@ -243,7 +243,7 @@ def test_reductions_shrink_the_state_space() -> None:
     of = build_models(oracle, check_from("3 nodes, term <= 2", oracle, "test"), Options())[0]
     counts = {}
     for wanted in (frozenset[str](), {DEAD_VARIABLES}, {DEAD_MESSAGES}, {SYMMETRY}, ALL):
-        outcome = explore(of, Options(choice=Choice(reductions=frozenset(wanted)))).outcome
+        outcome = explore(of, Options(choice=EngineOptions(reductions=frozenset(wanted)))).outcome
         assert outcome is not None
         counts[frozenset(wanted)] = outcome.states
     assert len(set(counts.values())) == len(counts)

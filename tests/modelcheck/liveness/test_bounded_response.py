@@ -18,7 +18,7 @@ from oneleader.modelcheck.replay.run import replay
 from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import write_trace
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.traces.describe import CALM, FOR_EVER
@@ -218,7 +218,7 @@ def test_without_clause_excludes_faults(native: bool) -> None:
         LOCK, ("crash of client", "crash of client, pause of client"), ("within 4 s", "within 4 s without pause")
     )
     protocol, _ = check(Source("lock.elect", paused))
-    wanted = Choice(EngineKind.NATIVE if native else EngineKind.PYTHON)
+    wanted = EngineOptions(EngineKind.NATIVE if native else EngineKind.PYTHON)
     verdict = run_check(protocol, protocol.checks[0], Options(choice=wanted, only=frozenset({"somebody"})))
     assert verdict.answer is Answer.HOLDS
     (one,) = verdict.explorations

@@ -8,7 +8,7 @@ from oneleader.modelcheck.liveness import check as liveness
 from oneleader.modelcheck.liveness import leads_to
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -37,7 +37,7 @@ def test_interrupted_liveness_check_keeps_safety_results(claim: str, monkeypatch
     monkeypatch.setattr(liveness, "check_recovers", pressed)
     monkeypatch.setattr(leads_to, "check_leads_to", pressed)
     protocol = check(Source("p", SPEC.replace("CLAIM", claim)))[0]
-    verdict = run_check(protocol, protocol.checks[0], Options(choice=Choice(EngineKind.PYTHON)))
+    verdict = run_check(protocol, protocol.checks[0], Options(choice=EngineOptions(EngineKind.PYTHON)))
     (explored,) = verdict.explorations
     assert verdict.answer is Answer.UNKNOWN and explored.is_interrupted
     assert {one.name: one.result for one in explored.properties}["small"] is Result.HOLDS

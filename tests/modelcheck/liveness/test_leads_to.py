@@ -8,7 +8,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.leads_to import check_leads_to
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -176,7 +176,7 @@ def test_term_normalization_decides_property_beyond_bound() -> None:
 def test_verdict_is_unknown_if_a_bound_blocks_a_run() -> None:
     protocol, _ = check(Source("p.elect", f"{COUNTS}fairness: weak action\ncheck low: 1 node, count <= 3\n"))
     (one,) = protocol.checks
-    verdict = run_check(protocol, one, Options(choice=Choice(EngineKind.PYTHON)))
+    verdict = run_check(protocol, one, Options(choice=EngineOptions(EngineKind.PYTHON)))
     assert (verdict.answer, verdict.exit_status) == (Answer.UNKNOWN, 3)
     assert Reason.BOUND_BEFORE_GOAL.description in verdict.reason
 

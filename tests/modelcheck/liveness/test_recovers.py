@@ -8,7 +8,7 @@ from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.replay import confirm_violation
 from oneleader.modelcheck.liveness.survivors import list_crash_groups, list_quorum_complements
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.traces.trace import is_behaviour
@@ -101,7 +101,7 @@ def test_permanent_votes_cause_dead_end_at_any_bound(native: bool) -> None:
 @pytest.mark.parametrize("wanted", [pytest.param(EngineKind.NATIVE, marks=needs_compiler), EngineKind.PYTHON])
 def test_verdict_is_unknown_if_a_bound_blocks_steps(wanted: EngineKind) -> None:
     protocol, _ = check(Source("p.elect", COUNTS))
-    options = Options(choice=Choice(wanted))
+    options = Options(choice=EngineOptions(wanted))
     low, higher, _ = (run_check(protocol, one, options) for one in protocol.checks)
     assert (low.answer, low.exit_status) == (Answer.UNKNOWN, 3)
     assert "high: no path to the goal was found from 3 of 3 states (count <= 4)" in low.reason

@@ -7,7 +7,7 @@ import pytest
 from oneleader.modelcheck.analysis.abstraction import SLICED, UNTIMED, find_abstraction
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -71,8 +71,8 @@ def build(text):
 )
 def test_results_match_the_reference(claim, answer, abstractions):
     model = build(SPEC + claim + "\n")
-    expected = explore(model, Options(choice=Choice(EngineKind.PYTHON)))
-    actual = explore(model, Options(choice=Choice(reduced_after=1)))
+    expected = explore(model, Options(choice=EngineOptions(EngineKind.PYTHON)))
+    actual = explore(model, Options(choice=EngineOptions(reduced_after=1)))
     assert (actual.answer, actual.outcome.abstractions) == (answer, abstractions)
     assert actual.properties == expected.properties
 

@@ -12,7 +12,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.engine import NativeSearch
 from oneleader.modelcheck.search.adaptive_por import ABANDONED_REMARK, ReducingSearch
 from oneleader.modelcheck.search.checks import Options, explore
-from oneleader.modelcheck.search.options import Choice
+from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.compiler import needs_compiler
@@ -26,7 +26,7 @@ RIGHT = replace(
     models.model(COUNTING.replace("assert false", "pass") + "reachable soon: count == 1\n", (3,)),
     only=frozenset({"never", "soon", "all_differ"}),
 )
-EARLY = Options(choice=Choice(reduced_after=10))
+EARLY = Options(choice=EngineOptions(reduced_after=10))
 
 
 def test_large_search_switches_to_por_and_keeps_known_lengths() -> None:
@@ -42,7 +42,7 @@ def test_large_search_switches_to_por_and_keeps_known_lengths() -> None:
     "options",
     [
         replace(EARLY, limits=Limits(max_depth=100)),
-        Options(choice=Choice(reductions=ALL - {SYMMETRY}, reduced_after=10)),
+        Options(choice=EngineOptions(reductions=ALL - {SYMMETRY}, reduced_after=10)),
     ],
     ids=["depth", "without"],
 )
@@ -126,7 +126,7 @@ def test_por_is_retried_without_properties_it_witnessed() -> None:
     )
     text += "action begin if not counts: counts := true\nleader if counts with token 0\n"
     model = replace(models.model(text.replace("== 100", "== 80"), (3,)), only=frozenset({"apart"}))
-    found = explore(model, Options(choice=Choice(reduced_after=1)))
+    found = explore(model, Options(choice=EngineOptions(reduced_after=1)))
     assert (found.outcome.states, len(found.outcome.witnesses), found.remarks) == (2**3, 1, ())
 
 

@@ -13,14 +13,14 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.search.background import BackgroundExplorer
 from oneleader.modelcheck.search.checks import Options, explore, run_check
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.overrides import check_from
 from oneleader.spec.typecheck import load
 
 pytestmark = pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")
 
-OPTIONS = Options(Limits(threads=2), Choice(EngineKind.PYTHON), only=frozenset({"one_leader_per_token"}))
+OPTIONS = Options(Limits(threads=2), EngineOptions(EngineKind.PYTHON), only=frozenset({"one_leader_per_token"}))
 
 
 @pytest.fixture(autouse=True)

@@ -7,7 +7,7 @@ import pytest
 from oneleader.modelcheck.search import blocking_bounds
 from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
@@ -54,6 +54,6 @@ def test_bound_that_cannot_be_raised_is_not_blamed() -> None:
     """There is no third name, and so no third node."""
     text = "protocol p\nprocess node:\n    given id: distinct int 1..2\n    n: int 0..1 = 0\n"
     protocol = check(Source("p", text + "action never if id > 2: n := 1\ncheck small: 2 nodes\n"))[0]
-    options = Options(choice=Choice(engine=EngineKind.PYTHON))
+    options = Options(choice=EngineOptions(engine=EngineKind.PYTHON))
     verdict = run_check(protocol, protocol.checks[0], options)
     assert add_blocking_bounds(protocol, protocol.checks[0], verdict, options).coverage.stopped_by == ()

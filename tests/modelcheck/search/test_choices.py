@@ -9,7 +9,7 @@ from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import write_trace
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.step_text import describe_step
@@ -50,7 +50,7 @@ def protocol(text: str = TEXT) -> Protocol:
 
 def verdict(text: str, engine: EngineKind) -> Verdict:
     found = protocol(text)
-    return run_check(found, found.checks[0], Options(choice=Choice(engine=engine, reductions=frozenset())))
+    return run_check(found, found.checks[0], Options(choice=EngineOptions(engine=engine, reductions=frozenset())))
 
 
 def test_each_choice_is_a_step() -> None:

@@ -9,7 +9,7 @@ from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -17,7 +17,7 @@ from oneleader.spec.typecheck import check
 Found = tuple[str, str, dict[str, tuple[str, int | None]], frozenset[str]]
 
 
-def found(text: str, choice: Choice) -> Found:
+def found(text: str, choice: EngineOptions) -> Found:
     """The answer and its reason, the properties' results with the lengths of their runs, and the bounds reached."""
     protocol, _ = check(Source("small.elect", text))
     verdict = run_check(protocol, protocol.checks[0], Options(Limits(threads=1), choice))
@@ -29,9 +29,9 @@ def found(text: str, choice: Choice) -> Found:
 
 def agreed(text: str) -> Found:
     """What all engines find, which has to be the same, with all reductions and with each alone."""
-    expected = found(text, Choice(EngineKind.PYTHON))
+    expected = found(text, EngineOptions(EngineKind.PYTHON))
     for reductions in (frozenset[str](), ALL, *(frozenset((one,)) for one in ALL)):
-        assert found(text, Choice(EngineKind.NATIVE, reductions)) == expected
+        assert found(text, EngineOptions(EngineKind.NATIVE, reductions)) == expected
     return expected
 
 
@@ -81,9 +81,9 @@ action grow: x := squared(squared(squared(squared(squared(squared(x))))))
 safety small: x <= 2
 check small: 1 node
 """
-    assert found(text, Choice(EngineKind.PYTHON))[1] == "1 node: failure: violated after 1 step"
+    assert found(text, EngineOptions(EngineKind.PYTHON))[1] == "1 node: failure: violated after 1 step"
     with pytest.raises(EngineUnavailableError, match="overflows 64 bits"):
-        found(text, Choice(EngineKind.NATIVE))
+        found(text, EngineOptions(EngineKind.NATIVE))
 
 
 @pytest.mark.parametrize(
@@ -97,9 +97,9 @@ check small: 1 node
 def test_sum_over_64_bits_is_not_truncated(statements: list[str]) -> None:
     body = "".join(f"    {statement}\n" for statement in statements)
     text = f"protocol sums\nprocess node:\n    x: int 0..2 = 2\naction add:\n{body}check small: 1 node\n"
-    assert found(text, Choice(EngineKind.PYTHON))[1] == "1 node: failure: violated after 1 step"
+    assert found(text, EngineOptions(EngineKind.PYTHON))[1] == "1 node: failure: violated after 1 step"
     with pytest.raises(EngineUnavailableError, match="overflows 64 bits"):
-        found(text, Choice(EngineKind.NATIVE))
+        found(text, EngineOptions(EngineKind.NATIVE))
 
 
 def test_map_is_one_of_the_maps_with_the_same_entries() -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
@@ -34,7 +34,7 @@ def test_first_declared_violated_property_is_reported(engine: EngineKind) -> Non
         pytest.skip("there is no C compiler")
     protocol, _ = check(Source("both.elect", SPEC))
     (model,) = build_models(protocol, protocol.checks[0], Options())
-    trace = explore(model, Options(choice=Choice(engine))).trace
+    trace = explore(model, Options(choice=EngineOptions(engine))).trace
     assert trace is not None
     assert trace.violation is not None
     assert trace.violation.property == "first"

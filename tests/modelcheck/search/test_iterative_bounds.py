@@ -2,7 +2,7 @@ import pytest
 
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -27,7 +27,7 @@ check quick: 2 nodes, count <= 1
 
 def found(claim: str, seconds: float = 600.0, text: str = SPEC) -> DeepeningResult:
     protocol, _ = check(Source("counter.elect", text.replace("CLAIM", claim)))
-    one, options = protocol.checks[0], Options(choice=Choice(engine=EngineKind.PYTHON))
+    one, options = protocol.checks[0], Options(choice=EngineOptions(engine=EngineKind.PYTHON))
     verdict = run_check(protocol, one, options)
     assert verdict.answer is Answer.HOLDS
     return raise_bounds(protocol, verdict, one, options, seconds)
@@ -66,7 +66,7 @@ def test_no_bound_is_raised_without_time_budget() -> None:
 def test_excluded_faults_stay_excluded() -> None:
     text = SPEC.replace("CLAIM", "forall n in node: up(n)").replace("count <= 1\n", "count <= 1, without crash\n")
     protocol, _ = check(Source("counter.elect", text))
-    options = Options(choice=Choice(engine=EngineKind.PYTHON))
+    options = Options(choice=EngineOptions(engine=EngineKind.PYTHON))
     base = run_check(protocol, protocol.checks[0], options)
     beyond = raise_bounds(protocol, base, protocol.checks[0], options, 1.0)
     assert beyond.violated is None
@@ -77,7 +77,7 @@ def test_liveness_only_check_raises_bounds_for_runtime_errors() -> None:
     text = SPEC.replace("CLAIM", "true") + "recovers calm: true\n"
     text = text.replace("    count := count + 1", "    count := count + 1\n    assert count < 3")
     protocol, _ = check(Source("counter.elect", text))
-    options = Options(choice=Choice(engine=EngineKind.PYTHON), only=frozenset({"calm"}))
+    options = Options(choice=EngineOptions(engine=EngineKind.PYTHON), only=frozenset({"calm"}))
     base = run_check(protocol, protocol.checks[0], options)
     assert raise_bounds(protocol, base, protocol.checks[0], options, 600.0).at == "count <= 2"
 

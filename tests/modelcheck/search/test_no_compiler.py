@@ -9,7 +9,7 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.native import build
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, PythonLimit, Result
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -94,7 +94,9 @@ def test_limits_and_compiler_hint_are_announced_before_search():
         run(on_remark=stop)
 
 
-@pytest.mark.parametrize("options", [Options(choice=Choice(EngineKind.PYTHON)), Options(limits=Limits(seconds=1e6))])
+@pytest.mark.parametrize(
+    "options", [Options(choice=EngineOptions(EngineKind.PYTHON)), Options(limits=Limits(seconds=1e6))]
+)
 def test_explicit_engine_or_time_limit_lifts_the_limits(options):
     verdict = run(options)
     assert (verdict.answer, len(verdict.explorations)) == (Answer.HOLDS, 4)

@@ -7,7 +7,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.result_cache import open_result_cache
 from oneleader.modelcheck.search import checks
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -34,7 +34,7 @@ def test_decided_explorations_are_cached_per_options(tmp_path, monkeypatch):
             return run_check(
                 protocol,
                 protocol.checks[0],
-                replace(Options(choice=Choice(EngineKind.PYTHON)), **changes).with_run(RunContext(cache=cache)),
+                replace(Options(choice=EngineOptions(EngineKind.PYTHON)), **changes).with_run(RunContext(cache=cache)),
             )
 
     for _ in range(2):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
@@ -39,7 +39,7 @@ check small: 1 client, 1 server, channel <= 2
 
 def verdict(text: str, engine: EngineKind) -> Verdict:
     protocol = check(Source("p", text))[0]
-    return run_check(protocol, protocol.checks[0], Options(choice=Choice(engine=engine)))
+    return run_check(protocol, protocol.checks[0], Options(choice=EngineOptions(engine=engine)))
 
 
 @pytest.mark.parametrize("engine", [EngineKind.NATIVE, EngineKind.PYTHON])

@@ -9,7 +9,7 @@ from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import TraceError, write_trace
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import enumerate_given_values
 from oneleader.spec.diagnostics import SpecError
@@ -80,7 +80,7 @@ def test_given_values_are_enumerated_up_to_symmetry() -> None:
 @pytest.mark.parametrize("engine", [EngineKind.NATIVE, EngineKind.PYTHON])
 def test_every_initial_state_is_explored(engine: EngineKind) -> None:
     ring = protocol(RING)
-    verdict = run_check(ring, ring.checks[0], Options(choice=Choice(engine=engine)))
+    verdict = run_check(ring, ring.checks[0], Options(choice=EngineOptions(engine=engine)))
     assert verdict.answer is Answer.HOLDS, verdict.reason
     assert len(verdict.explorations) == 6
 
@@ -90,7 +90,7 @@ def test_the_engines_count_the_same_states() -> None:
     counts = [
         [
             one.outcome.states if one.outcome is not None else None
-            for one in run_check(ring, ring.checks[0], Options(choice=Choice(engine=engine))).explorations
+            for one in run_check(ring, ring.checks[0], Options(choice=EngineOptions(engine=engine))).explorations
         ]
         for engine in (EngineKind.NATIVE, EngineKind.PYTHON)
     ]

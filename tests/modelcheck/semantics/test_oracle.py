@@ -10,7 +10,7 @@ from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, compute_redu
 from oneleader.modelcheck.base.outcome import Limits, Outcome
 from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.search.checks import Options, explore, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from
@@ -44,7 +44,7 @@ def test_state_counts_match_tlc(row: tuple[int, int, int, int, int, int, int], t
 
 
 def test_python_engine_counts_match_tlc() -> None:
-    found = explore(model(4, 1), Options(choice=Choice(EngineKind.PYTHON)))
+    found = explore(model(4, 1), Options(choice=EngineOptions(EngineKind.PYTHON)))
     assert found.outcome is not None
     assert (found.outcome.states, found.outcome.steps, found.outcome.depth) == (845, 2_572, 9)
 
@@ -63,7 +63,7 @@ def test_shortest_violation_lengths_match_tlc(
     # TLC judges the current state; so does this property, beside the standard one over the whole history.
     spec = protocol(change, ("leader if role == leader with token term\n", ""))
     check_row = check_from(f"{nodes} nodes, term <= {terms}", spec, "test")
-    verdict = run_check(spec, check_row, Options(choice=Choice(reductions=reductions)))
+    verdict = run_check(spec, check_row, Options(choice=EngineOptions(reductions=reductions)))
     assert verdict.answer is Answer.VIOLATED
     trace = verdict.explorations[0].trace
     assert trace is not None

@@ -2,7 +2,7 @@
 
 import pytest
 
-from oneleader.modelcheck.search.options import Choice, EngineKind, Options
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
 from oneleader.modelcheck.upgrades.as_text import report
 from oneleader.modelcheck.upgrades.check import check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import World, build_unchecked_cluster
@@ -26,7 +26,7 @@ define quorum(s: set of node): 2 * votes(s) > votes(node)"""
 
 
 def describe_upgrade(old, new, *, stop=False):
-    options = Options(choice=Choice(EngineKind.PYTHON))
+    options = Options(choice=EngineOptions(EngineKind.PYTHON))
     upgrade = check_upgrade(parse(old), parse(new), World(), options, back=False, freely=False, stop=stop)
     return "\n".join(map(str, report(upgrade, "old", "new")))
 

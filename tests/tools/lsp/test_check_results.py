@@ -8,7 +8,7 @@ import pytest
 from oneleader.modelcheck.render.verdict_json import verdict_to_json
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from oneleader.tools.lsp.check_results import extract_findings
@@ -34,7 +34,7 @@ check quick: 1 node
 def found(text: str) -> list[tuple[str, str]]:
     """Return the marked parts of the text, each with the first line of its diagnostic."""
     protocol, _ = check(Source("/somewhere/else.elect", text))
-    verdict = run_check(protocol, protocol.checks[0], Options(choice=Choice(EngineKind.PYTHON)))
+    verdict = run_check(protocol, protocol.checks[0], Options(choice=EngineOptions(EngineKind.PYTHON)))
     reading = read(text)
     told = extract_findings(msgspec.convert(verdict_to_json(verdict), VerdictFile), reading)
     return [(reading.names.text(one.span), one.message) for one in told]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from oneleader.tools.tune.distributions import Constant, Exponential
 from oneleader.tools.tune.measurements import Measurement, Sample
 from oneleader.tools.tune.probe import SweepParameters
-from oneleader.tools.tune.recommendation import Choice
+from oneleader.tools.tune.recommendation import SettingSelection
 from oneleader.tools.tune.report import (
     describe_world,
     format_advice,
@@ -77,7 +77,7 @@ def test_numbers_are_formatted_to_significant_digits() -> None:
 
 def test_advice_explains_why_no_setting_is_acceptable() -> None:
     best = measured(0.4, limited=100)
-    said = format_advice(GROUND, Verdict(Choice(None, (), ())), [best], best, 0.03, 7)
+    said = format_advice(GROUND, Verdict(SettingSelection(None, (), ())), [best], best, 0.03, 7)
     assert said[0].startswith(
         "No recommendation: none of the 7 settings both completes its failovers and stays within 0.03"
     )
@@ -86,7 +86,7 @@ def test_advice_explains_why_no_setting_is_acceptable() -> None:
 
 def test_advice_mentions_dropped_settings() -> None:
     best = measured(0.4)
-    verdict = Verdict(Choice(best, (best,), (best,)), best, dropped=(measured(0.3),))
+    verdict = Verdict(SettingSelection(best, (best,), (best,)), best, dropped=(measured(0.3),))
     said = "\n".join(format_advice(GROUND, verdict, [best], best, 0.03, 7))
     assert "No spurious election was observed" in said
     assert "looked better at first, but a second measurement shows that it may exceed the limit" in said
