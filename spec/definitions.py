@@ -11,13 +11,12 @@ from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.compound import PART_SEPARATOR, PartWord, spell
 from oneleader.spec.constants import reads_others
-from oneleader.spec.declarations import bind_parameters, resolve_shapes
+from oneleader.spec.declarations import bind_parameters
 from oneleader.spec.names import AlreadyReportedError, Context, Names
 from oneleader.spec.narrowing import isolate_unwraps, reject_unbound_options
 from oneleader.spec.own_quorum import QUORUM
-from oneleader.spec.source import NOWHERE, Span
+from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import walk_expression
-from oneleader.spec.type_rules import count
 from oneleader.spec.types import NAT, ProcessType, SetType, kind_of
 
 OBSERVATIONS = ir.IsUp | ir.IsArmed | ir.ElapsedTicks | ir.IsPaused
@@ -36,49 +35,7 @@ def find_definition(word: syntax.Word, names: Names) -> syntax.Word | None:
     return next((PartWord(key, word.span) for key in names.definition_items if spell(key) == word.text), None)
 
 
-def apply_definition(
-    word: syntax.Word,
-    arguments: tuple[syntax.Expression, ...],
-    process: ir.Expression | None,
-    span: Span,
-    context: Context,
-    names: Names,
-) -> ir.Expression:
-    """Type-check a call of a definition. `quorum` means a majority unless the spec defines it."""
-    from oneleader.spec.expressions import check_set, check_values
-
-    if word.text not in names.definition_items:
-        count(arguments, 1, span, "quorum", names)
-        members = check_set(arguments[0], context, names)
-        assert isinstance(members.type, SetType)
-        definition = declare_majority(members.type.of, names)
-        return ir.Apply(definition.name, None, (members,), definition.body.type, span)
-    definition = check_definition(word, names)
-    shapes = resolve_shapes(names.definition_items[word.text].parameters, names)
-    count(arguments, len(shapes), span, word.text, names)
-    values = check_values(arguments, shapes, context, names)
-    if definition.kind is None:
-        process = None
-    elif process is None:
-        if context.kind != definition.kind:
-            raise names.report(
-                "E0203",
-                f"`{word}` reads the variables of a `{definition.kind}`, but no process is specified",
-                word.span,
-                "",
-                f"call it on a process, as in `n.{word}(...)`",
-            )
-        process = ir.Self(ProcessType(definition.kind), span)
-    elif process.type != ProcessType(definition.kind):
-        raise names.report(
-            "E0304", f"`{word}` is defined for `{definition.kind}`", span, f"expected `{definition.kind}`"
-        )
-    if not (context.others and context.observes):
-        _reject_forbidden_reads(word, context, names)
-    return ir.Apply(definition.name, process, values, definition.body.type, span)
-
-
-def _reject_forbidden_reads(word: syntax.Word, context: Context, names: Names) -> None:
+def reject_forbidden_reads(word: syntax.Word, context: Context, names: Names) -> None:
     """Report a definition that reads more than its caller may. A record or a list counts with all its parts."""
     whole = word.text.partition(PART_SEPARATOR)[0]
     keys = (key for key in names.definition_items if key.partition(PART_SEPARATOR)[0] == whole)
@@ -117,8 +74,6 @@ def check_definition(word: syntax.Word, names: Names) -> ir.Definition:
 
     Raise `AlreadyReportedError` if it is recursive or invalid.
     """
-    from oneleader.spec.expressions import check_expression
-
     name = word.text
     if name in names.definitions:
         return names.definitions[name]
@@ -140,7 +95,7 @@ def check_definition(word: syntax.Word, names: Names) -> ir.Definition:
         context = Context(kind, {}, others=True, observes=True)
         parameters, context = bind_parameters(item.parameters, context, names)
         with isolate_unwraps(names):
-            body = check_expression(item.body, context, names)
+            body = names.check_expression(item.body, context, names)
             reject_unbound_options(names)
         about = kind if any(isinstance(part, ir.Self) for part in walk_expression(body)) else None
         definition = ir.Definition(name, about, parameters, body, item.name.span)

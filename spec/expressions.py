@@ -15,12 +15,13 @@ from typing import assert_never
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax, type_advice, types
 from oneleader.spec.compound import CompoundType, Shape, spell
-from oneleader.spec.declarations import bind_all
-from oneleader.spec.definitions import apply_definition, find_definition
+from oneleader.spec.declarations import bind_all, resolve_shapes
+from oneleader.spec.definitions import check_definition, declare_majority, find_definition, reject_forbidden_reads
 from oneleader.spec.flatten import COMPARED, extract_parts, flatten_expression, split_pair
 from oneleader.spec.names import BUILT_IN, AlreadyReportedError, Context, Names, bind
 from oneleader.spec.narrowing import (
     bind_unwrapped_options,
+    expect_process,
     find_narrowed_options,
     isolate_unwraps,
     to_singleton_set,
@@ -201,14 +202,7 @@ def check_set(tree: syntax.Expression, context: Context, names: Names) -> ir.Exp
 
 def process_of(tree: syntax.Expression, context: Context, names: Names) -> ir.Expression:
     """Type-check an expression that must be a process, or an optional process that is known not to be `none`."""
-    expression = check_expression(tree, context, names)
-    kind = process_in(expression.type)
-    if isinstance(expression.type, types.OptionType) and kind is not None and expression in context.narrowed:
-        return unwrap_option(expression, kind, names)
-    if not isinstance(expression.type, types.ProcessType):
-        help = "this may be `none`; check `!= none` first" if isinstance(expression.type, types.OptionType) else ""
-        raise report_mismatch(expression.type, "a process", tree.span, names, help)
-    return expression
+    return expect_process(check_expression(tree, context, names), tree.span, context, names)
 
 
 def check_value(tree: syntax.Expression, type_: types.Type, context: Context, names: Names) -> ir.Expression:
@@ -308,7 +302,7 @@ def _check_field(tree: syntax.FieldOf, context: Context, names: Names) -> ir.Exp
         if word.text in ("armed", "elapsed"):
             return _check_timer_query(word.text, tree.arguments, process, tree.span, context, names)
         if (definition := find_definition(word, names)) is not None:
-            return apply_definition(definition, tree.arguments, process, tree.span, context, names)
+            return _apply_definition(definition, tree.arguments, process, tree.span, context, names)
         raise names.report_undeclared("E0213", "definition", word, [*names.definition_items, "armed", "elapsed"])
     for variable in names.kinds[kind].variables:
         if variable.name == spell(word.text):
@@ -337,7 +331,7 @@ def _check_call(
 ) -> ir.Expression:
     name = function.text
     if (definition := find_definition(function, names)) is not None or name == "quorum":
-        return apply_definition(definition or function, arguments, None, span, context, names)
+        return _apply_definition(definition or function, arguments, None, span, context, names)
     arities = {"size": 1, "min": 2, "max": 2, "successor": 1, "predecessor": 1, "next": 1, "up": 1, "armed": 1}
     arities |= {"elapsed": 1, "paused": 1}
     if name not in arities:
@@ -397,6 +391,46 @@ def _check_call(
 
 MAX_TIMER_TICKS = 1 << 20
 """An upper bound on the duration of any timer, in ticks."""
+
+
+def _apply_definition(
+    word: syntax.Word,
+    arguments: tuple[syntax.Expression, ...],
+    process: ir.Expression | None,
+    span: Span,
+    context: Context,
+    names: Names,
+) -> ir.Expression:
+    """Type-check a call of a definition. `quorum` means a majority unless the spec defines it."""
+    if word.text not in names.definition_items:
+        count(arguments, 1, span, "quorum", names)
+        members = check_set(arguments[0], context, names)
+        assert isinstance(members.type, types.SetType)
+        definition = declare_majority(members.type.of, names)
+        return ir.Apply(definition.name, None, (members,), definition.body.type, span)
+    definition = check_definition(word, names)
+    shapes = resolve_shapes(names.definition_items[word.text].parameters, names)
+    count(arguments, len(shapes), span, word.text, names)
+    values = check_values(arguments, shapes, context, names)
+    if definition.kind is None:
+        process = None
+    elif process is None:
+        if context.kind != definition.kind:
+            raise names.report(
+                "E0203",
+                f"`{word}` reads the variables of a `{definition.kind}`, but no process is specified",
+                word.span,
+                "",
+                f"call it on a process, as in `n.{word}(...)`",
+            )
+        process = ir.Self(types.ProcessType(definition.kind), span)
+    elif process.type != types.ProcessType(definition.kind):
+        raise names.report(
+            "E0304", f"`{word}` is defined for `{definition.kind}`", span, f"expected `{definition.kind}`"
+        )
+    if not (context.others and context.observes):
+        reject_forbidden_reads(word, context, names)
+    return ir.Apply(definition.name, process, values, definition.body.type, span)
 
 
 def _check_timer_query(

@@ -11,6 +11,7 @@ from oneleader.spec import syntax
 from oneleader.spec.compound import CompoundType, refer_to_part
 from oneleader.spec.declarations import resolve_shape
 from oneleader.spec.names import Context, Names
+from oneleader.spec.narrowing import expect_process
 from oneleader.spec.source import Span
 from oneleader.spec.syntax import Binary, CallOf, IfThenElse, NameOf, Number, Word
 from oneleader.spec.types import NUMBER, IntType, ProcessType
@@ -59,11 +60,9 @@ def infer_shape(tree: syntax.Expression, context: Context, names: Names) -> Comp
 
 def _resolve_owner_kind(owner: syntax.Expression, kinds: list[str], context: Context, names: Names) -> str:
     """Return the process type of `owner`. Type-checking it is unnecessary if the spec has only one process type."""
-    from oneleader.spec.expressions import process_of
-
     if len(names.ordered) == 1:
         return kinds[0]
-    owner_type = process_of(owner, context, names).type
+    owner_type = expect_process(names.check_expression(owner, context, names), owner.span, context, names).type
     assert isinstance(owner_type, ProcessType)
     return owner_type.kind
 
@@ -225,14 +224,12 @@ def find_literal_key(key: syntax.Expression, keys: range, context: Context, name
     Raises:
         AlreadyReportedError: The key may be out of range.
     """
-    from oneleader.spec.expressions import check_expression
-
     expected = f"expected {keys[0]} to {keys[-1]}"
     if isinstance(key, Number):
         if key.value not in keys:
             raise names.report("E0304", f"the map has no key {key.value}", key.span, expected)
         return keys.index(key.value)
-    type_ = check_expression(key, context, names).type
+    type_ = names.check_expression(key, context, names).type
     if not isinstance(type_, IntType) or type_.low not in keys or type_.high not in keys:
         hint = f"use a variable or parameter of type `int {keys[0]}..{keys[-1]}`"
         raise names.report("E0304", f"unexpected key type `{type_}`", key.span, expected, hint)
@@ -315,8 +312,6 @@ def definition_shape(item: syntax.DefinitionItem, names: Names) -> CompoundType 
 
 def expect(tree: syntax.Expression, shape: CompoundType, context: Context, names: Names) -> None:
     """Report an error and raise `AlreadyReportedError` unless the expression has the given compound type."""
-    from oneleader.spec.expressions import check_expression
-
     match tree:
         case syntax.Group(inner, _):
             return expect(inner, shape, context, names)
@@ -331,7 +326,7 @@ def expect(tree: syntax.Expression, shape: CompoundType, context: Context, names
         case _:
             actual = infer_shape(tree, context, names)
             if actual is None:
-                description, fits = f"`{check_expression(tree, context, names).type}`", False
+                description, fits = f"`{names.check_expression(tree, context, names).type}`", False
             else:
                 both_records = (
                     actual.element is None and shape.element is None and actual.keys is None and shape.keys is None

@@ -5,7 +5,7 @@ All declarations are collected before any expression is checked, so they can app
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from typing import assert_never
 
@@ -51,6 +51,8 @@ class Names:
     """The symbol table of a spec, with the diagnostics and coverage points collected during type checking."""
 
     source: Source
+    check_expression: Callable[[syntax.Expression, Context, Names], Expression]
+    """The checker of expressions. It calls `definitions.py` and `flatten.py`, which recurse through this field."""
     problems: list[Diagnostic] = field(default_factory=list)
     kinds: dict[str, ProcessKind] = field(default_factory=dict)
     ordered: dict[str, bool] = field(default_factory=dict)

@@ -15,8 +15,11 @@ from contextlib import contextmanager
 from typing import assert_never
 
 from oneleader.spec import protocol as ir
-from oneleader.spec.names import Names
+from oneleader.spec.names import Context, Names
+from oneleader.spec.order import process_in
+from oneleader.spec.source import Span
 from oneleader.spec.syntax import Word
+from oneleader.spec.type_rules import report_mismatch
 from oneleader.spec.types import OptionType, ProcessType, SetType
 
 NarrowedOptions = frozenset[ir.Expression]
@@ -97,6 +100,17 @@ def keep_unchanged_options(known: NarrowedOptions, statement: ir.Statement) -> N
 
 
 # Unwrapping narrowed options -----------------------------------------------------------------------------------------
+
+
+def expect_process(expression: ir.Expression, span: Span, context: Context, names: Names) -> ir.Expression:
+    """Return a process, unwrapping an option that is known not to be `none`. Report any other expression."""
+    kind = process_in(expression.type)
+    if isinstance(expression.type, OptionType) and kind is not None and expression in context.narrowed:
+        return unwrap_option(expression, kind, names)
+    if not isinstance(expression.type, ProcessType):
+        help = "this may be `none`; check `!= none` first" if isinstance(expression.type, OptionType) else ""
+        raise report_mismatch(expression.type, "a process", span, names, help)
+    return expression
 
 
 def unwrap_option(option: ir.Expression, kind: ProcessType, names: Names) -> ir.Local:

@@ -13,6 +13,7 @@ from dataclasses import replace
 
 from oneleader.spec import expected, syntax
 from oneleader.spec.diagnostics import Diagnostic, SpecError
+from oneleader.spec.expressions import check_expression
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.names import AlreadyReportedError, Names
 from oneleader.spec.parser import parse
@@ -121,6 +122,7 @@ def _parse_single_line(text: str, option: str) -> syntax.File:
 def _build_symbol_table(file: syntax.File, protocol: Protocol) -> Names:
     return Names(
         file.source,
+        check_expression,
         kinds={kind.name: kind for kind in protocol.kinds},
         ordered={kind.name: kind.ordered for kind in protocol.kinds},
         messages={message.name: message for message in protocol.messages},

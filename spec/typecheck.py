@@ -24,6 +24,7 @@ from oneleader.spec.constants import reads_others
 from oneleader.spec.declarations import bind_parameters, collect_kind, declare_record, resolve_shape
 from oneleader.spec.definitions import OBSERVATIONS, check_definition, find_state_read, walk_with_definitions
 from oneleader.spec.diagnostics import Diagnostic, SpecError
+from oneleader.spec.expressions import check_expression
 from oneleader.spec.flatten import definition_shape, extract_part, make_definition_context
 from oneleader.spec.handlers import check_handler, check_procedure
 from oneleader.spec.invisible_chars import find_code_hidden_in_comments
@@ -82,7 +83,7 @@ def build_symbol_table(file: syntax.File) -> Names:
 
     The file must be a result of `infer_process_types`.
     """
-    names = Names(file.source, timed=bool(_select_items(file, syntax.TimedItem)))
+    names = Names(file.source, check_expression, timed=bool(_select_items(file, syntax.TimedItem)))
     names.has_leader = bool(_select_items(file, syntax.LeaderItem))
     _collect_kinds(file, names)
     _collect_messages(file, names)
