@@ -49,7 +49,8 @@ class GeneratedPackage:
     seconds: float
 
     @property
-    def shown(self) -> str:
+    def validation_summary(self) -> str:
+        """A sentence that says what was proved about the code, and by which solver."""
         by = f"{self.solver}, {self.seconds:.1f} s"
         sizes = _summarize_sizes(self.sizes)
         return f"the generated code is proved equivalent to the spec, in all states, for {sizes} ({by})"

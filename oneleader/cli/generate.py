@@ -103,7 +103,7 @@ def print_package_summary(where: Path, spec: Path, protocol: Protocol, emitted: 
     """Print where the package was written and what was proved about it."""
     kinds = f" (process types: {', '.join(kind.name for kind in protocol.kinds)})" if len(protocol.kinds) > 1 else ""
     print(f"{where}: generated from {spec}{kinds}")
-    print(f"  {emitted.shown}")
+    print(f"  {emitted.validation_summary}")
 
 
 def warn_about_guarantees(protocol: Protocol, spec: Path, *, is_upgrade: bool) -> list[str]:
