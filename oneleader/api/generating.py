@@ -6,7 +6,7 @@ import re
 import shutil
 import tempfile
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from os import PathLike
 from pathlib import Path
@@ -41,28 +41,23 @@ MARKED = re.compile(rb"^(?:Generated|Emitted) from .* by Oneleader\b", re.MULTIL
 
 @immutable
 class GeneratedPackage:
-    """The files of a package by name, with the sizes that they were proved for, the solver and the time taken."""
+    """The files of a package by name, with the sizes that they were proved for, the solver and the time taken.
+
+    `sizes` describes each size, and `size_range` is a shorter description of all of them, if there is one.
+    """
 
     files: dict[str, str]
     sizes: str
     solver: str
     seconds: float
+    size_range: str | None = None
 
     @property
     def validation_summary(self) -> str:
         """A sentence that says what was proved about the code, and by which solver."""
         by = f"{self.solver}, {self.seconds:.1f} s"
-        sizes = _summarize_sizes(self.sizes)
+        sizes = self.size_range or self.sizes
         return f"the generated code is proved equivalent to the spec, in all states, for {sizes} ({by})"
-
-
-def _summarize_sizes(sizes: str) -> str:
-    """Shorten `1 node; 2 nodes; 3 nodes` to `clusters of 1 to 3 nodes`. Any other list is returned unchanged."""
-    first, *others = sizes.split("; ")
-    kind = first.removeprefix("1 ")
-    if others and others == [f"{count} {kind}s" for count in range(2, len(others) + 2)]:
-        return f"clusters of 1 to {len(others) + 1} {kind}s"
-    return sizes
 
 
 @immutable
@@ -164,7 +159,19 @@ def _generate_from_typed_form(
     if mismatches := find_differences(protocol, files, names, settings, SECONDS, runtime=imported):
         raise CodeValidationError(tuple(map(_describe_difference, mismatches)))
     sizes = "; ".join(dict.fromkeys(describe_sizes(setting) for setting in settings.values()))
-    return GeneratedPackage(files, sizes, solver, time.monotonic() - began)
+    size_range = _summarize_sizes([setting.size for setting in settings.values()])
+    return GeneratedPackage(files, sizes, solver, time.monotonic() - began, size_range)
+
+
+def _summarize_sizes(clusters: Sequence[Mapping[str, int | None]]) -> str | None:
+    """Return a phrase such as `clusters of 1 to 3 nodes`, or None unless the clusters form such a range.
+
+    Each cluster gives the number of processes of each type.
+    """
+    kind = next(iter(clusters[0]))
+    if list(clusters) == [{kind: size} for size in range(1, len(clusters) + 1)]:
+        return f"clusters of 1 to {len(clusters)} {kind}s"
+    return None
 
 
 def _describe_difference(difference: Difference) -> str:
