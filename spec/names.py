@@ -109,8 +109,10 @@ class Names:
 
         def summarize() -> Diagnostic:
             others = sorted(set(lines) - {first.span.line})
-            listed = ", ".join(map(str, others[:MAX_LISTED_LINES])) + ", ..." * (len(others) > MAX_LISTED_LINES)
-            note = f"{what} is also missing on line{'s' * (len(others) > 1)} {listed}" if others else ""
+            listed = ", ".join(map(str, others[:MAX_LISTED_LINES]))
+            if len(others) > MAX_LISTED_LINES:
+                listed += ", ..."
+            note = f"{what} is also missing on line{'s' if len(others) > 1 else ''} {listed}" if others else ""
             return replace(first, help="; ".join(filter(None, (first.help, note))))
 
         if lines and summarize() in self.problems:

@@ -38,5 +38,7 @@ def resize_check(protocol: Protocol, counts: Sequence[int], checks: Sequence[Che
 def format_bounds(protocol: Protocol, row: Row) -> list[str]:
     """Return the bounds of a row as the text of a check."""
     has_several_kinds = len(protocol.kinds) > 1
-    bounds = [f"{f'{bound.kind}.' * has_several_kinds}{bound.variable} <= {bound.limit}" for bound in row.bounds]
+    bounds = [
+        f"{f'{bound.kind}.' if has_several_kinds else ''}{bound.variable} <= {bound.limit}" for bound in row.bounds
+    ]
     return bounds + ([] if row.channel is None else [f"channel <= {row.channel}"])

@@ -59,7 +59,9 @@ def _format_sizes(pair: Pair, sizes: Iterable[int]) -> str:
     numbers = f"{', '.join(leading)} and {last}" if leading else last
     kinds = pair.full.kinds
     return (
-        f"{numbers} {kinds[0].name}{'s' * (numbers != '1')}" if len(kinds) == 1 else f"{numbers} of each process type"
+        f"{numbers} {kinds[0].name}{'s' if numbers != '1' else ''}"
+        if len(kinds) == 1
+        else f"{numbers} of each process type"
     )
 
 

@@ -362,7 +362,7 @@ def _render_legend(narrative: TraceDescription, glyphs: Glyphs) -> Iterator[Line
         meanings.append(f"{glyphs.lifelines[False, True][True]} cut off, leads")
     paused = {(s.cut_off, s.token is not None) for s in seen if s.paused}
     for cut_off, leading in sorted(paused):
-        words = "paused" + ", cut off" * cut_off + ", leads" * leading
+        words = "paused" + (", cut off" if cut_off else "") + (", leads" if leading else "")
         meanings.append(f"{glyphs.lifelines[True, cut_off][leading]} {words}")
     if any(not s.up for s in seen):
         meanings.append(f"{glyphs.down} is down")
@@ -408,7 +408,7 @@ def _list_origins(scene: StepDescription) -> Iterator[str]:
     if scene.sent_in is not None:
         yield f"sent in step {scene.sent_in}" if scene.sent_in else "sent at the start"
     if scene.lines:
-        yield f"line{'s' * (len(scene.lines) > 1)} {', '.join(map(str, scene.lines))}"
+        yield f"line{'s' if len(scene.lines) > 1 else ''} {', '.join(map(str, scene.lines))}"
 
 
 def _wrap_parts(parts: Sequence[str], room: int, style: str, indent: int = 2) -> Iterator[Line]:

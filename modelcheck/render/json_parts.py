@@ -128,4 +128,5 @@ def convert_needs(needs: Iterable[Need]) -> list[NeedPart]:
 
 
 def read_need(part: NeedPart) -> Need:
-    return Need(frozenset((*part.inputs, *[OLD_MESSAGES] * part.old_messages)), part.certain)
+    needed = (*part.inputs, OLD_MESSAGES) if part.old_messages else part.inputs
+    return Need(frozenset(needed), part.certain)

@@ -141,7 +141,7 @@ def format_exploration(
             yield f"    the bound {bound} was reached; runs that exceed it are not covered{stops}"
         if outcome.status is Status.EXHAUSTED and not outcome.reached:
             is_whole = outcome.reduced_after is None and outcome.omission is None
-            yield "    no bound was reached" + ", so this is the entire state space" * is_whole
+            yield "    no bound was reached" + (", so this is the entire state space" if is_whole else "")
     for result in exploration.liveness:
         yield from _format_liveness(result, measured)
     for remark in exploration.remarks:
@@ -175,8 +175,9 @@ def _format_recovers(result: RecoversResult, duration: str) -> Iterator[str]:
         yield from _format_down_processes(result)
         yield f"      after faults stop, without using older messages; proved with a recovery schedule{duration}"
         return
-    states = f"{'the first ' * result.is_partial}{result.start_states:,} states"
-    states += " without older messages" * result.ignores_messages + " up to symmetry" * result.symmetric
+    states = f"{'the first ' if result.is_partial else ''}{result.start_states:,} states"
+    states += " without older messages" if result.ignores_messages else ""
+    states += " up to symmetry" if result.symmetric else ""
     if result.holds:
         yield f"      the goal is reachable from all {states}"
     yield from _format_needs(result)

@@ -205,7 +205,7 @@ def _describe_clocks(
         index = model.variable_index[name.kind, clock.variable]
         if values[index] >= 0 and values[index] != initial_values[index]:
             is_saturated = values[index] == clock.top and (pause is not None or clock.longest > clock.top)
-            yield f"{clock.timer} for {show_duration(values[index] * tick)}{' or more' * is_saturated}"
+            yield f"{clock.timer} for {show_duration(values[index] * tick)}{' or more' if is_saturated else ''}"
     if pause is not None and is_paused(model, state, name):
         lasted = 0 if pause.lasted is None else values[model.variable_index[name.kind, pause.lasted]]
         yield f"paused for {show_duration(lasted * tick)}" if lasted else "paused"
@@ -217,7 +217,7 @@ def _format_age(model: Model, packet: Packet) -> str:
     if clocks is None or clocks.delay is None:
         return ""
     age = packet.arguments[-1]
-    return f" ({show_duration(age * clocks.timing.tick)}{' or more' * (age == clocks.delay)})"
+    return f" ({show_duration(age * clocks.timing.tick)}{' or more' if age == clocks.delay else ''})"
 
 
 # Files ---------------------------------------------------------------------------------------------------------------

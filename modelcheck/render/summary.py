@@ -210,7 +210,7 @@ def _describe_violations(findings: Findings, violated: Exploration) -> str:
 def _describe_unreached(verdict: Verdict) -> str:
     coverage, parts = verdict.coverage, []
     if lines := sorted({line for _, line in coverage.missing}):
-        parts.append(f"the code on line{'s' * (len(lines) > 1)} {join_words(map(str, lines))} never runs")
+        parts.append(f"the code on line{'s' if len(lines) > 1 else ''} {join_words(map(str, lines))} never runs")
     if names := coverage.unwitnessed:
         noun = "sanity check" if len(names) == 1 else "sanity checks"
         parts.append(f"no run reaches the {noun} {join_words(names)}")
@@ -221,6 +221,6 @@ def _describe_unreached(verdict: Verdict) -> str:
     )
     return (
         ", and ".join(parts)
-        + f" in the check `{verdict.check}`" * is_named
-        + ", unless hash compaction missed it" * may_be_missed
+        + (f" in the check `{verdict.check}`" if is_named else "")
+        + (", unless hash compaction missed it" if may_be_missed else "")
     )

@@ -161,7 +161,7 @@ def describe_sizes(model: Model) -> str:
         kind = kind_of(founding.type)
         names = ", ".join(f"{kind}{number + 1}" for number in sorted(founding.initial))
         are_distinct = model.kinds[kind].ordered or bool(model.fixed)
-        parts.append(f"{count} founder{'' if count == 1 else 's'}" + f" ({names})" * are_distinct)
+        parts.append(f"{count} founder{'' if count == 1 else 's'}" + (f" ({names})" if are_distinct else ""))
     return ", ".join(parts)
 
 

@@ -54,7 +54,8 @@ def enumerate_given_values(
         candidates = _take_all(((*first, *second) for first in candidates for second in of_kind), limit, protocol)
     assignments = _take_all(_select_satisfying(protocol, sizes, candidates), MAX_GIVEN_ASSIGNMENTS, protocol)
     if not assignments:
-        raise report_unsatisfiable(protocol, sizes, candidates, " within the check's bounds" * _has_nat(protocol))
+        scope = " within the check's bounds" if _has_nat(protocol) else ""
+        raise report_unsatisfiable(protocol, sizes, candidates, scope)
     return assignments
 
 
@@ -174,7 +175,7 @@ def report_unsatisfiable(
     model = _make_bare_model(protocol, sizes)
     violated = {_find_violated(model, given) for given in candidates}
     blamed = next(item for item in reversed(protocol.assumptions) if item in violated)
-    others = " together with the assumptions above it" * (len(violated) > 1)
+    others = " together with the assumptions above it" if len(violated) > 1 else ""
     cluster = describe_cluster(protocol, sizes)
     message = f"no assignment of the `given` constants{scope} satisfies `{blamed.name}`{others} for {cluster}"
     hint = f"weaken the assumption, or leave {cluster} out of the sizes that you check or prove"
@@ -182,7 +183,9 @@ def report_unsatisfiable(
 
 
 def describe_cluster(protocol: Protocol, sizes: tuple[int, ...]) -> str:
-    return ", ".join(f"{size} {kind.name}{'s' * (size != 1)}" for kind, size in zip(protocol.kinds, sizes, strict=True))
+    return ", ".join(
+        f"{size} {kind.name}{'s' if size != 1 else ''}" for kind, size in zip(protocol.kinds, sizes, strict=True)
+    )
 
 
 def _select_satisfying(

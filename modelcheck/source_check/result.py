@@ -41,7 +41,7 @@ class SourceCheck:
         both_ways = self.conditions - len(self.one_way_lines)
         yield f"Of the {self.conditions} conditions that they reached, {both_ways} were both true and false."
         if lines:
-            where = f"line{'s' * (',' in lines)} {lines}"
+            where = f"line{'s' if ',' in lines else ''} {lines}"
             yield f"On {where}, a condition had only one value. That needs no action, but is tested less well."
         if self.rewrites:
             yield f"The prover's rewriting of {' and '.join(self.rewrites)} was compared in the same way."

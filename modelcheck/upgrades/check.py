@@ -205,7 +205,8 @@ def check_upgrade(
     plan_repeated = cache(partial(plan, old, new, UpgradeMode.FREELY))
     on_scenario("rolling upgrade")
     rolling = plan(old, new, UpgradeMode.ONCE)
-    with _explore_ahead([plan_rollback] * back + [plan_repeated] * freely, options) as background:
+    later_plans = [later for later, is_wanted in ((plan_rollback, back), (plan_repeated, freely)) if is_wanted]
+    with _explore_ahead(later_plans, options) as background:
         upgrade = Upgrade(old, new, rolling.check())
         if back and upgrade.answer is Answer.HOLDS:
             on_scenario("rollback")

@@ -244,7 +244,7 @@ def _fix_constants(
     rows = [row for item in restricted for row in item.rows]
     if not rows:
         ((index, count),) = counts
-        cluster = f"{count} {protocol.kinds[index].name}{'s' * (count != 1)}"
+        cluster = f"{count} {protocol.kinds[index].name}{'s' if count != 1 else ''}"
         raise InputError(f"these values are for {cluster}, but no selected check has that size; use --within", "given")
     try:
         assignments = [
@@ -325,7 +325,7 @@ def select_properties(protocol: Protocol, names: Sequence[str]) -> frozenset[str
     """Validate the names of properties, and return None if there are none, which selects all properties."""
     names = _as_names(names)
     # A spec whose quorum reads a variable has no such property, but released versions accept the name.
-    known = property_names(protocol) + [QUORUMS_INTERSECT] * (find_local_quorum(protocol) is not None)
+    known = property_names(protocol) + ([QUORUMS_INTERSECT] if find_local_quorum(protocol) is not None else [])
     names = [FAILURE if name == NO_RUNTIME_ERRORS and name not in known else name for name in names]
     for name in names:
         if name not in known:

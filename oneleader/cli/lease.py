@@ -183,7 +183,7 @@ def _print_reports(reports: Sequence[ProgramReport], as_json: bool) -> int:
             for index, (report, analysis) in enumerate(analyzed):
                 if len(reports) == 1:  # several charts would bury the verdicts
                     _print_trace(analysis)
-                print("\n" * bool(index) + _escape(report.name or report.file))
+                print(("\n" if index else "") + _escape(report.name or report.file))
                 print(_escape("\n".join(format_sources(report, analysis.settings))))
                 print(
                     "\n".join([*format_analysis(KUBERNETES, analysis, bool(report.unread)), *format_condition(report)])

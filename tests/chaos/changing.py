@@ -144,7 +144,11 @@ class Changing(World):
             async for _ in self._wait():
                 yield
             free = [host for host in range(self.count) if host not in self.names]
-            ways = [self._replace, *[self._add] * bool(free), *[self._remove] * (len(self.names) > FOUNDERS)]
+            ways = [
+                self._replace,
+                *([self._add] if free else []),
+                *([self._remove] if len(self.names) > FOUNDERS else []),
+            ]
             async for _ in self.random.choice(ways)():
                 yield
 

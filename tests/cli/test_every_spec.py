@@ -52,7 +52,7 @@ def shrink(name):
     row = protocol.checks[0].rows[0]
     parts = [f"{min(size, 2)} {kind.name}" for kind, size in zip(protocol.kinds, row.sizes[0], strict=True)]
     parts += [f"{bound.variable} <= {min(bound.limit, 1)}" for bound in row.bounds]
-    parts += ["channel <= 1"] * (row.channel is not None)
+    parts += ["channel <= 1"] if row.channel is not None else []
     text = re.sub(r"(?m)^check .*\n(?:[ \t]+.*\n)*", "", protocol.source.text)
     return f"{text}\ncheck small: {', '.join(parts)}\n"
 

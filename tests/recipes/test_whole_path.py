@@ -26,7 +26,7 @@ def build(directory, recipe, spec, *options):
     out = directory / f"{spec}-dist"
     done = run_step(directory, "bundle", f"{spec}.elect", "--name", "elector", "--out", out, *options)
     warnings = [line for line in done.stderr.splitlines() if "warning" in line]
-    assert [WARNINGS.get(recipe, "") in line for line in warnings] == [True] * (recipe in WARNINGS), warnings
+    assert [WARNINGS.get(recipe, "") in line for line in warnings] == ([True] if recipe in WARNINGS else []), warnings
     (wheel,) = out.iterdir()
     return ["env", f"PYTHONPATH={wheel}", sys.executable, "-m", "elector"], done.stdout
 

@@ -183,7 +183,7 @@ def test_verdict_line_json_and_api_agree(case: str) -> None:
     (found,) = document["explorations"][0]["future"]
     assert (found["needs"], found["needs_inputs"], found["needs_old_messages"]) == (needs, bool(needs), False)
     assert document.get("needs") == ({"goal": needs} if needs else None)
-    assert list(result.conditions) == ["goal"] * bool(needs)
+    assert list(result.conditions) == (["goal"] if needs else [])
     assert ("`that` or `this`" in result.summarize()[-1]) is bool(needs)
 
 
@@ -210,7 +210,7 @@ def test_fault_tolerance_names_the_input(is_needed: bool, native: bool) -> None:
     with NativeEngine(protocol, protocol.checks[0].rows[0]) as engine:
         result = (engine if native else engine.plain)(protocol, (2,), scenario)
     assert result.answer is Answer.SURVIVES
-    assert result.needs == (Need(frozenset({"cordon"})),) * is_needed
+    assert result.needs == ((Need(frozenset({"cordon"})),) if is_needed else ())
 
 
 @engines

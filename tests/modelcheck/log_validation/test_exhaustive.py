@@ -135,8 +135,10 @@ def is_explained(logs, always_logged, requests=()):
         for node, lines, obligations, after in steps[state]:
             log, position = logs[node], positions[node]
             if ("restart",) in lines:
-                moves += [(after, node, position)] * (position in (0, len(log)))
-                moves += [(after, node, position + 1)] * (log[position : position + 1] == [("restart",)])
+                if position in (0, len(log)):
+                    moves.append((after, node, position))
+                if log[position : position + 1] == [("restart",)]:
+                    moves.append((after, node, position + 1))
                 continue
             unmet = obligations.intersection(always_logged)
             for end in range(position, len(log) + 1):

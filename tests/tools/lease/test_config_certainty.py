@@ -69,7 +69,7 @@ UNCERTAIN = [
 def test_uncertain_variable_names_its_assignments(script: str, lines: list[int], is_embedded: bool) -> None:
     program = find_one(in_container(script) if is_embedded else script)
     numbers = " and ".join(str(line + 4 * is_embedded) for line in lines)
-    assert program.problems["duration"].endswith(f"(assigned on line{'s' * (len(lines) > 1)} {numbers})")
+    assert program.problems["duration"].endswith(f"(assigned on line{'s' if len(lines) > 1 else ''} {numbers})")
 
 
 @pytest.mark.parametrize("change", ["read -r L", "IFS= read L", "unset L"])

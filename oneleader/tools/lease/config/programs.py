@@ -207,7 +207,9 @@ def _parse_value(member: Candidate, file: str) -> int:
         raise SettingsError(f"{subject} is `{text}`, which has no unit")
     iso = _ISO_DURATION.fullmatch(text)
     try:
-        return parse_milliseconds(iso[1].lower() if iso else text + (member.unit or "") * text[-1].isdigit())
+        if iso:
+            return parse_milliseconds(iso[1].lower())
+        return parse_milliseconds(text + member.unit if text[-1].isdigit() and member.unit else text)
     except SettingsError as error:
         raise SettingsError(f"{subject}: {error}") from None
 
