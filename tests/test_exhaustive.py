@@ -104,7 +104,7 @@ def is_complete(node: ast.Match) -> bool:
     return False
 
 
-def unfinished(text: str, module: ModuleType, among: frozenset[type]) -> Iterator[str]:
+def find_inexhaustive_matches(text: str, module: ModuleType, among: frozenset[type]) -> Iterator[str]:
     """The functions of a module with a `match` that a new member would pass through."""
 
     def walk(node: ast.AST, name: str) -> Iterator[str]:
@@ -120,7 +120,11 @@ def unfinished(text: str, module: ModuleType, among: frozenset[type]) -> Iterato
 
 def test_every_match_on_union_or_enum_is_exhaustive() -> None:
     among = sums()
-    found = {one for name, path in modules() for one in unfinished(path.read_text("utf-8"), import_module(name), among)}
+    found = {
+        one
+        for name, path in modules()
+        for one in find_inexhaustive_matches(path.read_text("utf-8"), import_module(name), among)
+    }
     reasons = {name: {one for one in found if f"{one}.".startswith(f"{name}.")} for name in DEFAULTS}
     assert found == set().union(*reasons.values())
     assert all(reasons.values()), "a reason that nothing needs"
@@ -137,9 +141,9 @@ def told(kind):
         case _:
             return ""
 """
-    assert list(unfinished(text, reference, sums())) == ["modelcheck.semantics.reference.told"]
+    assert list(find_inexhaustive_matches(text, reference, sums())) == ["modelcheck.semantics.reference.told"]
     complete = text.replace('return ""', "assert_never(kind)")
-    assert not list(unfinished(complete, reference, sums()))
+    assert not list(find_inexhaustive_matches(complete, reference, sums()))
 
 
 def test_each_property_kind_is_in_exactly_one_group() -> None:

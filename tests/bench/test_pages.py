@@ -16,24 +16,24 @@ MEASURED = (*WITH_HEADLINE, "lease_failover", "many_elections", "recorder", "kep
 def test_results_pages_match_saved_results(name: str) -> None:
     bench = import_module(f"bench.{name}")
     saved = bench.results_from((RESULTS / f"{name}.json").read_text(encoding="utf-8"))
-    assert _shown(RESULTS / f"{name}.md", bench.COMMAND) == bench.shown(saved).strip("\n")
+    assert _read_table(RESULTS / f"{name}.md", bench.COMMAND) == bench.shown(saved).strip("\n")
     if name in WITH_HEADLINE:
-        assert _shown(HEADLINES, bench.COMMAND) == bench.headline(saved).strip("\n")
+        assert _read_table(HEADLINES, bench.COMMAND) == bench.headline(saved).strip("\n")
 
 
 def test_readme_matches_saved_results() -> None:
-    assert _shown(readme.README, readme.COMMAND) == readme.format_figures().strip("\n"), f"run {readme.COMMAND}"
+    assert _read_table(readme.README, readme.COMMAND) == readme.format_figures().strip("\n"), f"run {readme.COMMAND}"
 
 
 def test_sampling_page_matches_saved_results() -> None:
     rows = saved.read(RESULTS / "sampling.json", sampling.SamplingResult)
-    assert _shown(RESULTS / "sampling.md", sampling.COMMAND) == sampling.shown(rows).strip("\n")
+    assert _read_table(RESULTS / "sampling.md", sampling.COMMAND) == sampling.shown(rows).strip("\n")
 
 
 def test_growth_page_matches_saved_results() -> None:
     points = growth.from_csv((RESULTS / "growth.csv").read_text(encoding="utf-8"))
     said = (RESULTS / "growth.txt").read_text(encoding="utf-8")
-    assert _shown(RESULTS / "growth.md", growth.COMMAND) == f"{said}\n{growth.tables(points)}".strip("\n")
+    assert _read_table(RESULTS / "growth.md", growth.COMMAND) == f"{said}\n{growth.tables(points)}".strip("\n")
 
 
 def test_benchmark_updates_results_and_headline_pages(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -43,8 +43,8 @@ def test_benchmark_updates_results_and_headline_pages(tmp_path: Path, monkeypatc
     for name in ("tool.md", "few.md"):
         (tmp_path / name).write_text(f"<!-- written by: {command} -->\n\n<!-- end: {command} -->\n", encoding="utf-8")
     document(command, "all of it\n", "the least\n")
-    assert _shown(tmp_path / "tool.md", command) == "all of it"
-    assert _shown(tmp_path / "few.md", command) == "the least"
+    assert _read_table(tmp_path / "tool.md", command) == "all of it"
+    assert _read_table(tmp_path / "few.md", command) == "the least"
 
 
 def test_index_links_every_results_page() -> None:
@@ -53,5 +53,5 @@ def test_index_links_every_results_page() -> None:
         assert f"[`bench.{page.stem}`](results/{page.name})" in index
 
 
-def _shown(page: Path, command: str) -> str:
+def _read_table(page: Path, command: str) -> str:
     return read_block(page.read_text(encoding="utf-8"), command).strip("\n")

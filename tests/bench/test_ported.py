@@ -24,7 +24,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
 
-def finished(output: str) -> FinishedProcess:
+def make_finished_process(output: str) -> FinishedProcess:
     return FinishedProcess(0, output, 2.0, 1.5, 0)
 
 
@@ -35,13 +35,13 @@ def test_proof_verdict_is_parsed() -> None:
         {"size": "any", "proved": False, "refused": "not covered: `size`"},
     ]
     verdict = {"answer": "unknown", "sizes": sizes}
-    found = parse_attempt("raft", finished(f"a warning\n{json.dumps(verdict, indent=2)}"))
+    found = parse_attempt("raft", make_finished_process(f"a warning\n{json.dumps(verdict, indent=2)}"))
     assert (found.answer, found.sizes) == ("unknown", {"3": "proved", "4": "open", "any": "not covered"})
     assert "| raft" in shown([found])
 
 
 def test_killed_command_has_no_verdict() -> None:
-    found = parse_attempt("raft", finished(""))
+    found = parse_attempt("raft", make_finished_process(""))
     assert found.answer == "no end"
     assert "timed out after 2 s" in shown([found])
 

@@ -29,10 +29,10 @@ from tests.chaos.changing import Changing
 from tests.chaos.disks import DiskImageError, Images, Limits, Sound
 from tests.chaos.failed_vote import fail_a_vote
 from tests.chaos.faults import Disks, Network
-from tests.chaos.judgement import Figures, judged
+from tests.chaos.judgement import Figures, judge_run
 from tests.chaos.leftovers import remove_leftovers, run_name
 from tests.chaos.losing import Losing
-from tests.chaos.member_lists import Misconfigured
+from tests.chaos.member_lists import MisconfiguredCluster
 from tests.chaos.namespaces import NamespaceError, Namespaces
 from tests.chaos.proxy import Proxies
 from tests.chaos.world import APPLICATION, World
@@ -121,7 +121,7 @@ async def suffer(request: Request) -> World:
     with disks_of(request, random) as disks:
         async with network_of(request, random) as network:
             print(f"network: {'; '.join(network.told)}\ndisks: {'; '.join(disks.told)}", flush=True)
-            kind = Changing if request.members else Misconfigured if request.loses_disks else World
+            kind = Changing if request.members else MisconfiguredCluster if request.loses_disks else World
             world = kind(request.folder, request.nodes, random, network, disks, request.application)
             try:
                 await world.open()
@@ -195,7 +195,7 @@ def main() -> int:
         if given.folder is None:
             shutil.rmtree(folder)
         return 2
-    found = judged(world)
+    found = judge_run(world)
     print(report(request, world, found))
     for wrong in found.problems:
         print(wrong, file=sys.stderr)

@@ -50,7 +50,7 @@ CREATE TABLE IF NOT EXISTS rejected (number INTEGER PRIMARY KEY, token INTEGER, 
 """
 
 
-def opened(path: Path) -> sqlite3.Connection:
+def open_database(path: Path) -> sqlite3.Connection:
     # A node that is stopped in the middle of a write holds up the others: they do not wait for it for long.
     connection = sqlite3.connect(path, timeout=0.05, isolation_level=None)
     with contextlib.suppress(sqlite3.OperationalError):  # a node may have no room even for that, and goes on
@@ -58,9 +58,9 @@ def opened(path: Path) -> sqlite3.Connection:
     return connection
 
 
-def made(path: Path) -> None:
+def create_tables(path: Path) -> None:
     """Makes the tables, before there is any node."""
-    with contextlib.closing(opened(path)) as connection:
+    with contextlib.closing(open_database(path)) as connection:
         connection.execute("PRAGMA journal_mode = WAL")
         connection.executescript(TABLE + ";" + TABLES)
 
@@ -78,7 +78,7 @@ def write(connection: sqlite3.Connection, token: int, name: str) -> None:
         report("stalled", now, now - before)
 
 
-def written(path: Path) -> int:
+def count_writes(path: Path) -> int:
     """How many writes were taken."""
     with contextlib.closing(sqlite3.connect(path)) as connection:
         return int(connection.execute("SELECT count(*) FROM writes").fetchone()[0])
@@ -176,7 +176,7 @@ async def main(
     node: Node | None = None
     threading.Thread(target=report_stalls, daemon=True).start()
     try:
-        with contextlib.closing(opened(writes)) as connection:
+        with contextlib.closing(open_database(writes)) as connection:
             async with open_node(settings, process, record) as node:
                 work = [report_readiness(node), transfer_at_random(node), *([] if beside is None else [beside(node)])]
                 more = [asyncio.create_task(coroutine) for coroutine in work]

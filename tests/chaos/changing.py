@@ -20,7 +20,7 @@ from oneleader.api.guarantees import check_runtime_support
 from oneleader.codegen.python.package import generate_package
 from oneleader.spec.typecheck import load
 from oneleader.spec.upgrade import compare_for_upgrade
-from tests.chaos.application import written
+from tests.chaos.application import count_writes
 from tests.chaos.faults import Fault
 from tests.chaos.world import SETTLING_SECONDS, World
 from tests.paths import PYTHONPATH
@@ -93,7 +93,7 @@ class Changing(World):
         self._operating = self._operate()
         # Until its nodes have met, a cluster is indistinguishable from a new one.
         limit = time.monotonic() + SETTLING_SECONDS
-        while time.monotonic() < limit and not (written(self.writes) and all(map(self._has_heard, self.names))):
+        while time.monotonic() < limit and not (count_writes(self.writes) and all(map(self._has_heard, self.names))):
             await asyncio.sleep(0.05)
 
     def _has_heard(self, host: int) -> bool:

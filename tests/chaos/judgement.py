@@ -48,7 +48,7 @@ class _Line(msgspec.Struct):
     state: _State | None = None
 
 
-def judged(world: World) -> Figures:
+def judge_run(world: World) -> Figures:
     """Every token was led with by one node, every write behind the fence is in the order of tokens, and what was
     recorded is a behaviour of the model; as the processes' ends were looked at before."""
     found = Figures(problems=list(world.problems))

@@ -55,7 +55,7 @@ def remove(name: str) -> None:
 
 def namespaces_of(name: str) -> list[str]:
     """The network namespaces of a run."""
-    return sorted(each for each in _listed(NAMESPACES) if each.startswith(f"{name}-"))
+    return sorted(each for each in _list_directory(NAMESPACES) if each.startswith(f"{name}-"))
 
 
 def mounts_under(folder: Path) -> list[Path]:
@@ -66,12 +66,12 @@ def mounts_under(folder: Path) -> list[Path]:
 
 
 def _names() -> Iterator[str]:
-    for each in (*_listed(NAMESPACES), *_listed(RUN)):
+    for each in (*_list_directory(NAMESPACES), *_list_directory(RUN)):
         if found := NAMED.match(each):
             yield found[0]
 
 
-def _listed(folder: Path) -> list[str]:
+def _list_directory(folder: Path) -> list[str]:
     return [each.name for each in folder.iterdir()] if folder.is_dir() else []
 
 

@@ -23,7 +23,7 @@ class Mistake:
 
 
 @dataclass
-class Misconfigured(Losing):
+class MisconfiguredCluster(Losing):
     """The network has one more host than the cluster has members, as after an increase of a StatefulSet's `replicas`.
 
     At most one member is misconfigured at a time, so the nodes with another list are never a quorum of that list. They

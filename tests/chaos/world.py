@@ -17,7 +17,7 @@ from pathlib import Path
 from random import Random
 from typing import IO
 
-from tests.chaos.application import STORE_FAILED, made, written
+from tests.chaos.application import STORE_FAILED, count_writes, create_tables
 from tests.chaos.faults import Disks, Fault, Network
 from tests.chaos.syncs import Syncs
 from tests.paths import ROOT
@@ -92,7 +92,7 @@ class World:
 
     async def open(self) -> None:
         """Start the nodes, of which one is late. The network and the disks must be open already."""
-        made(self.writes)
+        create_tables(self.writes)
         self.faults["node started late"] += await self.delay_start()
         for node in range(self.count):
             await self.start(node)
@@ -278,9 +278,9 @@ class World:
         await self.look()
         self.late.clear()
         await self.repair()
-        before, repaired_at = written(self.writes), time.monotonic()
+        before, repaired_at = count_writes(self.writes), time.monotonic()
         log_sizes = {node: self.log(node).stat().st_size for node in range(self.count) if self.settles_often}
-        while (unready := self._list_unready(log_sizes)) or written(self.writes) <= before:
+        while (unready := self._list_unready(log_sizes)) or count_writes(self.writes) <= before:
             if time.monotonic() > repaired_at + SETTLING_SECONDS:
                 problem = f"{', '.join(unready)} not ready" if unready else "nobody leads"
                 self.problems.append(f"{problem} {SETTLING_SECONDS:g} s after everything was repaired")

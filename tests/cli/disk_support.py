@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 
-def unmeasured(output: str) -> Any:
+def strip_measurements(output: str) -> Any:
     """A verdict without what depends on where it was searched."""
     verdict = json.loads(output)
     for exploration in verdict["explorations"]:

@@ -16,7 +16,7 @@ from oneleader.cli.main import main
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
 
 
-def _watched(log: Path, number: int, count: int) -> None:
+def _watch_cache(log: Path, number: int, count: int) -> None:
     add, begin = ResultCache.add, CacheEntry.__init__
 
     def note(line: str) -> None:
@@ -42,6 +42,6 @@ def _watched(log: Path, number: int, count: int) -> None:
 if __name__ == "__main__":
     os.setsid()
     signal.signal(signal.SIGINT, signal.default_int_handler)  # also where the tests run in the background
-    _watched(Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3]))
+    _watch_cache(Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3]))
     del sys.argv[1:4]
     main()

@@ -19,7 +19,7 @@ import pytest
 from tests.chaos.__main__ import Request, suffer
 from tests.chaos.blocks import History, judge_blocks
 from tests.chaos.disks import DiskImageError
-from tests.chaos.judgement import judged
+from tests.chaos.judgement import judge_run
 from tests.chaos.leftovers import RUN, mounts_under, namespaces_of, remove_leftovers, run_name
 from tests.chaos.namespaces import NamespaceError
 from tests.chaos.syncs import Syncs
@@ -44,7 +44,7 @@ def killed() -> Iterator[list[subprocess.Popen[str]]]:
     remove_leftovers()
 
 
-def started(folder: Path, killed: list[subprocess.Popen[str]]) -> subprocess.Popen[str]:
+def start_chaos(folder: Path, killed: list[subprocess.Popen[str]]) -> subprocess.Popen[str]:
     """A long run with namespaces and images, whose nodes are there."""
     command = [*COMMAND, *REAL, "--seconds", "600", "--seed", "1", "--folder", str(folder)]
     process = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
@@ -69,7 +69,7 @@ def left(pid: int, folder: Path) -> list[str]:
 @pytest.mark.parametrize("seed", [1, 2])
 def test_chaos_run_has_no_split_brain(tmp_path: Path, seed: int) -> None:
     disks = "limits" if sys.platform == "linux" else "sound"
-    found = judged(asyncio.run(suffer(Request(tmp_path, 8.0, seed, network="proxy", disks=disks))))
+    found = judge_run(asyncio.run(suffer(Request(tmp_path, 8.0, seed, network="proxy", disks=disks))))
     assert found.problems == []
     assert found.tokens > 0
     assert found.blocks > 0
@@ -116,7 +116,7 @@ def test_injected_sync_fault_reaches_sqlite(tmp_path):
 
 def test_chaos_with_lost_disks_has_no_split_brain(tmp_path):
     world = asyncio.run(suffer(Request(tmp_path, 12.0, 3, nodes=5, network="proxy", disks="sound", loses_disks=True)))
-    assert judged(world).problems == []
+    assert judge_run(world).problems == []
     assert world.list_rejoin_seconds()
 
 
@@ -126,7 +126,7 @@ def test_chaos_with_namespaces_and_full_disks_has_no_split_brain(tmp_path: Path)
         world = asyncio.run(suffer(Request(tmp_path, 10.0, 1, network="namespaces", disks="images")))
     except (NamespaceError, DiskImageError) as problem:
         pytest.skip(str(problem))
-    found = judged(world)
+    found = judge_run(world)
     assert found.problems == []
     assert found.tokens > 0
     assert left(os.getpid(), tmp_path) == []
@@ -136,7 +136,7 @@ def test_chaos_with_membership_and_spec_changes_has_no_split_brain(tmp_path: Pat
     disks = "limits" if sys.platform == "linux" else "sound"
     request = Request(tmp_path, 40.0, 1, nodes=5, network="proxy", disks=disks, members=True)
     world = asyncio.run(suffer(request))
-    found = judged(world)
+    found = judge_run(world)
     assert found.problems == []
     assert found.electorates > 1
     assert world.faults["node restarted with the other spec"] > 0
@@ -151,7 +151,7 @@ def test_chaos_detects_injected_runtime_bug(tmp_path: Path, mistake: str) -> Non
         folder.mkdir()
         application = ("tests.chaos.mistaken", mistake)
         request = Request(folder, 10.0, seed, network="proxy", disks=disks, application=application)
-        if problems := judged(asyncio.run(suffer(request))).problems:
+        if problems := judge_run(asyncio.run(suffer(request))).problems:
             assert any("no behaviour of the model" in problem or "lost state" in problem for problem in problems)
             return
     pytest.fail(f"{TRIES} runs have not found it")
@@ -159,7 +159,7 @@ def test_chaos_detects_injected_runtime_bug(tmp_path: Path, mistake: str) -> Non
 
 @pytest.mark.external("network-tools", "mount")
 def test_interrupted_chaos_run_reports_and_cleans_up(tmp_path: Path, killed: list[subprocess.Popen[str]]) -> None:
-    process = started(tmp_path, killed)
+    process = start_chaos(tmp_path, killed)
     eventually(lambda: any(path.stat().st_size for path in tmp_path.glob("*.ndjson")), "a recorded step")
     eventually(lambda: len(left(process.pid, tmp_path)) > 3, "the nodes and their namespaces")
     process.send_signal(signal.SIGINT)
@@ -171,7 +171,7 @@ def test_interrupted_chaos_run_reports_and_cleans_up(tmp_path: Path, killed: lis
 
 @pytest.mark.external("network-tools", "mount")
 def test_leftovers_of_killed_chaos_run_are_removed(tmp_path: Path, killed: list[subprocess.Popen[str]]) -> None:
-    process = started(tmp_path / "first", killed)
+    process = start_chaos(tmp_path / "first", killed)
     process.kill()
     process.communicate()
     (name,) = {path.name for path in RUN.glob(f"oneleader-chaos-{process.pid}-*")}

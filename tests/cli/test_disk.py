@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.cli.check_support import LARGE, RAFT
-from tests.cli.disk_support import unmeasured
+from tests.cli.disk_support import strip_measurements
 from tests.compiler import needs_compiler
 from tests.paths import ROOT
 from tests.support.commands import BAD_INPUT, HOLDS, UNKNOWN, VIOLATED, cli_command, cli_environment, run_cli
@@ -30,7 +30,7 @@ def test_search_spills_to_disk_at_memory_limit(tmp_path: Path) -> None:
     done = run(*SOME, "--memory", "500K", "--disk", str(tmp_path), "--json")
     assert done.returncode == HOLDS
     assert "states were spilled to disk" in done.stdout
-    assert unmeasured(done.stdout) == unmeasured(run(*SOME, "--json").stdout)
+    assert strip_measurements(done.stdout) == strip_measurements(run(*SOME, "--json").stdout)
     assert not list(tmp_path.iterdir())
 
 
@@ -38,7 +38,7 @@ def test_search_spills_to_disk_at_memory_limit(tmp_path: Path) -> None:
 def test_disk_search_finds_same_counterexample(tmp_path: Path) -> None:
     done = run("vote_forgotten", "--memory", "1K", "--disk", str(tmp_path), "--json")
     assert done.returncode == VIOLATED
-    assert unmeasured(done.stdout) == unmeasured(run("vote_forgotten", "--json").stdout)
+    assert strip_measurements(done.stdout) == strip_measurements(run("vote_forgotten", "--json").stdout)
 
 
 @needs_compiler
@@ -55,7 +55,7 @@ def test_disk_search_resumes_from_checkpoint(tmp_path: Path) -> None:
     assert run(*asked, "--depth", "12").returncode == UNKNOWN
     done = run(*asked)
     assert "resumed from depth 12" in done.stdout
-    assert unmeasured(done.stdout) == unmeasured(run(*SOME, "--json").stdout)
+    assert strip_measurements(done.stdout) == strip_measurements(run(*SOME, "--json").stdout)
     assert not list(tmp_path.iterdir())
 
 

@@ -32,7 +32,7 @@ def health(port: int, path: str = "/healthz") -> tuple[int, str]:
         return 0, "nobody answers"
 
 
-def answered(cluster: Nodes) -> bool | None:
+def has_heard_both_peers(cluster: Nodes) -> bool | None:
     """Whether a leader has heard both others: more than one answer for each two heartbeats."""
     said = [status for number in cluster.running if (status := cluster.status(number)) is not None]
     return any(2 * one["received"].get("heartbeat_ack", 0) > one["sent"].get("heartbeat", 0) for one in said) or None
@@ -42,7 +42,7 @@ def test_wiped_node_is_alive_but_not_ready_until_it_has_rejoined(tmp_path: Path)
     with nodes(COMMAND, tmp_path) as cluster:
         leader, token = eventually(cluster.leader, "a leader")
         emptied, other = leader % 3 + 1, (leader + 1) % 3 + 1
-        eventually(lambda: answered(cluster), "answers of both others")
+        eventually(lambda: has_heard_both_peers(cluster), "answers of both others")
         cluster.kill(emptied)
         cluster.kill(other)
         for path in tmp_path.glob(f"node{emptied}.state*"):
@@ -66,7 +66,7 @@ def test_cluster_bootstraps_with_node_down_and_admits_it_later(tmp_path: Path) -
         cluster.start(2)
         leader, token = eventually(cluster.leader, "a leader of two")
         cluster.start(3)
-        eventually(lambda: answered(cluster), "a third node that takes part")
+        eventually(lambda: has_heard_both_peers(cluster), "a third node that takes part")
         cluster.kill(leader)
         eventually(lambda: cluster.leader(above=token), "a leader with the vote of the third")
     finally:

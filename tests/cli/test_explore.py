@@ -59,7 +59,7 @@ def explored(tmp_path: Path) -> Iterator[object]:
             assert process.wait(30) in (0, 130)
 
 
-def opened(browser: sync_api.Browser, address: str, width: int = 1280, **more: object) -> sync_api.Page:
+def open_page(browser: sync_api.Browser, address: str, width: int = 1280, **more: object) -> sync_api.Page:
     page = browser.new_context(viewport={"width": width, "height": 800}, **more).new_page()
     page.set_default_timeout(PATIENCE)
     page.wrong = []
@@ -71,7 +71,7 @@ def opened(browser: sync_api.Browser, address: str, width: int = 1280, **more: o
 
 @pytest.mark.external("chromium")
 def test_explorer_plays_counterexample_and_branches_off(browser: sync_api.Browser, explored: object) -> None:
-    page = opened(browser, explored("vote_forgotten"))
+    page = open_page(browser, explored("vote_forgotten"))
     page.get_by_text("Counterexample found: one_leader_per_token is false after step 7").wait_for()
     assert page.locator(".where").inner_text() == "0 of 7"
     page.keyboard.press("ArrowRight")
@@ -86,7 +86,7 @@ def test_explorer_plays_counterexample_and_branches_off(browser: sync_api.Browse
     there = page.url
     page.go_back()
     page.get_by_text("0 of 7").wait_for()
-    again = opened(browser, there)
+    again = open_page(browser, there)
     again.get_by_text("1 of 1", exact=True).wait_for()
     assert page.wrong == again.wrong == []
 
@@ -97,7 +97,7 @@ def test_editing_spec_updates_verdict_and_replays_valid_prefix(
 ) -> None:
     spec = tmp_path / "mine.elect"
     spec.write_bytes((ROOT / "spec/broken/vote_forgotten.elect").read_bytes())
-    page = opened(browser, explored(str(spec)))
+    page = open_page(browser, explored(str(spec)))
     page.get_by_text("Counterexample found: one_leader_per_token is false after step 7").wait_for()
     page.evaluate("document.querySelector('.cm-content').focus()")
     page.locator(".cm-line", has_text=re.compile(r"^\s+voted_for:")).click()
@@ -118,14 +118,14 @@ def test_explorer_escapes_html_in_specs(browser: sync_api.Browser, explored: obj
     spec = tmp_path / "<img src=x onerror=alert(1)>.elect"
     text = (ROOT / "spec/broken/vote_forgotten.elect").read_text()
     spec.write_text(text + '\nsafety odd "<script>document.title = 1</script><img src=x onerror=alert(1)>": true\n')
-    page = opened(browser, explored(str(spec)))
+    page = open_page(browser, explored(str(spec)))
     page.get_by_text("Counterexample found: one_leader_per_token is false after step 7").wait_for()
     assert page.locator("img, .claims script").count() == 0
     with page.expect_download() as download:
         page.get_by_role("button", name="Save as HTML").click()
     saved = tmp_path / "saved.html"
     download.value.save_as(saved)
-    alone = opened(browser, saved.as_uri())
+    alone = open_page(browser, saved.as_uri())
     alone.get_by_text("0 of 7").wait_for()
     alone.keyboard.press("End")
     alone.locator(".claim.false", has_text="one_leader_per_token").wait_for()
@@ -138,7 +138,7 @@ def test_explorer_escapes_html_in_specs(browser: sync_api.Browser, explored: obj
 def test_saved_page_starts_with_the_run_and_hides_its_data(browser, width, tmp_path):
     saved = tmp_path / "saved.html"
     run_cli("explore", "vote_forgotten", "--save", saved)
-    page = opened(browser, saved.as_uri(), width)
+    page = open_page(browser, saved.as_uri(), width)
     position = page.get_by_text("0 of 7").bounding_box()
     assert 0 <= position["y"] < page.viewport_size["height"]
     assert [script.is_visible() for script in page.locator("script").all()] == [False, False]
@@ -162,7 +162,7 @@ def test_explorer_shows_the_violation_and_the_handler_without_overlaps(browser, 
     text = text.replace("    timer election:", "    has_asked: bool = false\n    timer election:")
     text = text.replace("    role := asking\n", "    role := asking\n    has_asked := true\n")
     spec.write_text(text + "safety nobody_takes_over: role == leader implies has_asked\n")
-    page = opened(browser, explored(str(spec)))
+    page = open_page(browser, explored(str(spec)))
     page.get_by_text("Counterexample found: nobody_takes_over").first.wait_for()
     handlers = []
     for _ in range(int(page.locator(".where").inner_text().split()[-1])):
@@ -181,7 +181,7 @@ def test_explorer_opens_recorded_trace_files(browser: sync_api.Browser, explored
     for name, text in simulated(1, times=1).items():
         files.append(tmp_path / f"{name}.ndjson")
         files[-1].write_bytes(text)
-    page = opened(browser, explored("raft"))
+    page = open_page(browser, explored("raft"))
     page.locator("#files").set_input_files(files)
     page.get_by_text("conform to raft").wait_for()
     page.get_by_text("You cannot choose different steps").wait_for()
@@ -195,7 +195,7 @@ def test_fault_checkbox_changes_only_its_own_fault(browser: sync_api.Browser, ex
     spec = tmp_path / "mine.elect"
     text = (ROOT / "spec/broken/vote_forgotten.elect").read_text()
     spec.write_text(text.replace("faults: restart", "faults: restart up to 1, cut"))
-    page = opened(browser, explored(str(spec)))
+    page = open_page(browser, explored(str(spec)))
     page.get_by_text("Counterexample found: one_leader_per_token is false after step 7").wait_for()
     page.locator("#assumed").click()
     page.get_by_role("checkbox", name="duplication").click()
@@ -224,7 +224,7 @@ def test_explorer_passes_axe_accessibility_audit(
 ) -> None:
     from axe_playwright_python.sync_playwright import Axe
 
-    page = opened(browser, explored("vote_forgotten"), color_scheme=scheme)
+    page = open_page(browser, explored("vote_forgotten"), color_scheme=scheme)
     page.set_viewport_size({"width": width, "height": 800})
     page.get_by_text("Counterexample found: one_leader_per_token is false after step 7").wait_for()
     page.keyboard.press("End")

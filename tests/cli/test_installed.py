@@ -122,7 +122,7 @@ def test_wheel_coexists_with_packages_of_same_names(world: World) -> None:
     is_gone(world)
 
 
-def installed(form: str, world: World) -> dict[str, str]:
+def install_form(form: str, world: World) -> dict[str, str]:
     """Installs one form, and says what else has to be in the environment for it."""
     folder = world.folder / "built"
     match form:
@@ -157,7 +157,7 @@ def installed(form: str, world: World) -> dict[str, str]:
 def test_every_install_method_runs_and_uninstalls_cleanly(form: str, world: World) -> None:
     if form in GIT_FORMS and not (ROOT / ".git").exists():
         pytest.skip("needs a git clone")
-    environment = installed(form, world)
+    environment = install_form(form, world)
     world.lend_dependencies()
     stands_beside_theirs(world, **environment)
     for command, arguments in COMMANDS.items():

@@ -59,7 +59,7 @@ def stays_out(cluster: Nodes, of: int) -> str:
     return str(eventually(lambda: (cluster.status(of) or {}).get("failure"), "a node that stays out"))
 
 
-def documented(cluster: Nodes) -> list[list[str]]:
+def read_documented_commands(cluster: Nodes) -> list[list[str]]:
     """What the docs say behind `members node.toml`, with the addresses that nodes have here."""
     page = (ROOT / "docs" / "how-to" / "change-a-cluster.md").read_text(encoding="utf-8")
     lines = [line.split() for line in re.findall(r"^\$ production-members-election members node.toml(.*)$", page, re.M)]
@@ -77,7 +77,7 @@ def test_documented_commands_change_members_without_new_certificates(command: tu
         subprocess.run(line, check=True, capture_output=True, timeout=120)
         cluster.start(number)
 
-    add, replace, remove, listed = documented(cluster)
+    add, replace, remove, listed = read_documented_commands(cluster)
     try:
         for number in (1, 2, 3):
             start(number)

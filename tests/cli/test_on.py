@@ -18,7 +18,7 @@ import pytest
 
 from oneleader.modelcheck.base.ray_cluster import confine_to_localhost
 from tests.cli.check_support import LARGE, RAFT
-from tests.cli.disk_support import unmeasured
+from tests.cli.disk_support import strip_measurements
 from tests.compiler import needs_compiler
 from tests.modelcheck.sharded.clusters import cluster_of
 from tests.paths import PYTHONPATH, ROOT
@@ -80,7 +80,7 @@ def test_a_local_cluster_gives_the_same_verdict() -> None:
     done = run("vote_forgotten", "--on", "local", "--json")
     assert done.returncode == VIOLATED, done.stderr
     assert "2 Ray workers on 1 machine" in done.stdout
-    assert unmeasured(done.stdout) == unmeasured(run("vote_forgotten", "--json").stdout)
+    assert strip_measurements(done.stdout) == strip_measurements(run("vote_forgotten", "--json").stdout)
 
 
 @pytest.mark.external("ray")
@@ -104,7 +104,7 @@ def test_existing_cluster_gives_same_verdict(tmp_path: Path, is_client: bool) ->
     assert "resumed from depth 5" in done.stdout
     assert done.returncode == VIOLATED, done.stderr
     assert "2 Ray workers on 2 machines" in done.stdout
-    assert unmeasured(done.stdout) == unmeasured(run("vote_forgotten", "--json").stdout)
+    assert strip_measurements(done.stdout) == strip_measurements(run("vote_forgotten", "--json").stdout)
 
 
 @pytest.mark.external("ray")
@@ -147,11 +147,11 @@ def test_ctrl_c_on_cluster_leaves_only_checkpoint(tmp_path: Path) -> None:
     assert "resumed from depth" in run(*asked, "--disk", str(tmp_path), "--depth", "1").stdout
 
 
-def _untimed(value: Any) -> Any:
+def _strip_times(value: Any) -> Any:
     if isinstance(value, list):
-        return list(map(_untimed, value))
+        return list(map(_strip_times, value))
     if isinstance(value, dict):
-        return {key: _untimed(one) for key, one in value.items() if key not in ("seconds", "took", "bytes")}
+        return {key: _strip_times(one) for key, one in value.items() if key not in ("seconds", "took", "bytes")}
     return value
 
 
@@ -170,7 +170,7 @@ def test_sweep_on_cluster_matches_local_run(asked: tuple[str, ...]) -> None:
         whole = cli_command(*asked, "--json", "--jobs", "1", *more)
         done = subprocess.run(whole, cwd=ROOT, env=cli_environment(), capture_output=True, timeout=600, check=False)
         assert done.returncode == 0, done.stderr
-        return _untimed(json.loads(done.stdout))
+        return _strip_times(json.loads(done.stdout))
 
     assert figures("--on", "local") == figures()
 
@@ -182,7 +182,7 @@ def test_prove_on_cluster_matches_local_run(tmp_path: Path) -> None:
         whole = cli_command(*asked)
         done = subprocess.run(whole, cwd=ROOT, env=cli_environment(), capture_output=True, timeout=600, check=False)
         assert done.returncode == 0, done.stderr
-        return _untimed(json.loads(done.stdout))
+        return _strip_times(json.loads(done.stdout))
 
     assert proof("--on", "local", "--out", str(tmp_path / "certificate"), "--resume", str(tmp_path / "kept")) == proof()
 
@@ -213,6 +213,6 @@ def test_mutate_on_cluster_matches_local_run(tmp_path: Path) -> None:
         ]
         done = subprocess.run(whole, cwd=ROOT, env=cli_environment(), capture_output=True, timeout=600, check=False)
         assert done.returncode == 0, done.stderr
-        return _untimed(json.loads(done.stdout))
+        return _strip_times(json.loads(done.stdout))
 
     assert fates("--on", "local") == fates()

@@ -48,15 +48,15 @@ class Ran:
     def figures(self) -> Any:
         document = json.loads(self.shown)
         # `upgrade` searches on several threads, so its memory use differs even between uninterrupted runs.
-        return self.status, _untimed(document, ("took", "bytes") if self.command == "upgrade" else ("took",))
+        return self.status, _strip_times(document, ("took", "bytes") if self.command == "upgrade" else ("took",))
 
 
-def _untimed(value: Any, ignored: tuple[str, ...] = ("took",)) -> Any:
+def _strip_times(value: Any, ignored: tuple[str, ...] = ("took",)) -> Any:
     if isinstance(value, list):
-        return [_untimed(item, ignored) for item in value]
+        return [_strip_times(item, ignored) for item in value]
     if isinstance(value, dict):
         return {
-            key: _untimed(one, ignored) for key, one in value.items() if "seconds" not in key and key not in ignored
+            key: _strip_times(one, ignored) for key, one in value.items() if "seconds" not in key and key not in ignored
         }
     return value
 

@@ -27,7 +27,7 @@ WRONG = f"exec {shlex.quote(sys.executable)} {shlex.quote(str(ELECTORS / 'wrong.
 SCHEMA = json.loads((ROOT / "docs" / "try.schema.json").read_text(encoding="utf-8"))
 
 
-def running(*arguments: str, folder: Path, server: str = "kubernetes") -> subprocess.Popen[str]:
+def start_command(*arguments: str, folder: Path, server: str = "kubernetes") -> subprocess.Popen[str]:
     """The command, with a folder of its own for temporary files."""
     return subprocess.Popen(
         cli_command("try", server, *arguments),
@@ -39,7 +39,9 @@ def running(*arguments: str, folder: Path, server: str = "kubernetes") -> subpro
 
 
 def test_try_passes_correct_elector(tmp_path: Path) -> None:
-    command = running("--schedule", "busy", "--json", "--", sys.executable, str(ELECTORS / "right.py"), folder=tmp_path)
+    command = start_command(
+        "--schedule", "busy", "--json", "--", sys.executable, str(ELECTORS / "right.py"), folder=tmp_path
+    )
     printed, problems = command.communicate(timeout=200)
     assert command.returncode == 0, printed + problems
     found = json.loads(printed)
@@ -50,7 +52,7 @@ def test_try_passes_correct_elector(tmp_path: Path) -> None:
 
 
 def test_try_catches_faulty_elector(tmp_path: Path) -> None:
-    command = running(
+    command = start_command(
         *("--schedule", "cut-off", "--work-pattern", "^at work$", "--", sys.executable, str(ELECTORS / "wrong.py")),
         folder=tmp_path,
     )
@@ -75,7 +77,9 @@ def redis(tmp_path: Path) -> Iterator[str]:
 def test_correct_elector_steps_down_when_cut_off_from_real_server(redis: str, tmp_path: Path) -> None:
     lock = "redis://{server}/job"
     options = ("--schedule", "cut-off@0-2", "--lease", "2s", "--json")
-    command = running(*options, "--", sys.executable, str(ELECTORS / "right.py"), lock, folder=tmp_path, server=redis)
+    command = start_command(
+        *options, "--", sys.executable, str(ELECTORS / "right.py"), lock, folder=tmp_path, server=redis
+    )
     printed, problems = command.communicate(timeout=200)
     assert command.returncode == 0, printed + problems
     found = json.loads(printed)
@@ -91,7 +95,7 @@ def test_try_cleans_up_on_interrupt(number: signal.Signals, status: int, tmp_pat
     temporary = tmp_path / "temporary"
     temporary.mkdir()
     script = f"echo $$ >> {pids}; sleep 1000 & echo $! >> {pids}; wait"
-    command = running("--schedule", "calm", "--", "sh", "-c", script, folder=temporary)
+    command = start_command("--schedule", "calm", "--", "sh", "-c", script, folder=temporary)
     while not pids.exists() or len(pids.read_text().split()) < 4:
         assert command.poll() is None
         time.sleep(0.05)

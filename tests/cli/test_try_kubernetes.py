@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from tests.cli.try_kubernetes_support import read_documented_pattern
-from tests.cli.try_libraries_support import clean, tried
+from tests.cli.try_libraries_support import clean, run_try
 from tests.cli.try_support import ELECTORS
 from tests.support.commands import run_cli
 
@@ -41,7 +41,7 @@ def test_documented_pattern_matches_client_go(line: str) -> None:
 @pytest.mark.external("kubernetes")
 def test_controller_manager_fails_over_with_its_default_protobuf_encoding() -> None:
     command = ["sh", str(ELECTORS / "kube_controller_manager.sh"), "6s", "4s", "1s"]
-    found = tried("kubernetes", ["--schedule", "cut-off@0-2", "--work-from", read_documented_pattern()], command)
+    found = run_try("kubernetes", ["--schedule", "cut-off@0-2", "--work-from", read_documented_pattern()], command)
     assert clean(found)
     assert {work["copy"] for work in found[0]["work"]} == {1, 2}
 

@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from bench.servers import RedisServer, Server, SlowEtcdServer, ZooKeeperServer
-from tests.cli.try_libraries_support import clean, server, tried
+from tests.cli.try_libraries_support import clean, run_try, server
 from tests.cli.try_support import ELECTORS
 
 __all__ = ["server"]  # a fixture
@@ -39,13 +39,13 @@ def python(tmp_path_factory: pytest.TempPathFactory) -> str:
 )
 def test_own_lock_client_passes_all_scenarios(server: Server, lock: str) -> None:
     command = [sys.executable, str(ELECTORS / "right.py"), lock]
-    found = tried(f"tcp://{server.hosts}", ["--lease", "2s"], command)
+    found = run_try(f"tcp://{server.hosts}", ["--lease", "2s"], command)
     assert len(found) == 13
     assert clean(found), [one["schedule"] for one in found if not clean([one])]
 
 
 def test_own_kubernetes_client_passes_all_scenarios_and_counterexample() -> None:
-    found = tried("kubernetes", [], [sys.executable, str(ELECTORS / "right.py")])
+    found = run_try("kubernetes", [], [sys.executable, str(ELECTORS / "right.py")])
     assert len(found) == 13
     assert clean(found), [one["schedule"] for one in found if not clean([one])]
     assert found[-1]["note"].startswith("replayed: ")
@@ -57,7 +57,7 @@ def test_own_kubernetes_client_passes_all_scenarios_and_counterexample() -> None
 def test_kazoo_has_split_brain_without_connection_listener(server: Server, python: str, listens: bool) -> None:
     """As kazoo's documentation says."""
     command = [python, str(ELECTORS / "kazoo_election.py"), "{server}", "4", *(["listens"] if listens else [])]
-    found = tried(f"tcp://{server.hosts}", ["--lease", "4s", "--schedule", "cut-off"], command)
+    found = run_try(f"tcp://{server.hosts}", ["--lease", "4s", "--schedule", "cut-off"], command)
     assert clean(found) is listens
     assert {work["copy"] for work in found[0]["work"]} == {1, 2}
 
@@ -66,7 +66,7 @@ def test_kazoo_has_split_brain_without_connection_listener(server: Server, pytho
 @pytest.mark.parametrize("server", [RedisServer], indirect=True, ids=["redis"])
 def test_redis_lock_fails_over_after_holder_crash(server: Server, python: str) -> None:
     command = [python, str(ELECTORS / "lock_in_redis.py"), "{port}", "4"]
-    found = tried(f"tcp://{server.hosts}", ["--lease", "4s", "--schedule", "crashed"], command)
+    found = run_try(f"tcp://{server.hosts}", ["--lease", "4s", "--schedule", "crashed"], command)
     assert clean(found)
     assert {work["copy"] for work in found[0]["work"]} == {1, 2}
 
@@ -78,12 +78,12 @@ def test_redis_lock_has_split_brain_without_loss_notification(
     server: Server, python: str, elector: str, told: bool
 ) -> None:
     command = [python, str(ELECTORS / f"{elector}.py"), "{port}", "4"]
-    assert clean(tried(f"tcp://{server.hosts}", ["--schedule", "cut-off@0-2"], command)) is told
+    assert clean(run_try(f"tcp://{server.hosts}", ["--schedule", "cut-off@0-2"], command)) is told
 
 
 @pytest.mark.external("package-index")
 def test_kubernetes_lease_fails_over_after_holder_crash(python: str) -> None:
     command = [python, str(ELECTORS / "kubernetes_election.py"), "6", "4", "1"]
-    found = tried("kubernetes", ["--schedule", "crashed", "--schedule", "calm"], command)
+    found = run_try("kubernetes", ["--schedule", "crashed", "--schedule", "calm"], command)
     assert clean(found)
     assert len({(work["copy"], work["start"]) for work in found[1]["work"]}) > 1

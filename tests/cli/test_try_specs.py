@@ -10,7 +10,7 @@ import pytest
 
 from bench.servers import Server, SlowEtcdServer, ZooKeeperServer
 from tests.cli.try_kubernetes_support import read_documented_pattern
-from tests.cli.try_libraries_support import clean, server, tried
+from tests.cli.try_libraries_support import clean, run_try, server
 from tests.cli.try_support import ELECTORS
 from tests.runtime.coordination.servers import ConsulServer
 from tests.support.tools import GO_SOURCES, JARS
@@ -50,7 +50,7 @@ def curator_election(tmp_path_factory: pytest.TempPathFactory) -> list[str]:
 def test_late_response_causes_split_brain_in_etcd_election(server: Server, etcd_election: str) -> None:
     """Where it is only cut off, there is up to a second for it."""
     options = ["--lease", "4s", "--schedule", "counterexample"]
-    (found,) = tried(f"tcp://{server.hosts}", options, [etcd_election, "{server}", "4"])
+    (found,) = run_try(f"tcp://{server.hosts}", options, [etcd_election, "{server}", "4"])
     assert "in the spec etcd_election with a lease of 4 s, this causes split brain" in found["note"]
     assert found["two_at_once"] and found["ended_by_itself"]
 
@@ -62,7 +62,7 @@ def test_curator_has_split_brain_when_interrupt_is_ignored(
     server: Server, curator_election: list[str], kind: str, alone: bool
 ) -> None:
     options = ["--lease", "4s", "--schedule", "cut-off@0-2"]
-    assert clean(tried(f"tcp://{server.hosts}", options, [*curator_election, "4000", kind])) is alone
+    assert clean(run_try(f"tcp://{server.hosts}", options, [*curator_election, "4000", kind])) is alone
 
 
 @pytest.mark.external("consul")
@@ -71,7 +71,7 @@ def test_consul_lock_holder_is_not_notified_of_expiry(server: Server) -> None:
     """Until two TTLs and a lock-delay have passed, nobody else gets it."""
     work = "while echo at work >> $ONELEADER_WORK; do sleep 0.1; done"
     options = ["--lease", "15s", "--schedule", "counterexample"]
-    (found,) = tried(f"tcp://{server.hosts}", options, ["consul", "lock", "-http-addr={server}", "job", work])
+    (found,) = run_try(f"tcp://{server.hosts}", options, ["consul", "lock", "-http-addr={server}", "job", work])
     assert "in the spec consul_lock with " in found["note"]
     assert found["two_at_once"][0]["begin"] - found["went_wrong"]["begin"] > 44_000
 
@@ -80,7 +80,7 @@ def test_consul_lock_holder_is_not_notified_of_expiry(server: Server) -> None:
 @pytest.mark.parametrize("server", [ConsulServer], indirect=True, ids=["consul"])
 def test_own_consul_client_passes(server: Server) -> None:
     options = ["--lease", "10s", "--schedule", "cut-off@0-2", "--schedule", "unanswered"]
-    found = tried(
+    found = run_try(
         f"tcp://{server.hosts}", options, [sys.executable, str(ELECTORS / "right.py"), "consul://{server}/job"]
     )
     assert clean(found)
@@ -93,6 +93,6 @@ def test_client_go_stops_work_late_when_releasing_lease(program: str, renew: int
     """It asks for half of RenewDeadline more, after that is over. kube-scheduler has it so."""
     command = ["sh", str(ELECTORS / f"kube_{program}.sh"), "6s", f"{renew}s", "1s"]
     options = ["--schedule", "cut-off@0-2", "--work-from", read_documented_pattern()]
-    found = tried("kubernetes", options, command)
+    found = run_try("kubernetes", options, command)
     assert clean(found) is alone
     assert {work["copy"] for work in found[0]["work"]} == {1, 2}

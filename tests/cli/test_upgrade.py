@@ -18,14 +18,14 @@ from tests.support.commands import Result, run_cli
 from tests.support.waiting import eventually
 
 
-def joined(cluster: Nodes, number: int, protocol: str) -> bool | None:
+def has_joined(cluster: Nodes, number: int, protocol: str) -> bool | None:
     """Whether a node runs this protocol, and is connected to both others, and they to it."""
     said = [cluster.status(one) or {} for one in (number, *(set(cluster.running) - {number}))]
     others = [one.get("connected", {}).get(f"node{number}") for one in said[1:]]
     return (said[0].get("protocol") == protocol and all([*said[0]["connected"].values(), *others])) or None
 
 
-def changed(cluster: Nodes, token: int, command: tuple[str, ...], protocol: str) -> int:
+def roll_upgrade(cluster: Nodes, token: int, command: tuple[str, ...], protocol: str) -> int:
     """Lets one node after another run another package, and then all elect a new leader; its token."""
 
     def goes_on() -> tuple[int, int] | None:
@@ -35,7 +35,7 @@ def changed(cluster: Nodes, token: int, command: tuple[str, ...], protocol: str)
     for number in (1, 2, 3):
         cluster.kill(number)
         cluster.start(number)
-        eventually(partial(joined, cluster, number, protocol), f"node{number} with {protocol}")
+        eventually(partial(has_joined, cluster, number, protocol), f"node{number} with {protocol}")
         _, token = eventually(goes_on, "a leader whose token is no older")
     leader, token = eventually(goes_on, "a leader")
     cluster.kill(leader)
@@ -52,8 +52,8 @@ def test_rolling_upgrade_and_rollback_keep_tokens_increasing(tmp_path: Path, mon
     )
     with nodes((sys.executable, "-m", "oneleader.generated.raft"), tmp_path) as cluster:
         _, token = eventually(cluster.leader, "a leader")
-        token = changed(cluster, token, newer, "production")
-        assert changed(cluster, token, older, "raft") > token
+        token = roll_upgrade(cluster, token, newer, "production")
+        assert roll_upgrade(cluster, token, older, "raft") > token
     logs = "".join(path.read_text(encoding="utf-8") for path in tmp_path.glob("node*.log"))
     assert not re.search("Traceback|frame_dropped|has stopped permanently", logs), logs
 

@@ -20,7 +20,7 @@ from oneleader.runtime.simulation.cluster import cluster_of
 from oneleader.runtime.step_down import resign
 from oneleader.runtime.trace import record_trace
 from oneleader.spec.identity import spec_names
-from tests.modelcheck.trace_validation.runs import RAFT, Files, changed, simulated
+from tests.modelcheck.trace_validation.runs import RAFT, Files, edit_line, simulated
 from tests.paths import ROOT
 from tests.support.commands import Result, run_cli
 
@@ -33,22 +33,22 @@ def run(*arguments: str, spec: str = SPEC) -> Result:
     return run_cli("validate-trace", spec, *arguments, cwd=ROOT)
 
 
-def written(folder: Path, files: Files) -> list[str]:
+def write_traces(folder: Path, files: Files) -> list[str]:
     for name, text in files.items():
         (folder / name).write_bytes(text)
     return [str(folder / name) for name in sorted(files)]
 
 
-def spoiled() -> tuple[Files, str, int]:
+def make_corrupt_run() -> tuple[Files, str, int]:
     """A run in which a node that received a message from a leader has leapt to another term."""
     file = "node1.ndjson"
     lines = FILES[file].splitlines()
     number = next(n for n, line in enumerate(lines, 1) if b'"receive"' in line and b"heartbeat" in line and n > 20)
-    return changed(FILES, file, number, lambda line: line["state"].update(term=77)), file, number
+    return edit_line(FILES, file, number, lambda line: line["state"].update(term=77)), file, number
 
 
 def test_validate_trace_accepts_conforming_run(tmp_path: Path) -> None:
-    done = run(*written(tmp_path, FILES))
+    done = run(*write_traces(tmp_path, FILES))
     assert (done.returncode, done.stderr) == (0, "")
     steps = sum(line.startswith(b'{"event"') for text in FILES.values() for line in text.splitlines())
     sha = RAFT.source.sha256[:12]
@@ -57,14 +57,14 @@ def test_validate_trace_accepts_conforming_run(tmp_path: Path) -> None:
 
 def test_validate_trace_reports_truncated_line(tmp_path: Path) -> None:
     files = {**FILES, "node1.ndjson": FILES["node1.ndjson"][:-10]}
-    done = run(*written(tmp_path, files))
+    done = run(*write_traces(tmp_path, files))
     assert done.returncode == 0
     assert "is incomplete: the process was killed while writing it" in done.stdout
 
 
 def test_validate_trace_reports_first_nonconforming_step(tmp_path: Path) -> None:
-    files, file, number = spoiled()
-    done = run(*written(tmp_path, files))
+    files, file, number = make_corrupt_run()
+    done = run(*write_traces(tmp_path, files))
     assert (done.returncode, done.stderr) == (1, "")
     assert (
         f"{tmp_path / file}:{number}: the spec does not allow this step: the step leads to a different state"
@@ -77,11 +77,13 @@ def test_validate_trace_reports_first_nonconforming_step(tmp_path: Path) -> None
 
 def test_validate_trace_json_matches_schema(tmp_path: Path) -> None:
     validator = Draft202012Validator(SCHEMA)
-    good = json.loads(run(*written(tmp_path, FILES), "--json").stdout)
-    files, file, number = spoiled()
-    done = run(*written(tmp_path, files), "--json")
+    good = json.loads(run(*write_traces(tmp_path, FILES), "--json").stdout)
+    files, file, number = make_corrupt_run()
+    done = run(*write_traces(tmp_path, files), "--json")
     bad = json.loads(done.stdout)
-    cut = json.loads(run(*written(tmp_path, {**FILES, "node1.ndjson": FILES["node1.ndjson"][:-10]}), "--json").stdout)
+    cut = json.loads(
+        run(*write_traces(tmp_path, {**FILES, "node1.ndjson": FILES["node1.ndjson"][:-10]}), "--json").stdout
+    )
     for said in (good, bad, cut):
         validator.validate(said)
     assert (good["answer"], good["exit_status"], good["refused"]) == ("behaviour", 0, None)
@@ -123,13 +125,13 @@ def with_more(said: Any, place: tuple[str | int, ...]) -> Any:
 )
 def test_validate_trace_rejects_malformed_file(change: Any, said: str, tmp_path: Path) -> None:
     files = {**FILES, "node1.ndjson": change(FILES["node1.ndjson"])}
-    done = run(*written(tmp_path, files))
+    done = run(*write_traces(tmp_path, files))
     assert (done.returncode, done.stdout) == (2, "")
     assert f"node1.ndjson{said}" in done.stderr
 
 
 def test_validate_trace_rejects_mismatched_or_missing_files(tmp_path: Path) -> None:
-    paths = written(tmp_path, FILES)
+    paths = write_traces(tmp_path, FILES)
     (tmp_path / "again").write_bytes(FILES["node1.ndjson"])
     done = run(*paths, str(tmp_path / "again"))
     assert done.returncode == 2

@@ -24,7 +24,7 @@ def server(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Server]:
     started.kill()
 
 
-def tried(server: str, options: list[str], command: list[str]) -> list[dict[str, Any]]:
+def run_try(server: str, options: list[str], command: list[str]) -> list[dict[str, Any]]:
     line = cli_command("try", server, "--json", *options, "--", *command)
     done = subprocess.run(line, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode in (0, 1), done.stderr

@@ -75,12 +75,12 @@ def test_member_hostnames_are_unique() -> None:
     assert len({one.set for one in list_groups(protocol, "alike")}) == 2
 
 
-def _uncommented(text: str) -> str:
+def _uncomment_settings(text: str) -> str:
     """With the settings that stand behind a `#`, as they are shown."""
     return re.sub(r"^#(?=[a-z-]+ = )", "", text, flags=re.MULTILINE)
 
 
-@pytest.mark.parametrize("change", [str, _uncommented])
+@pytest.mark.parametrize("change", [str, _uncomment_settings])
 def test_example_config_is_valid(change: Any, tmp_path: Path) -> None:
     path = tmp_path / "node.toml"
     path.write_text(change(RAFT["node.example.toml"]), encoding="utf-8")
@@ -91,8 +91,8 @@ def test_example_config_is_valid(change: Any, tmp_path: Path) -> None:
 
 
 def test_the_example_has_every_setting_with_its_default() -> None:
-    shown = tomllib.loads(_uncommented(RAFT["node.example.toml"]))
-    changing = tomllib.loads(_uncommented(files("production_members")["node.example.toml"]))
+    shown = tomllib.loads(_uncomment_settings(RAFT["node.example.toml"]))
+    changing = tomllib.loads(_uncomment_settings(files("production_members")["node.example.toml"]))
     constants = tomllib.loads(files("priority")["node.example.toml"])
     # What stands instead of members stands in a sentence.
     keys = {*changing, *constants, "coordination", "lock"}

@@ -29,7 +29,7 @@ macro "counted" : tactic => `(tactic| (subst_vars; simp [Same, put, leads, token
 """
 
 
-def written(state: State) -> str:
+def format_state(state: State) -> str:
     """A state of two nodes."""
 
     def of_each(index: int, shown: Callable[[object], str]) -> str:
@@ -50,7 +50,7 @@ def written(state: State) -> str:
       led := fun a u => {led}False }}"""
 
 
-def called(step: Step) -> tuple[str, str]:
+def describe_lean_step(step: Step) -> tuple[str, str]:
     """The name of a kind of step in Lean, and whom and what it is about."""
     assert step.process is not None
     if step.packet is not None:
@@ -59,7 +59,7 @@ def called(step: Step) -> tuple[str, str]:
     return "restart" if step.kind is StepKind.RESTART else step.name, str(step.process.number)
 
 
-def sampled() -> Iterator[tuple[State, Step, State]]:
+def sample_transitions() -> Iterator[tuple[State, Step, State]]:
     model, chance = model_of(DUEL), random.Random(1)
     for _ in range(60):
         state = take_initial_step(model).state
@@ -72,9 +72,9 @@ def sampled() -> Iterator[tuple[State, Step, State]]:
 
 
 def example(before: State, step: Step, after: State) -> str:
-    name, about = called(step)
-    return f"""example (s s' : State (Fin 2)) (before : s = {written(before)})
-    (after : s' = {written(after)}) :
+    name, about = describe_lean_step(step)
+    return f"""example (s s' : State (Fin 2)) (before : s = {format_state(before)})
+    (after : s' = {format_state(after)}) :
     ∃ t, Step s t ∧ Same t s' :=
   ⟨remembered ({name} s {about}), by apply Step.{name} <;> counted, by counted⟩
 """
@@ -85,8 +85,8 @@ def test_steps_of_the_reference_semantics_are_steps_in_lean() -> None:
     theory = export_lean(build_unbounded_instance(model_of(DUEL).protocol, None))
     quorums = theory[theory.index("-- The size of a set of processes") : theory.index("-- The main theorem, for any")]
     chosen: dict[str, dict[str, tuple[State, Step, State]]] = {}
-    for one in sampled():
-        of_kind = chosen.setdefault(called(one[1])[0], {})
+    for one in sample_transitions():
+        of_kind = chosen.setdefault(describe_lean_step(one[1])[0], {})
         if len(of_kind) < EACH:
             of_kind[example(*one)] = one
     assert chosen.keys() == {"request_vote_arrives", "vote_arrives", "stand", "restart"}

@@ -76,11 +76,11 @@ CASES |= {f"kinds, {network}": kinds(network) for network in ("duplication", "lo
 CASES |= {f"looks, {network}": looks(network) for network in ("loss", "reordering", NETWORKS[-1])}
 
 
-def searched(model: Model) -> Outcome:
+def run_search(model: Model) -> Outcome:
     return PythonSearch(model, Limits()).run()
 
 
-def missing(model: Model, outcome: Outcome) -> set[str]:
+def find_missing_witnesses(model: Model, outcome: Outcome) -> set[str]:
     """The `reachable` properties without a witness."""
     wanted = {p.name for p in model.protocol.properties if p.kind is PropertyKind.REACHABLE}
     return wanted - {hit.checked.name for hit in outcome.witnesses}
@@ -103,7 +103,7 @@ def test_murphi_export_rejects_beside() -> None:
 @pytest.mark.parametrize("name", CASES)
 def test_rumur_finds_the_same_witnesses(name: str) -> None:
     model = without_pairs(CASES[name])
-    outcome = searched(model)
+    outcome = run_search(model)
     assert not outcome.violations
     in_queues = not model.network.is_growing_set and not model.network.reordering
     for symmetry in (False, True) if in_queues or "past" in name else (False,):
@@ -112,13 +112,13 @@ def test_rumur_finds_the_same_witnesses(name: str) -> None:
         assert result.states == (
             count_orbits(model, explore_reachable(model).successors) if symmetry else outcome.states
         )
-        assert set(result.uncovered) == missing(model, outcome)
+        assert set(result.uncovered) == find_missing_witnesses(model, outcome)
 
 
 @pytest.mark.external("rumur")
 def test_rumur_finds_the_same_shortest_violation() -> None:
     model = models.model(LOOKS.replace("NETWORK", "loss"), (2,), {"term": 1}, 2)
-    violations = searched(model).violations
+    violations = run_search(model).violations
     result = run_rumur(export_murphi(model))
     assert result.length == violations[0].length
     assert result.violated in {hit.checked.name for hit in violations if hit.length == result.length}
@@ -128,14 +128,14 @@ def test_rumur_finds_the_same_shortest_violation() -> None:
 @pytest.mark.parametrize("name", [n for n in CASES if n.split(", ", 1)[1] in ("loss", "reordering", NETWORKS[-1])])
 def test_tlc_finds_the_same_witnesses(name: str) -> None:
     model = CASES[name]
-    outcome = searched(model)
+    outcome = run_search(model)
     module, configuration = export_tla(model)
     assert run_tlc(module, configuration).states == outcome.states
     for hit in outcome.witnesses:
         asked = f"{configuration}INVARIANT never_{hit.checked.name}\n"
         result = run_tlc(module, asked)
         assert (result.violated, result.length) == (f"never_{hit.checked.name}", hit.length), result.output
-    for unwitnessed in missing(model, outcome):
+    for unwitnessed in find_missing_witnesses(model, outcome):
         assert not run_tlc(module, f"{configuration}INVARIANT never_{unwitnessed}\n").violated
 
 
@@ -143,5 +143,5 @@ def test_message_properties_have_witnesses_except_known_ones() -> None:
     """Else the comparisons would say little."""
     for text, silent in (("past", {"led_twice"}), ("looks", {"asked_by_who_knows", "granted_once", "behind"})):
         cases = [model for name, model in CASES.items() if name.startswith(text)]
-        never = set.intersection(*(missing(model, searched(model)) for model in cases))
+        never = set.intersection(*(find_missing_witnesses(model, run_search(model)) for model in cases))
         assert never == silent

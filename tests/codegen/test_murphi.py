@@ -55,7 +55,7 @@ PARTITIONED = replace(
 SPLIT = replace(model_of(BAG, "three"), faults=(Fault(FaultKind.PARTITION, 2),), channel=1)
 
 
-def searched(model: Model) -> Outcome:
+def run_search(model: Model) -> Outcome:
     return PythonSearch(model, Limits()).run()
 
 
@@ -71,7 +71,7 @@ def assert_same_states(model: Model, symmetry: bool) -> RumurResult:
 def test_rumur_finds_same_states(name: str) -> None:
     model = AGREEING[name]
     result = assert_same_states(model, symmetry=False)
-    outcome = searched(model)
+    outcome = run_search(model)
     assert not outcome.violations
     witnessed = {hit.checked.name for hit in outcome.witnesses}
     wanted = {prop.name for prop in model.protocol.properties if prop.kind.value == "reachable"}
@@ -104,7 +104,7 @@ def test_rumur_agrees_on_bounded_partitions(symmetry: bool) -> None:
 @pytest.mark.parametrize("name", [*FAILURES, "disk loss"])
 def test_rumur_finds_same_shortest_violation(name: str, symmetry: bool) -> None:
     model = model_of(LOCKS.replace("DISK", "1") if name == "disk loss" else fails(name))
-    outcome = searched(model)
+    outcome = run_search(model)
     result = run_rumur(export_murphi(model, symmetry), symmetry)
     if not outcome.violations:
         assert not result.violated

@@ -41,7 +41,7 @@ def counted(name: str) -> tuple[int, int]:
     return len(states), count_orbits(model, states)
 
 
-def searched(model: Model) -> Outcome:
+def run_search(model: Model) -> Outcome:
     return PythonSearch(model, Limits(stop_at_violation=False)).run()
 
 
@@ -55,7 +55,7 @@ def first_violated(outcome: Outcome) -> tuple[set[str], int]:
 @pytest.mark.parametrize("name", [*HOLDING, *(f"{name} violated" for name in VIOLATED)])
 def test_native_engine_matches_reference_on_timed_specs(name: str) -> None:
     model = model_of({**HOLDING, **{f"{of} violated": text for of, text in VIOLATED.items()}}[name])
-    expected, native = searched(model), everything(build_explorer(model, Reductions()), threads=2)
+    expected, native = run_search(model), everything(build_explorer(model, Reductions()), threads=2)
     assert bool(expected.violations) == name.endswith("violated")
     assert native.levels == expected.levels
     assert native.steps == expected.steps
@@ -75,7 +75,7 @@ def test_rumur_finds_the_same_states(name: str, symmetry: bool) -> None:
     result = run_rumur(export_murphi(model, symmetry), symmetry)
     assert not result.violated or result.uncovered, result.message
     assert result.states == counted(name)[symmetry], result.message
-    witnessed = {hit.checked.name for hit in searched(model).witnesses}
+    witnessed = {hit.checked.name for hit in run_search(model).witnesses}
     wanted = {prop.name for prop in model.protocol.properties if prop.kind is PropertyKind.REACHABLE}
     assert set(result.uncovered) == wanted - witnessed
 
@@ -85,7 +85,7 @@ def test_rumur_finds_the_same_states(name: str, symmetry: bool) -> None:
 @pytest.mark.parametrize("name", VIOLATED)
 def test_rumur_finds_the_same_shortest_violation(name: str, symmetry: bool) -> None:
     model = model_of(VIOLATED[name])
-    names, length = first_violated(searched(model))
+    names, length = first_violated(run_search(model))
     result = run_rumur(export_murphi(model, symmetry), symmetry)
     assert result.length == length, result.message
     assert result.violated in names or ("failure" in names and "(line " in result.violated), result.message
@@ -95,7 +95,7 @@ def test_rumur_finds_the_same_shortest_violation(name: str, symmetry: bool) -> N
 @drawn
 @given(timed_models())
 def test_rumur_agrees_on_random_timed_specs(found: Explored) -> None:
-    outcome = searched(found.model)
+    outcome = run_search(found.model)
     names, length = first_violated(outcome)
     try:
         text = export_murphi(found.model)
@@ -127,7 +127,7 @@ def test_tlc_finds_the_same_states(name: str, symmetry: bool) -> None:
 @pytest.mark.parametrize("name", VIOLATED)
 def test_tlc_finds_the_same_shortest_violation(name: str) -> None:
     model = model_of(VIOLATED[name])
-    names, length = first_violated(searched(model))
+    names, length = first_violated(run_search(model))
     result = run_tlc(*export_tla(model))
     failed = "(line " in result.violated
     assert failed or result.length == length, result.output
@@ -138,7 +138,7 @@ def test_tlc_finds_the_same_shortest_violation(name: str) -> None:
 @drawn
 @given(timed_models(limit=300))
 def test_tlc_agrees_on_random_timed_specs(found: Explored) -> None:
-    names, length = first_violated(searched(found.model))
+    names, length = first_violated(run_search(found.model))
     module, configuration = export_tla(found.model)
     result = run_tlc(module, configuration)
     assert bool(result.violated) == bool(names), f"{result.output}\n{module}"
@@ -184,7 +184,7 @@ NETWORKS = {"aging": "delay 1 s\nnetwork: loss", "bag": "delay 1 s\nnetwork: los
 @pytest.mark.external("tlc")
 @pytest.mark.parametrize("network", NETWORKS)
 def test_tlc_confirms_timed_inductive_invariant(network: str) -> None:
-    found = export_induction_check(guarded(network, CLAUSE))
+    found = export_induction_check(build_guarded_model(network, CLAUSE))
     assert not run_tlc(found.module, found.start).violated
     result = run_tlc(found.module, found.step)
     assert not result.violated, result.output
@@ -193,12 +193,12 @@ def test_tlc_confirms_timed_inductive_invariant(network: str) -> None:
 
 @pytest.mark.external("tlc")
 def test_tlc_refutes_timed_invariant_with_missing_clause() -> None:
-    found = export_induction_check(guarded("aging", ""))
+    found = export_induction_check(build_guarded_model("aging", ""))
     result = run_tlc(found.module, found.step)
     assert (result.violated, result.length) == ("awake_for_a_nap", 1)
 
 
-def guarded(network: str, clause: str) -> Model:
+def build_guarded_model(network: str, clause: str) -> Model:
     text = GUARD.replace("CLAUSE", clause)
     if network == "set":
         text = text.replace("NETWORK, pause 2 s", "pause 2 s\nnetwork: loss, duplication, reordering")

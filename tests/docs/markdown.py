@@ -62,7 +62,7 @@ def blocks_of(language: str, pages: tuple[Path, ...] = PAGES) -> list[Block]:
     return [block for page in pages for block in blocks(page) if block.language == language]
 
 
-def patched(text: str, block: Block) -> str:
+def apply_diff(text: str, block: Block) -> str:
     """Return `text` with the changes of a diff block, whose hunks are separated by lines with `@@`."""
     for hunk in block.text.split("@@\n"):
         old = "".join(f"{line[1:]}\n" for line in hunk.splitlines() if not line.startswith("+"))
@@ -92,7 +92,7 @@ def links(page: Path) -> list[str]:
     return re.findall(r"\]\(([^)\s]+)\)", prose(page))
 
 
-def replaced(block: Block, text: str) -> None:
+def replace_block_text(block: Block, text: str) -> None:
     """Replace a block's text in its page, for `UPDATE_GOLDEN=1`. The block may have moved since the page was read."""
     if text == block.text:
         return

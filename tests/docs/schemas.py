@@ -62,25 +62,25 @@ def schema_text(name: str) -> str:
     (whole, *_), parts = msgspec.json.schema_components(
         (document.whole, *document.beside), ref_template="#/$defs/{name}"
     )
-    described = _tidied(parts.pop(whole["$ref"].rpartition("/")[2]))
+    described = _tidy_schema(parts.pop(whole["$ref"].rpartition("/")[2]))
     assert not isinstance(described, list)
     schema = {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "$id": f"{name}.schema.json",
         "title": document.title,
         **described,
-        "$defs": _tidied(dict(sorted(parts.items()))),
+        "$defs": _tidy_schema(dict(sorted(parts.items()))),
     }
     return json.dumps(schema, indent=2, ensure_ascii=False) + "\n"
 
 
-def _tidied(schema: Any) -> Any:
+def _tidy_schema(schema: Any) -> Any:
     """Remove the Python type names, and put each description on one line."""
     if isinstance(schema, list):
-        return [_tidied(one) for one in schema]
+        return [_tidy_schema(one) for one in schema]
     if not isinstance(schema, dict):
         return schema
-    found = {key: _tidied(value) for key, value in schema.items() if key != "title" or isinstance(value, dict)}
+    found = {key: _tidy_schema(value) for key, value in schema.items() if key != "title" or isinstance(value, dict)}
     if isinstance(found.get("description"), str):
         found["description"] = " ".join(found["description"].split())
     return found

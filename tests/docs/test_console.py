@@ -23,7 +23,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.cli.status_line import LOGGED_STATUS
-from tests.docs.markdown import PAGES, Block, blocks, patched, replaced
+from tests.docs.markdown import PAGES, Block, apply_diff, blocks, replace_block_text
 from tests.paths import ROOT
 
 HAS_SOLVER = importlib.util.find_spec("z3") is not None
@@ -67,7 +67,7 @@ def test_documented_commands_print_documented_output(page: Path, tmp_path: Path)
     for block in blocks(page):
         if block.language == "diff" and block.option("file"):
             path = tmp_path / str(block.option("file"))
-            path.write_text(patched(path.read_text(encoding="utf-8"), block), encoding="utf-8")
+            path.write_text(apply_diff(path.read_text(encoding="utf-8"), block), encoding="utf-8")
         elif block.option("file"):
             (tmp_path / str(block.option("file"))).write_text(block.text, encoding="utf-8")
         elif block.language == "console" and (HAS_SOLVER or "solver" not in block.info):
@@ -83,7 +83,7 @@ def _try(block: Block, folder: Path) -> None:
         return
     if os.environ.get("UPDATE_GOLDEN"):
         kept = [o if not fits(o, c.output) else c.output for c, o in zip(wanted, outputs, strict=True)]
-        replaced(block, "".join(f"$ {c.text}\n{o}" for c, o in zip(wanted, kept, strict=True)))
+        replace_block_text(block, "".join(f"$ {c.text}\n{o}" for c, o in zip(wanted, kept, strict=True)))
         return
     for command, output in zip(wanted, outputs, strict=True):
         assert normal(output) == normal(command.output), f"{block.name}: $ {command.text}"

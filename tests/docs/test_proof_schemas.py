@@ -44,7 +44,7 @@ check small: 2 nodes
 
 
 @dataclass(frozen=True)
-class Printed:
+class CommandOutput:
     """What a command ended with, and what stands in its JSON (None: nothing was printed)."""
 
     status: int
@@ -52,18 +52,18 @@ class Printed:
     errors: str
 
 
-def run(schema: str, *arguments: str) -> Printed:
+def run(schema: str, *arguments: str) -> CommandOutput:
     done = run_cli(COMMAND_OF[schema], *arguments, "--json", cwd=ROOT)
-    return Printed(done.returncode, json.loads(done.stdout) if done.stdout else None, done.stderr)
+    return CommandOutput(done.returncode, json.loads(done.stdout) if done.stdout else None, done.stderr)
 
 
-def written(folder: Path, text: str) -> str:
+def write_spec(folder: Path, text: str) -> str:
     spec = folder / "spec.elect"
     spec.write_text(text, encoding="utf-8")
     return str(spec)
 
 
-def assert_fits(schema: str, printed: Printed, answer: str) -> Any:
+def assert_fits(schema: str, printed: CommandOutput, answer: str) -> Any:
     """The JSON is as its schema says, and says the answer with which the command ended."""
     validator = Draft202012Validator(SCHEMAS[schema], registry=REGISTRY)
     problems = [f"{'/'.join(map(str, p.absolute_path))}: {p.message}" for p in validator.iter_errors(printed.said)]
@@ -91,7 +91,7 @@ def assert_fits(schema: str, printed: Printed, answer: str) -> Any:
 def test_prove_json_matches_schema(
     text: str, arguments: tuple[str, ...], answer: str, status: int, has_trace: bool, tmp_path: Path
 ) -> None:
-    printed = run("proof", written(tmp_path, text), "--quiet", *arguments)
+    printed = run("proof", write_spec(tmp_path, text), "--quiet", *arguments)
     assert printed.status == status
     said = assert_fits("proof", printed, answer)
     assert (said["trace"] is not None) == has_trace
@@ -107,7 +107,7 @@ def test_prove_json_matches_schema(
 def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("schemas")
     certificate = folder / "certificate"
-    spec = written(folder, SPEC)
+    spec = write_spec(folder, SPEC)
     done = run("proof", spec, "--no-search", "--sizes", "2,any", "--quiet", "--out", str(certificate))
     assert done.status == 0
     return certificate
@@ -157,7 +157,7 @@ def test_recheck_json_matches_schema_on_timeout(original: Path) -> None:
 def test_bmc_json_matches_schema(
     text: str, arguments: tuple[str, ...], answer: str, status: int, tmp_path: Path
 ) -> None:
-    printed = run("bmc", written(tmp_path, text), *arguments)
+    printed = run("bmc", write_spec(tmp_path, text), *arguments)
     assert printed.status == status
     said = assert_fits("bmc", printed, answer)
     assert (said["counterexample"] is not None) == (answer == "violated")
@@ -165,10 +165,10 @@ def test_bmc_json_matches_schema(
 
 
 def test_bmc_json_is_array_for_several_sizes(tmp_path: Path) -> None:
-    printed = run("bmc", written(tmp_path, SPEC), "--depth", "1", "--within", "2, 3 nodes")
+    printed = run("bmc", write_spec(tmp_path, SPEC), "--depth", "1", "--within", "2, 3 nodes")
     assert [one["sizes"] for one in printed.said] == [{"node": 2}, {"node": 3}]
     for one in printed.said:
-        assert_fits("bmc", Printed(printed.status, one, ""), "no violation")
+        assert_fits("bmc", CommandOutput(printed.status, one, ""), "no violation")
 
 
 # All -----------------------------------------------------------------------------------------------------------------
@@ -183,12 +183,12 @@ def test_bad_input_prints_no_json(schema: str) -> None:
 
 @pytest.mark.parametrize("place", [(), ("sizes", 0)])
 def test_proof_schema_rejects_extra_or_missing_keys(place: tuple[str | int, ...], tmp_path: Path) -> None:
-    assert_refuses("proof", run("proof", written(tmp_path, LOCKED), "--no-search", "--sizes", "2").said, place)
+    assert_refuses("proof", run("proof", write_spec(tmp_path, LOCKED), "--no-search", "--sizes", "2").said, place)
 
 
 @pytest.mark.parametrize("place", [(), ("properties", 0)])
 def test_bmc_schema_rejects_extra_or_missing_keys(place: tuple[str | int, ...], tmp_path: Path) -> None:
-    assert_refuses("bmc", run("bmc", written(tmp_path, LOCKED), "--depth", "1").said, place)
+    assert_refuses("bmc", run("bmc", write_spec(tmp_path, LOCKED), "--depth", "1").said, place)
 
 
 def test_recheck_schema_rejects_extra_or_missing_keys(original: Path) -> None:

@@ -36,7 +36,7 @@ def property_of(protocol: Protocol, name: str) -> Property:
     return next(p for p in protocol.properties if p.name == name)
 
 
-def found(model: Model, name: str) -> Trace:
+def find_shortest_trace(model: Model, name: str) -> Trace:
     """The shortest trace to a violation of a property (the spec's own or a standard one), to a step that fails
     (`failure`), or to a witness of a `reachable` property."""
     for limits in (Limits(), Limits(stop_at_violation=False)):
@@ -147,7 +147,7 @@ def split_trace(nodes: int = 3) -> Trace:
 @cache
 def forgetful_trace(nodes: int = 3) -> Trace:
     """Two leaders of one term, because a voter forgot its vote in a restart."""
-    return found(model_of(FORGETFUL, nodes, limits={"node.term": 1}), "one_leader_now")
+    return find_shortest_trace(model_of(FORGETFUL, nodes, limits={"node.term": 1}), "one_leader_now")
 
 
 LOCKS = """protocol locks

@@ -4,7 +4,7 @@ import functools
 import tomllib
 
 from oneleader import api
-from tests.docs.markdown import blocks, patched
+from tests.docs.markdown import apply_diff, blocks
 from tests.paths import ROOT
 
 BLOCKS = [block for block in blocks(ROOT / "docs/how-to/change-the-default-election.md") if block.option("recipe")]
@@ -15,7 +15,7 @@ CONFLICTS = [{"weights", "zones"}, {"zones", "up_to_date"}, {"rejections", "up_t
 
 def edit_production(*recipes):
     """Return the text of `production` with the changes of some recipes."""
-    return functools.reduce(patched, _select("diff", recipes), api.load("production").source.text)
+    return functools.reduce(apply_diff, _select("diff", recipes), api.load("production").source.text)
 
 
 def read_settings(*recipes):

@@ -36,7 +36,7 @@ def value(expression: str) -> str:
     return show(protocol.properties[0].expression)
 
 
-def assigned(statement: str) -> list[str]:
+def list_assignments(statement: str) -> list[str]:
     protocol = check(Source("p", f"{HEAD}action a:\n    {statement}\n"))[0]
     return [type(one).__name__ + " " + str(getattr(one, "variable", "")) for one in protocol.handlers[0].body]
 
@@ -79,12 +79,12 @@ def test_list_of_one_record_means_equality() -> None:
 
 
 def test_compound_assignment_updates_all_fields() -> None:
-    assert assigned("b := (b.round + 1, self)") == ["Assign b_owner", "Assign b_round"]
-    assert assigned("log := append(log, n)") == ["Assign log_1", "Assign log_2", "Assign log_size"]
+    assert list_assignments("b := (b.round + 1, self)") == ["Assign b_owner", "Assign b_round"]
+    assert list_assignments("log := append(log, n)") == ["Assign log_1", "Assign log_2", "Assign log_size"]
 
 
 def test_compound_assignment_saves_overwritten_reads_first() -> None:
-    assert assigned("log := append(first(log, log[1]), 1)")[0].startswith("Let")
+    assert list_assignments("log := append(first(log, log[1]), 1)")[0].startswith("Let")
 
 
 @pytest.mark.parametrize(

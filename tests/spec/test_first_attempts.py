@@ -27,7 +27,7 @@ def problems(text: str) -> tuple[Diagnostic, ...]:
     return ()
 
 
-def attempted(attempt: Attempt) -> str:
+def apply_attempt(attempt: Attempt) -> str:
     assert attempt.instead_of in BASE
     return BASE.replace(attempt.instead_of, attempt.wrote, 1)
 
@@ -38,14 +38,14 @@ def test_base_spec_has_no_diagnostics() -> None:
 
 @pytest.mark.parametrize("title", ATTEMPTS)
 def test_first_diagnostic_suggests_the_fix(title: str) -> None:
-    first = problems(attempted(ATTEMPTS[title]))[0]
+    first = problems(apply_attempt(ATTEMPTS[title]))[0]
     assert ATTEMPTS[title].told in f"{first.message} {first.label} {first.help}"
 
 
 @pytest.fixture(scope="module")
 def corrections() -> dict[str, tuple[str, int]]:
     """Return the corrected text and the corrected line's number for each attempt whose diagnostic has a replacement."""
-    texts = {title: attempted(attempt) for title, attempt in ATTEMPTS.items()}
+    texts = {title: apply_attempt(attempt) for title, attempt in ATTEMPTS.items()}
     fixes = {title: problems(text)[0].replacement for title, text in texts.items()}
     return {
         title: (replace_spans(texts[title], (fix.span,), fix.text), fix.span.line)

@@ -15,14 +15,14 @@ HERE = Path(__file__).parent
 SHIPPED = sorted([*ROOT.glob("spec/protocols/*.elect"), *ROOT.glob("spec/broken/*.elect")])
 
 
-def formatted(text: str) -> str:
+def format_text(text: str) -> str:
     return format_source(Source("a.elect", text))
 
 
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.name)
 def test_builtin_specs_are_formatted(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
-    assert formatted(text) == text
+    assert format_text(text) == text
 
 
 def test_builtin_spec_list_includes_raft() -> None:
@@ -30,28 +30,32 @@ def test_builtin_spec_list_includes_raft() -> None:
 
 
 def test_messy_spec_formats_to_golden() -> None:
-    assert_golden(HERE / "golden" / "formatted.elect", formatted((HERE / "disorder.elect").read_text(encoding="utf-8")))
+    assert_golden(
+        HERE / "golden" / "formatted.elect", format_text((HERE / "disorder.elect").read_text(encoding="utf-8"))
+    )
 
 
 def test_format_rejects_syntax_errors() -> None:
     with pytest.raises(SpecError):
-        formatted("protocol\n")
+        format_text("protocol\n")
 
 
 def test_inline_block_moves_to_its_own_line() -> None:
-    assert formatted("on start: reset a\n") == "on start:\n    reset a\n"
+    assert format_text("on start: reset a\n") == "on start:\n    reset a\n"
 
 
 def test_indentation_is_four_spaces() -> None:
-    assert formatted("on start:\n  if a:\n   b:=1\n  c:=2\n") == ("on start:\n    if a:\n        b := 1\n    c := 2\n")
+    assert format_text("on start:\n  if a:\n   b:=1\n  c:=2\n") == (
+        "on start:\n    if a:\n        b := 1\n    c := 2\n"
+    )
 
 
 def test_format_strips_bom_cr_and_trailing_whitespace() -> None:
-    assert formatted("\ufeffprotocol a  \r\n\r\n\r\n\r\ntimed\r\n\r\n") == "protocol a\n\ntimed\n"
+    assert format_text("\ufeffprotocol a  \r\n\r\n\r\n\r\ntimed\r\n\r\n") == "protocol a\n\ntimed\n"
 
 
 def test_format_preserves_parentheses() -> None:
-    assert formatted("safety a: ((b)) and (c or d)\n") == "safety a: ((b)) and (c or d)\n"
+    assert format_text("safety a: ((b)) and (c or d)\n") == "safety a: ((b)) and (c or d)\n"
 
 
 @pytest.mark.parametrize(
@@ -64,11 +68,11 @@ def test_format_preserves_parentheses() -> None:
     ],
 )
 def test_format_preserves_liveness_declarations(line: str) -> None:
-    assert formatted(f"{line}\n") == f"{line}\n"
+    assert format_text(f"{line}\n") == f"{line}\n"
 
 
 def test_format_preserves_empty_property_description() -> None:
-    assert formatted('safety a "" : b\n') == 'safety a "": b\n'
+    assert format_text('safety a "" : b\n') == 'safety a "": b\n'
 
 
 @pytest.mark.parametrize(
@@ -99,7 +103,7 @@ def test_format_preserves_empty_property_description() -> None:
     ],
 )
 def test_format_normalizes_blank_lines(text: str, same: bool) -> None:
-    assert (formatted(text) == text) is same
+    assert (format_text(text) == text) is same
 
 
 def test_a_comment_keeps_its_block() -> None:
@@ -114,7 +118,7 @@ def test_a_comment_keeps_its_block() -> None:
         "     # in the handler, too\n"
         "# outside\n"
     )
-    assert formatted(text) == (
+    assert format_text(text) == (
         "on start:\n"
         "    # first\n"
         "    if a:\n"
@@ -131,7 +135,7 @@ def test_a_comment_keeps_its_block() -> None:
 def test_adjacent_trailing_comments_are_aligned() -> None:
     long = "x" * 50
     text = f"on start:  # far\n    a := 1 # one\n    b := 2\n    {long} := 3 # three\n\n    c := 4 # four\n"
-    assert formatted(text) == (
+    assert format_text(text) == (
         f"{'on start:':<42}# far\n"
         f"{'    a := 1':<61}# one\n"
         "    b := 2\n"
@@ -143,12 +147,12 @@ def test_adjacent_trailing_comments_are_aligned() -> None:
 
 def test_a_comment_within_an_expression_ends_its_line() -> None:
     text = "safety a:\n  b and ( # why\n # really\n c)\n"
-    assert formatted(text) == (f"safety a:\n    b\n{'    and (':<42}# why\n        # really\n        c\n    )\n")
+    assert format_text(text) == (f"safety a:\n    b\n{'    and (':<42}# why\n        # really\n        c\n    )\n")
 
 
 def test_continued_trailing_comment_keeps_its_column() -> None:
     text = "network: loss  # one\n               # two\n               # three\n       # not four\n\nfaults: restart\n"
-    assert formatted(text) == (
+    assert format_text(text) == (
         f"{'network: loss':<42}# one\n"
         f"{'':<42}# two\n"
         f"{'':<42}# three\n"

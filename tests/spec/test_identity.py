@@ -22,7 +22,7 @@ def identity_of(text: str) -> str:
     return identity(check(Source("changed.elect", text))[0])
 
 
-def changed(text: str, old: str, new: str) -> str:
+def edit_spec(text: str, old: str, new: str) -> str:
     assert text.count(old) >= 1
     return text.replace(old, new)
 
@@ -58,9 +58,9 @@ def test_builtin_spec_identities_match_golden() -> None:
     ],
 )
 def test_identity_ignores_behaviour_preserving_edits(old: str, new: str) -> None:
-    text = changed(RAFT, old, new)
+    text = edit_spec(RAFT, old, new)
     if old == "on vote(t) from voter":
-        text = changed(text, "role == candidate and t == term", "role == candidate and with_term == term")
+        text = edit_spec(text, "role == candidate and t == term", "role == candidate and with_term == term")
     assert identity_of(text) == identity_of(RAFT)
 
 
@@ -97,7 +97,7 @@ def test_identity_ignores_declaration_order() -> None:
     ],
 )
 def test_identity_changes_with_behaviour(old: str, new: str) -> None:
-    assert identity_of(changed(RAFT, old, new)) != identity_of(RAFT)
+    assert identity_of(edit_spec(RAFT, old, new)) != identity_of(RAFT)
 
 
 def test_identity_depends_on_order_of_same_event_handlers() -> None:
@@ -109,7 +109,7 @@ def test_identity_depends_on_order_of_same_event_handlers() -> None:
 
 def test_identity_of_timed_spec_includes_timer_durations() -> None:
     assert "timed:" in LEASE
-    longer = changed(LEASE, "timer lease: ", "timer lease: 1")
+    longer = edit_spec(LEASE, "timer lease: ", "timer lease: 1")
     assert identity_of(longer) != identity_of(LEASE)
 
 
@@ -127,7 +127,7 @@ def test_spec_names_include_released_versions() -> None:
     first, *released, own = spec_names(again)
     assert (first, own) == (COMPATIBLE[identity_of(RAFT)], again.source.sha256)
     assert tuple(released) == RELEASED[first]  # Older nodes use the first identifier that they receive.
-    assert len(spec_names(check(Source("raft.elect", changed(RAFT, "durable voted_for", "voted_for")))[0])) == 2
+    assert len(spec_names(check(Source("raft.elect", edit_spec(RAFT, "durable voted_for", "voted_for")))[0])) == 2
 
 
 def test_identity_includes_leader_confirmation_quorum() -> None:

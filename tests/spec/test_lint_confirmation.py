@@ -34,7 +34,7 @@ leader if LEADER with token 1, confirmed by answer from a quorum within election
 """
 
 
-def warned(text: str) -> bool:
+def has_warning(text: str) -> bool:
     _, found = check(Source("p.elect", text))
     return "W0613" in [warning.code for warning in found]
 
@@ -57,10 +57,10 @@ def warned(text: str) -> bool:
 )
 def test_warns_if_confirmation_answers_only_non_leaders(leader: str, guard: str, statement: str, vain: bool) -> None:
     spec = SPEC.replace("LEADER", leader).replace("GUARD", guard).replace("STATEMENT", statement)
-    assert warned(spec) == vain
+    assert has_warning(spec) == vain
 
 
 def test_warns_if_leader_is_confirmed_by_vote() -> None:
     text = new_spec("lighthouse")
-    assert not warned(text)
-    assert warned(text.replace("confirmed by heartbeat_ack", "confirmed by vote"))
+    assert not has_warning(text)
+    assert has_warning(text.replace("confirmed by heartbeat_ack", "confirmed by vote"))

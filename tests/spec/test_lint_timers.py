@@ -31,14 +31,14 @@ safety fine at node: role == role
 """
 
 
-def warned(*statements: str) -> bool:
+def has_warning(*statements: str) -> bool:
     handler = "\n".join(f"    {statement}" for statement in statements)
     _, found = check(Source("p.elect", SPEC.replace("HANDLER", handler)))
     return "W0612" in [warning.code for warning in found]
 
 
 def test_warns_if_candidate_does_not_rearm_timer() -> None:
-    assert warned("role := candidate", "broadcast ask()")
+    assert has_warning("role := candidate", "broadcast ask()")
 
 
 @pytest.mark.parametrize(
@@ -55,4 +55,4 @@ def test_warns_if_candidate_does_not_rearm_timer() -> None:
     ids=["armed", "armed by a procedure", "another timer", "stopped", "over by its guard", "another kind", "silent"],
 )
 def test_no_warning_if_timer_is_rearmed_or_not_needed(statements: tuple[str, ...]) -> None:
-    assert not warned(*statements)
+    assert not has_warning(*statements)

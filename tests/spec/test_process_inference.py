@@ -14,7 +14,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from oneleader.tools.lsp.rename import plan_rename, replace_spans
 from tests.paths import ROOT
-from tests.tools.lsp.texts import CURSOR, pointing
+from tests.tools.lsp.texts import CURSOR, locate_in_text
 
 PRODUCTION = list_builtin_specs()["production"].read_text(encoding="utf-8")
 LEARNER = """
@@ -115,5 +115,5 @@ def test_variables_of_two_process_types_select_neither():
 def test_rename_reaches_a_declaration_with_an_inferred_type():
     text = f"{HEAD}action ask: asked := true\n"
     for old, new in (("asked", "sent"), ("client", "user")):
-        reading, place = pointing(text, f"{CURSOR}{old}:")
+        reading, place = locate_in_text(text, f"{CURSOR}{old}:")
         assert replace_spans(text, plan_rename(reading, place, new), new) == text.replace(old, new)

@@ -7,7 +7,7 @@ from oneleader.spec.types import BOOL, NAT, EnumType, MapType, OptionType, Proce
 from tests.spec.show_support import SPEC
 
 
-def parsed_and_shown(text: str) -> str:
+def parse_and_show(text: str) -> str:
     protocol, _ = check(Source("shown.elect", SPEC.format(expression=text)))
     return show(protocol.properties[0].expression)
 
@@ -40,7 +40,7 @@ def parsed_and_shown(text: str) -> str:
     ],
 )
 def test_minimal_expression_is_shown_unchanged(text: str) -> None:
-    assert parsed_and_shown(text) == text
+    assert parse_and_show(text) == text
 
 
 LOOKS = SPEC.replace("step shown", "invariant shown").replace("hello(t)", "hello(t, w)") + (
@@ -77,7 +77,7 @@ def test_message_and_leader_quantifiers_are_shown_unchanged(text: str) -> None:
     ],
 )
 def test_show_shortens_redundant_syntax(text: str, shown: str) -> None:
-    assert parsed_and_shown(text) == shown
+    assert parse_and_show(text) == shown
 
 
 NODE = ProcessType("node")

@@ -67,7 +67,7 @@ def run_pytest(tmp_path):
     return run
 
 
-def passed(output):
+def list_passed_tests(output):
     return re.findall(r"^PASSED \S+::(\S+)", output, re.MULTILINE)
 
 
@@ -84,13 +84,13 @@ def test_lists_select_the_tests_of_a_suite(options, numbers, run_pytest, tmp_pat
     (tmp_path / DIRECTORY).mkdir(parents=True)
     tiers = {1: Tier.SLOW, 2: Tier.SLOW, 3: Tier.EXHAUSTIVE, 4: Tier.EXHAUSTIVE}
     write_tiers(tmp_path / DIRECTORY, {f"test_it.py::test_sweep[{number}]": tier for number, tier in tiers.items()})
-    assert passed(run_pytest(CASES, *options)) == [f"test_sweep[{number}]" for number in numbers]
+    assert list_passed_tests(run_pytest(CASES, *options)) == [f"test_sweep[{number}]" for number in numbers]
 
 
 def test_exhaustive_test_runs_only_on_request(run_pytest):
-    assert "test_long" not in passed(run_pytest(CASES))
-    assert "test_long" in passed(run_pytest(CASES, "--exhaustive"))
-    assert passed(run_pytest(CASES, target="test_it.py::test_long")) == ["test_long"]
+    assert "test_long" not in list_passed_tests(run_pytest(CASES))
+    assert "test_long" in list_passed_tests(run_pytest(CASES, "--exhaustive"))
+    assert list_passed_tests(run_pytest(CASES, target="test_it.py::test_long")) == ["test_long"]
 
 
 def test_missing_tool_fails_only_if_required_and_packaged(run_pytest):
@@ -104,13 +104,15 @@ def test_timeout_fails_one_test_and_the_run_continues(run_pytest):
     output = run_pytest(HANGS, "-n", "1")
     assert "Timeout: the test did not finish within 0.5 seconds" in output
     assert "2 failed, 1 passed" in output
-    assert passed(output) == ["test_still_runs"]
+    assert list_passed_tests(output) == ["test_still_runs"]
 
 
 def test_shards_partition_the_tests(run_pytest):
-    shards = [passed(run_pytest(CASES, "--exhaustive", "--shard", f"{number}/3")) for number in (1, 2, 3)]
+    shards = [list_passed_tests(run_pytest(CASES, "--exhaustive", "--shard", f"{number}/3")) for number in (1, 2, 3)]
     assert all(shards)
-    assert sorted(name for shard in shards for name in shard) == sorted(passed(run_pytest(CASES, "--exhaustive")))
+    assert sorted(name for shard in shards for name in shard) == sorted(
+        list_passed_tests(run_pytest(CASES, "--exhaustive"))
+    )
 
 
 @pytest.mark.parametrize("shard", ["0/3", "4/3", "3"])

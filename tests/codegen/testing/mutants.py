@@ -27,7 +27,7 @@ def mutants_of(text: str) -> Iterator[tuple[str, str]]:
     for function in functions:
         for node in (function, *(node for statement in function.body for node in ast.walk(statement))):
             yield from _without_statement(tree, function, node)
-            yield from _turned_round(tree, function, node)
+            yield from _invert_node(tree, function, node)
 
 
 def _without_statement(tree: ast.Module, function: ast.FunctionDef, node: ast.AST) -> Iterator[tuple[str, str]]:
@@ -46,7 +46,7 @@ def _without_statement(tree: ast.Module, function: ast.FunctionDef, node: ast.AS
                 body[place] = statement
 
 
-def _turned_round(tree: ast.Module, function: ast.FunctionDef, node: ast.AST) -> Iterator[tuple[str, str]]:
+def _invert_node(tree: ast.Module, function: ast.FunctionDef, node: ast.AST) -> Iterator[tuple[str, str]]:
     match node:
         case ast.Compare(ops=[was]) if type(was) in OTHERWISE:
             before = ast.unparse(node)

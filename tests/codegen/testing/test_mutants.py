@@ -40,7 +40,7 @@ SAME: Mapping[str, set[str]] = {
 """Mistakes that make no difference to any step that is listed."""
 
 
-def written(name: str, folder: Path) -> str:
+def write_step_tests(name: str, folder: Path) -> str:
     """The text of the test of steps; the steps are in the folder."""
     protocol = protocol_at(ROOT / f"spec/protocols/{name}.elect")
     steps = sample_reference_steps(select_models(protocol))
@@ -54,7 +54,7 @@ def written(name: str, folder: Path) -> str:
 @pytest.mark.parametrize("name", SAME)
 def test_generated_tests_kill_all_non_equivalent_mutants(name: str, tmp_path: Path) -> None:
     protocol = protocol_at(ROOT / f"spec/protocols/{name}.elect")
-    text, texts = written(name, tmp_path), texts_of(protocol)
+    text, texts = write_step_tests(name, tmp_path), texts_of(protocol)
     with load_modules(protocol, texts) as modules:
         assert not is_found(of_modules(text, tmp_path, modules))
     missed, count = set(), 0

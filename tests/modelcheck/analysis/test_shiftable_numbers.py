@@ -12,10 +12,10 @@ from oneleader.modelcheck.semantics.reference import list_successors, take_initi
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.modelcheck.analysis.shiftable_numbers_support import COUNTER
-from tests.modelcheck.liveness.specs import CLAIMS, RAFT, changed, model, without_properties
+from tests.modelcheck.liveness.specs import CLAIMS, RAFT, edit_spec, model, without_properties
 
 
-def shifted(
+def find_shiftable_variables(
     text: str, anything: str = "other := max(o, other)", row: str = "term <= 2", faults: str = "none"
 ) -> set[str]:
     of = model(text.replace("ANYTHING", anything), f"2 nodes, {row}", faults=faults)
@@ -40,8 +40,8 @@ def test_independent_counters_form_separate_epochs() -> None:
 
 
 def test_given_constants_are_not_shifted() -> None:
-    text = changed(COUNTER, ("    durable other: nat = 0\n", "    given other: distinct nat\n"))
-    assert shifted(text, "level := 0", "term <= 2, other <= 2") == {"term"}
+    text = edit_spec(COUNTER, ("    durable other: nat = 0\n", "    given other: distinct nat\n"))
+    assert find_shiftable_variables(text, "level := 0", "term <= 2, other <= 2") == {"term"}
 
 
 def test_variables_linked_by_data_flow_share_an_epoch() -> None:
@@ -72,7 +72,7 @@ def test_variables_linked_by_data_flow_share_an_epoch() -> None:
     ],
 )
 def test_number_is_not_shiftable_if_absolute_value_matters(anything: str) -> None:
-    assert "term" not in shifted(COUNTER, anything)
+    assert "term" not in find_shiftable_variables(COUNTER, anything)
 
 
 @pytest.mark.parametrize(
@@ -87,33 +87,35 @@ def test_number_is_not_shiftable_if_absolute_value_matters(anything: str) -> Non
     ],
 )
 def test_comparison_increment_and_selection_are_shiftable(anything: str) -> None:
-    assert "term" in shifted(COUNTER, anything)
+    assert "term" in find_shiftable_variables(COUNTER, anything)
 
 
 def test_number_reset_by_a_fault_is_not_shiftable() -> None:
     volatile = COUNTER.replace("durable term", "term")
-    assert "term" in shifted(volatile)
-    assert "term" not in shifted(volatile, faults="restart")
-    assert "term" not in shifted(volatile, faults="crash up to 1")
-    assert "term" in shifted(COUNTER, faults="restart, crash")
-    assert "term" not in shifted(COUNTER, faults="disk loss up to 1")
+    assert "term" in find_shiftable_variables(volatile)
+    assert "term" not in find_shiftable_variables(volatile, faults="restart")
+    assert "term" not in find_shiftable_variables(volatile, faults="crash up to 1")
+    assert "term" in find_shiftable_variables(COUNTER, faults="restart, crash")
+    assert "term" not in find_shiftable_variables(COUNTER, faults="disk loss up to 1")
 
 
 def test_property_can_prevent_shifting() -> None:
-    assert "term" not in shifted(f"{COUNTER}reachable far: exists n in node: n.term >= 2\n")
-    assert "term" in shifted(f"{COUNTER}reachable apart: exists n, m in node: n.term > m.term + 1\n")
-    assert "term" not in shifted(f"{COUNTER}safety looked: forall tell(t, o) from a to b: t <= a.term\n")
+    assert "term" not in find_shiftable_variables(f"{COUNTER}reachable far: exists n in node: n.term >= 2\n")
+    assert "term" in find_shiftable_variables(f"{COUNTER}reachable apart: exists n, m in node: n.term > m.term + 1\n")
+    assert "term" not in find_shiftable_variables(
+        f"{COUNTER}safety looked: forall tell(t, o) from a to b: t <= a.term\n"
+    )
 
 
 def test_number_set_by_input_is_not_shiftable() -> None:
     asked = f"{COUNTER}input jump(to: int 0..3):\n    term := to\n"
-    assert "term" not in shifted(asked)
+    assert "term" not in find_shiftable_variables(asked)
 
 
 def test_analysis_follows_definitions_and_procedures() -> None:
     more = "define later(n: nat): n + 1\nprocedure go(n: nat):\n    term := later(n)\n"
-    assert "term" in shifted(COUNTER + more, "go(t)")
-    assert "term" not in shifted(COUNTER + more, "go(1)")
+    assert "term" in find_shiftable_variables(COUNTER + more, "go(t)")
+    assert "term" not in find_shiftable_variables(COUNTER + more, "go(1)")
 
 
 def test_sum_offsets_counts_every_call() -> None:
@@ -159,10 +161,10 @@ def test_lower_epochs_drops_stale_messages_from_message_set() -> None:
 
 
 def test_unrelated_variable_range_does_not_affect_shifting() -> None:
-    assert "term" in shifted(changed(COUNTER, ("level: int 0..3", "level: int 0..9")))
+    assert "term" in find_shiftable_variables(edit_spec(COUNTER, ("level: int 0..3", "level: int 0..9")))
 
 
 @pytest.mark.parametrize(("type_", "is_shiftable"), [("nat", True), ("int 0..3", False), ("int 0..3?", False)])
 def test_number_is_not_shiftable_if_a_call_checks_its_range(type_: str, is_shiftable: bool) -> None:
     text = f"{COUNTER}procedure note(value: {type_}): pass\n"
-    assert ("term" in shifted(text, "note(t)")) is is_shiftable
+    assert ("term" in find_shiftable_variables(text, "note(t)")) is is_shiftable

@@ -25,7 +25,7 @@ def file(tmp_path):
     return tmp_path / "pieces"
 
 
-def done_anew(file, numbers, secret=SECRET, about="squares"):
+def list_recomputed(file, numbers, secret=SECRET, about="squares"):
     """Of which numbers the square is worked out. That of 0 is never final."""
     asked = []
 
@@ -39,25 +39,25 @@ def done_anew(file, numbers, secret=SECRET, about="squares"):
 
 
 def test_only_missing_or_non_final_results_are_recomputed(file):
-    assert done_anew(file, [0, 2, 4]) == [0, 2, 4]
-    assert done_anew(file, [0, 1, 2, 3, 4]) == [0, 1, 3]
-    assert done_anew(file, [2], about="other squares") == [2]
+    assert list_recomputed(file, [0, 2, 4]) == [0, 2, 4]
+    assert list_recomputed(file, [0, 1, 2, 3, 4]) == [0, 1, 3]
+    assert list_recomputed(file, [2], about="other squares") == [2]
 
 
 def test_truncated_cache_keeps_complete_entries(file):
-    done_anew(file, [1, 2])
+    list_recomputed(file, [1, 2])
     whole = file.read_bytes()
     for end in range(0, len(whole), 29):
         file.write_bytes(whole[:end])
-        assert done_anew(file, [1, 2]) == ([1, 2] if end < len(whole) // 2 else [2])
-        assert done_anew(file, [1, 2]) == []
+        assert list_recomputed(file, [1, 2]) == ([1, 2] if end < len(whole) // 2 else [2])
+        assert list_recomputed(file, [1, 2]) == []
 
 
 def test_tampered_or_foreign_entries_are_recomputed(file):
-    done_anew(file, [2, 3])
+    list_recomputed(file, [2, 3])
     file.write_bytes(file.read_bytes().removesuffix(b"9") + b"8")
-    assert done_anew(file, [2, 3]) == [3]
-    assert done_anew(file, [2, 3], b"theirs") == [2, 3]
+    assert list_recomputed(file, [2, 3]) == [3]
+    assert list_recomputed(file, [2, 3], b"theirs") == [2, 3]
 
 
 def test_forked_process_cannot_use_open_cache(file):

@@ -49,7 +49,7 @@ def protocol(text: str) -> Protocol:
     return check(Source("counting.elect", text))[0]
 
 
-def changed(old: str, new: str, text: str = COUNTING) -> str:
+def edit_spec(old: str, new: str, text: str = COUNTING) -> str:
     assert text.count(old) == 1
     return text.replace(old, new)
 
@@ -74,39 +74,39 @@ def test_diff_ignores_renamed_variables() -> None:
 
 def test_hidden_variable_differs_only_once_observable() -> None:
     """It takes one step less to come to 3."""
-    quicker = changed("count := count + 1", "count := if count == 1 then 3 else count + 1")
+    quicker = edit_spec("count := count + 1", "count := if count == 1 then 3 else count + 1")
     assert lengths(quicker) == (None, 3)
     assert lengths(quicker, "count") == (2, 2)
 
 
 def test_spec_with_fewer_behaviours_has_no_extra_run() -> None:
-    silent = changed("action say if count == 3 and not told:", "action say if count == 3 and not told and count < 3:")
+    silent = edit_spec("action say if count == 3 and not told:", "action say if count == 3 and not told and count < 3:")
     assert lengths(silent) == (4, None)
     assert lengths(COUNTING, old=silent) == (None, 4)
 
 
 def test_lost_durability_differs_only_with_restarts() -> None:
     """A restart is invisible in the spec that keeps its state, until a message reveals the number."""
-    volatile = changed("durable count", "count")
+    volatile = edit_spec("durable count", "count")
     assert lengths(volatile, "count") == (5, 2)
-    without = changed("faults: restart", "faults: none", volatile)
-    assert lengths(without, "count", old=changed("faults: restart", "faults: none")) == (None, None)
+    without = edit_spec("faults: restart", "faults: none", volatile)
+    assert lengths(without, "count", old=edit_spec("faults: restart", "faults: none")) == (None, None)
 
 
 def test_diff_ignores_messages_without_effect() -> None:
     """Nobody has less than 0."""
-    chatty = changed("    count := count + 1\n", "    count := count + 1\n    broadcast tell(0)\n")
+    chatty = edit_spec("    count := count + 1\n", "    count := count + 1\n    broadcast tell(0)\n")
     assert lengths(chatty) == (None, None)
-    telling = changed("    count := count + 1\n", "    count := count + 1\n    broadcast tell(count)\n")
+    telling = edit_spec("    count := count + 1\n", "    count := count + 1\n    broadcast tell(count)\n")
     assert lengths(telling) == (1, 1)
 
 
 def test_diff_detects_changed_fencing_token() -> None:
-    assert lengths(changed("with token 1", "with token 2")) == (4, 4)
+    assert lengths(edit_spec("with token 1", "with token 2")) == (4, 4)
 
 
 def test_diff_detects_different_initial_states() -> None:
-    found = reference.search(two_of(changed("told: bool = false", "told: bool = true")), Limits())
+    found = reference.search(two_of(edit_spec("told: bool = false", "told: bool = true")), Limits())
     assert found.run is not None and found.run.length == 0
     trace = explain_divergence(found.run, "that", "this")
     assert trace is not None and trace.shows is not None
@@ -119,12 +119,12 @@ def test_diff_reports_reached_bound_without_a_difference() -> None:
         "2 nodes", "2 nodes, count <= 3"
     )
     text = text.replace("number: int 0..3", "number: nat")
-    found = reference.search(two_of(changed("action step if count < 3:", "action step:", text), old=text), Limits())
+    found = reference.search(two_of(edit_spec("action step if count < 3:", "action step:", text), old=text), Limits())
     assert found.run is None and found.is_complete
     assert found.reached == {"count <= 3"}
 
 
-def unbounded(count: str) -> str:
+def make_unbounded_spec(count: str) -> str:
     text = COUNTING.replace("durable count: int 0..3 = 0", "durable count: nat = 0").replace("int 0..3", "nat")
     return text.replace("count := count + 1", f"count := {count}").replace("2 nodes", "2 nodes, count <= 3")
 
@@ -132,7 +132,7 @@ def unbounded(count: str) -> str:
 @needs_compiler
 def test_diff_is_incomplete_if_only_one_spec_exceeds_bounds() -> None:
     """It is never seen what the new one does at 4, while the old one comes to 3 and says so."""
-    problem = two_of(unbounded("count + 4"), old=unbounded("count + 1")).reversed
+    problem = two_of(make_unbounded_spec("count + 4"), old=make_unbounded_spec("count + 1")).reversed
     for found in (reference.search(problem, Limits()), search_natively(problem, Limits())):
         assert found.run is None
         assert found.is_other_cut_off and not found.is_complete
@@ -141,7 +141,7 @@ def test_diff_is_incomplete_if_only_one_spec_exceeds_bounds() -> None:
 
 @needs_compiler
 def test_diff_detects_visible_step_that_exceeds_bounds() -> None:
-    text = unbounded("count + 1").replace("if count < 3:", "if count < 3:\n    broadcast tell(count + 1)")
+    text = make_unbounded_spec("count + 1").replace("if count < 3:", "if count < 3:\n    broadcast tell(count + 1)")
     problem = two_of(
         text.replace("count := count + 1", "count := count + 4").replace("tell(count + 1)", "tell(count + 4)"), old=text
     )
@@ -152,8 +152,8 @@ def test_diff_detects_visible_step_that_exceeds_bounds() -> None:
 @needs_compiler
 def test_native_diff_matches_reference() -> None:
     for problem in (
-        two_of(changed("count := count + 1", "count := if count == 1 then 3 else count + 1")),
-        two_of(changed("durable count", "count"), "count"),
+        two_of(edit_spec("count := count + 1", "count := if count == 1 then 3 else count + 1")),
+        two_of(edit_spec("durable count", "count"), "count"),
         two_of(COUNTING, "count", "told"),
     ):
         expected, found = reference.search(problem, Limits()), search_natively(problem, Limits())
@@ -163,7 +163,7 @@ def test_native_diff_matches_reference() -> None:
 
 @needs_compiler
 def test_diff_trace_shows_what_the_other_spec_does() -> None:
-    problem = two_of(changed("count := count + 1", "count := if count == 1 then 3 else count + 1"))
+    problem = two_of(edit_spec("count := count + 1", "count := if count == 1 then 3 else count + 1"))
     found = search(problem, Limits())
     assert found.run is not None
     trace = explain_divergence(found.run, "that", "this")
@@ -219,7 +219,7 @@ check quick: 2 nodes
 
 def test_difference_can_depend_on_given_constants() -> None:
     """The first way to begin has no node with the largest number."""
-    one, other = protocol(changed(" and id < 3", "", GIVEN)), protocol(GIVEN)
+    one, other = protocol(edit_spec(" and id < 3", "", GIVEN)), protocol(GIVEN)
     row = one.checks[0].rows[0]
     runs = [
         reference.search(problem, Limits()).run
@@ -230,7 +230,7 @@ def test_difference_can_depend_on_given_constants() -> None:
 
 @needs_compiler
 def test_native_diff_uses_same_given_constants_in_both_specs() -> None:
-    one, other = protocol(changed("id < 3", "id > 1", GIVEN)), protocol(GIVEN)
+    one, other = protocol(edit_spec("id < 3", "id > 1", GIVEN)), protocol(GIVEN)
     row = one.checks[0].rows[0]
     *_, problem = iter_aligned_models(one, other, row, row.sizes[0], Options())
     runs = [search(each, Limits()).run for each in (problem, problem.reversed)]
@@ -239,7 +239,7 @@ def test_native_diff_uses_same_given_constants_in_both_specs() -> None:
 
 def test_diff_rejects_different_given_declarations() -> None:
     with pytest.raises(IncomparableError, match="`given` constants differ"):
-        two_of(changed("1..3", "1..4", GIVEN), old=GIVEN)
+        two_of(edit_spec("1..3", "1..4", GIVEN), old=GIVEN)
 
 
 WAITING = """protocol waiting
@@ -282,6 +282,6 @@ check quick: 1 node
 
 @needs_compiler
 def test_timer_that_sets_unread_variable_does_not_block_time() -> None:
-    problem = two_of(WAITING, old=changed("    stop asked\n", "", WAITING))
+    problem = two_of(WAITING, old=edit_spec("    stop asked\n", "", WAITING))
     assert problem.idle is not None and [one.variable for one in problem.idle[1].variables] == ["late"]
     assert (search_natively(problem, Limits()).run, reference.search(problem, Limits()).run) == (None, None)

@@ -36,8 +36,8 @@ from tests.modelcheck.fault_tolerance.reference_support import spec
 S, K, D, U = Answer.SURVIVES, Answer.KEEPS, Answer.DOES_NOT, Answer.UNKNOWN
 
 
-def answers(name: str, row: str) -> dict[str, tuple[Answer, list[str]]]:
-    """For each scenario that is only crashes or only a partition: the answer, and the sides that win."""
+def classify_scenarios(name: str, row: str) -> dict[str, tuple[Answer, list[str]]]:
+    """Return the answer and the winning sides for each scenario that has only crashes or only a partition."""
     protocol, bounds = spec(name, row)
     reference, sizes = ReferenceEngine(protocol, bounds), bounds.sizes[0]
     found = {}
@@ -52,7 +52,7 @@ def answers(name: str, row: str) -> dict[str, tuple[Answer, list[str]]]:
 
 
 def test_three_node_raft_survives_with_a_majority() -> None:
-    assert answers("protocols/raft", "3 nodes, term <= 1") == {
+    assert classify_scenarios("protocols/raft", "3 nodes, term <= 1") == {
         "no process down": (S, ["3 nodes"]),
         "1 node down": (S, ["2 nodes"]),
         "2 nodes down": (D, []),
@@ -63,7 +63,7 @@ def test_three_node_raft_survives_with_a_majority() -> None:
 
 
 def test_two_node_raft_survives_no_failure() -> None:
-    found = answers("protocols/raft", "2 nodes, term <= 2")
+    found = classify_scenarios("protocols/raft", "2 nodes, term <= 2")
     assert {scenario: answer for scenario, (answer, _) in found.items()} == {
         "no process down": S,
         "1 node down": D,
@@ -80,7 +80,9 @@ def test_half_quorum_elects_on_both_sides_of_partition() -> None:
 
 
 def test_lock_service_spec_survives_while_service_is_reachable() -> None:
-    found = answers("protocols/lock_service", "2 clients, 1 lock_service, 1 storage, last_token <= 1, channel <= 1")
+    found = classify_scenarios(
+        "protocols/lock_service", "2 clients, 1 lock_service, 1 storage, last_token <= 1, channel <= 1"
+    )
     # A lone client that holds the lock gets a new token only if the application calls `give_up`.
     assert {scenario: answer for scenario, (answer, _) in found.items() if answer is not D} == {
         "no process down": S,
@@ -96,14 +98,14 @@ def test_lock_service_spec_survives_while_service_is_reachable() -> None:
 
 
 def test_ring_elects_once_and_tolerates_no_failure() -> None:
-    found = answers("protocols/ring", "3 nodes, channel <= 2")
+    found = classify_scenarios("protocols/ring", "3 nodes, channel <= 2")
     assert found.pop("no process down") == (K, ["node1, node2, node3"])
     assert len(found) == 11
     assert all(one == (D, []) for one in found.values())
 
 
 def test_unilateral_takeover_leads_on_both_sides_of_partition() -> None:
-    found = answers("broken/takeover", "2 nodes, term <= 1")
+    found = classify_scenarios("broken/takeover", "2 nodes, term <= 1")
     assert found["1 node | 1 node"] == (K, ["1 node", "1 node"])
 
 
@@ -151,8 +153,7 @@ def duel(may: str = "true", network: str = "reordering, loss, duplication", faul
 
 
 def test_leader_that_cannot_be_replaced_is_reported() -> None:
-    """Once a leader has heard of nobody newer, nobody deposes it: two nodes that wait for each other's consent are
-    stuck where one leads already and refuses the other."""
+    """Each node needs the other's consent, and a leader refuses it, so no second election can succeed."""
     stubborn = duel("role != leader")
     found = ReferenceEngine(stubborn, stubborn.checks[0].rows[0])(
         stubborn, (2,), next(iter_crash_scenarios(stubborn, (2,)))
@@ -186,11 +187,11 @@ def test_time_limit_gives_unknown(seconds: float) -> None:
 
 # Against the whole graph ---------------------------------------------------------------------------------------------
 
-WITHIN = {StepKind.DELIVER, StepKind.TIMEOUT, StepKind.ACTION, StepKind.INPUT, StepKind.RECOVER}
+FAULT_FREE_KINDS = {StepKind.DELIVER, StepKind.TIMEOUT, StepKind.ACTION, StepKind.INPUT, StepKind.RECOVER}
 
 
-def plainly(model: Model, state: State, scenario: Scenario) -> State:
-    """The scenario imposed by the model's own means: processes put down, and the network cut in two."""
+def apply_scenario_to_state(model: Model, state: State, scenario: Scenario) -> State:
+    """Impose a scenario with the model's own crashes and partitions."""
     processes = tuple(
         tuple(
             crash_process(model, model.kinds[name.kind], process, disk=False, up=False)
@@ -208,28 +209,27 @@ def plainly(model: Model, state: State, scenario: Scenario) -> State:
     return state._replace(processes=processes, packets=packets, links=links, sides=sides, spent=())
 
 
-def goes_on(model: Model, scenario: Scenario, state: State) -> dict[State, Name]:
+def list_fault_free_successors(model: Model, scenario: Scenario, state: State) -> dict[State, Name]:
     """Return the successors by a step that is not a fault, each with the process that took the step."""
     return {
         after.state: after.step.process
         for after in list_successors(model, state)
         if after.state is not None
         and after.beyond is None
-        and after.step.kind in WITHIN
+        and after.step.kind in FAULT_FREE_KINDS
         and after.step.process is not None
         and after.step.process not in scenario.down
     }
 
 
-def electing(model: Model, scenario: Scenario, starts: list[State]) -> dict[State, set[int]]:
-    """For each state, the sides that can elect from it with a token greater than all before: by reachability in the
-    graph of all that may follow."""
+def find_electing_sides(model: Model, scenario: Scenario, starts: list[State]) -> dict[State, set[int]]:
+    """Return for each state the sides that can elect a leader with a new token, by reachability in the whole graph."""
     graph: nx.DiGraph[State] = nx.DiGraph()
     graph.add_nodes_from(starts)
     waiting = list(starts)
     while waiting:
         state = waiting.pop()
-        for after in goes_on(model, scenario, state):
+        for after in list_fault_free_successors(model, scenario, state):
             if after not in graph:
                 waiting.append(after)
             graph.add_edge(state, after)
@@ -264,8 +264,8 @@ def test_election_search_matches_graph_reachability(protocol: Protocol, row: str
     states = [state for level in explore_reachable(model).levels for state in level]
     compared = 0
     for scenario in iter_scenarios(protocol, sizes):
-        plain = {state: plainly(further, state, scenario) for state in states}
-        known = electing(further, scenario, list(dict.fromkeys(plain.values())))
+        plain = {state: apply_scenario_to_state(further, state, scenario) for state in states}
+        known = find_electing_sides(further, scenario, list(dict.fromkeys(plain.values())))
         for index, side in enumerate(scenario.sides):
             search = ElectionSearch(further, side)
             for state in states:
@@ -279,14 +279,14 @@ def test_election_search_matches_graph_reachability(protocol: Protocol, row: str
 
 
 def test_scenario_states_are_closed_under_successors() -> None:
-    """So that a side which can elect from every reachable state can elect again and again."""
+    """Closure implies that a side that can elect from every reachable state can elect repeatedly."""
     protocol, row = spec("protocols/raft", "2 nodes, term <= 1")
     model = build_model(protocol, row, (2,), Options())
-    calm = replace(model, faults=())
+    fault_free = replace(model, faults=())
     states = [state for level in explore_reachable(model).levels for state in level]
     for scenario in iter_scenarios(protocol, (2,)):
         for side in scenario.sides:
-            search = ElectionSearch(calm, side)
+            search = ElectionSearch(fault_free, side)
             all_imposed = {impose_scenario(model, state, side).state for state in states}
             for state in states:
                 for after in search._following(impose_scenario(model, state, side)):

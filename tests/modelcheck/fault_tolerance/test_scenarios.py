@@ -42,21 +42,21 @@ def labels(scenario: Scenario, everyone: list[Name]) -> Labels:
     side_of = {name: index for index, side in enumerate(scenario.sides) for name in side}
     assert set(side_of) | scenario.down == set(everyone) and not set(side_of) & scenario.down
     assert all(scenario.sides)
-    return renumbered(side_of.get(name, -1) for name in everyone)
+    return renumber_labels(side_of.get(name, -1) for name in everyone)
 
 
-def renumbered(of: Iterable[int]) -> Labels:
+def renumber_labels(of: Iterable[int]) -> Labels:
     numbers: dict[int, int] = {-1: -1}
     return tuple(numbers.setdefault(label, len(numbers) - 1) for label in of)
 
 
 def all_labels(count: int) -> set[Labels]:
-    return {renumbered(some) for some in product(range(-1, count), repeat=count)}
+    return {renumber_labels(some) for some in product(range(-1, count), repeat=count)}
 
 
 def representative(some: Labels, of: Protocol, sizes: tuple[int, ...]) -> Labels:
     """The least of all labels that are these with interchangeable processes renamed."""
-    return min(renumbered(renamed) for renamed in renamings(some, of, sizes))
+    return min(renumber_labels(renamed) for renamed in renamings(some, of, sizes))
 
 
 def renamings(some: Labels, of: Protocol, sizes: tuple[int, ...]) -> Iterator[Labels]:

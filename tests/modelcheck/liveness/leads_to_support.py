@@ -5,7 +5,7 @@ from __future__ import annotations
 from oneleader.modelcheck.liveness.replay import confirm_violation
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.traces.trace import is_behaviour
-from tests.modelcheck.liveness.specs import claim_of, led_to, model
+from tests.modelcheck.liveness.specs import claim_of, model, run_leads_to
 
 
 def reason(
@@ -13,7 +13,7 @@ def reason(
 ) -> Reason | None:
     """What came of it; a trace is a behaviour that the reference semantics finds to be against the property, too."""
     of = model(text, row, fairness, network, faults)
-    found = led_to(of, name, native=native)
+    found = run_leads_to(of, name, native=native)
     assert found.engine == ("native" if native else "python")
     assert found.holds is {
         Reason.FAIR_RUNS_REACH_GOAL: True,

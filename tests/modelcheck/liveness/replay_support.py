@@ -11,9 +11,9 @@ from tests.modelcheck.liveness.specs import (
     CLAIMS,
     RAFT,
     TURNS,
-    led_to,
     model,
     recovered,
+    run_leads_to,
 )
 
 CALM = "eventually calm, weak delivery, weak timeout"
@@ -36,19 +36,19 @@ leads_to answered: asked ~> got
 """
 
 MADE: dict[str, Callable[[], Trace | None]] = {
-    "terms rise": lambda: led_to(model(RAFT, "3 nodes, term <= 1", CALM), "there_is_a_leader").trace,
+    "terms rise": lambda: run_leads_to(model(RAFT, "3 nodes, term <= 1", CALM), "there_is_a_leader").trace,
     "strong promises": lambda: (
-        led_to(
+        run_leads_to(
             model(RAFT, "3 nodes, term <= 1", CALM.replace("weak delivery", "strong delivery")), "there_is_a_leader"
         ).trace
     ),
-    "no terms": lambda: led_to(model(TURNS, "2 nodes", "weak timeout, weak action"), "all_served").trace,
-    "it stops": lambda: led_to(model(STOPPED, "2 nodes", "weak action, weak delivery of ask"), "answered").trace,
-    "without fairness": lambda: led_to(model(STOPPED, "2 nodes", "none"), "answered").trace,
+    "no terms": lambda: run_leads_to(model(TURNS, "2 nodes", "weak timeout, weak action"), "all_served").trace,
+    "it stops": lambda: run_leads_to(model(STOPPED, "2 nodes", "weak action, weak delivery of ask"), "answered").trace,
+    "without fairness": lambda: run_leads_to(model(STOPPED, "2 nodes", "none"), "answered").trace,
     "in queues": lambda: (
-        led_to(model(CLAIMS, "2 nodes, term <= 2", "weak timeout, weak delivery", "loss"), "nobody").trace
+        run_leads_to(model(CLAIMS, "2 nodes, term <= 2", "weak timeout, weak delivery", "loss"), "nobody").trace
     ),
-    "claims": lambda: led_to(model(CLAIMS, "2 nodes, term <= 2", "weak timeout, weak delivery"), "nobody").trace,
+    "claims": lambda: run_leads_to(model(CLAIMS, "2 nodes, term <= 2", "weak timeout, weak delivery"), "nobody").trace,
     "a dead end": lambda: recovered(model(FORKS, "2 nodes", network="reliable"), "eats").trace,
 }
 

@@ -87,11 +87,11 @@ def recovered(of: Model, name: str, *, native: bool = True) -> RecoversResult:
     return check_recovers(of, claim_of(of, name), Limits(), ALL, native=native)
 
 
-def led_to(of: Model, name: str, *, native: bool = True) -> LeadsToResult:
+def run_leads_to(of: Model, name: str, *, native: bool = True) -> LeadsToResult:
     return check_leads_to(of, claim_of(of, name), Limits(), native=native)
 
 
-def changed(text: str, *changes: tuple[str, str]) -> str:
+def edit_spec(text: str, *changes: tuple[str, str]) -> str:
     for old, new in changes:
         assert old in text
         text = text.replace(old, new)

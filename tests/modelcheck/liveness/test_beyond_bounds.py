@@ -15,7 +15,7 @@ from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.compiler import needs_compiler
-from tests.modelcheck.liveness.specs import changed, led_to, model, recovered
+from tests.modelcheck.liveness.specs import edit_spec, model, recovered, run_leads_to
 from tests.support.commands import VIOLATED, run_cli
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -152,7 +152,7 @@ def test_recovers_shows_dead_end_that_depends_on_a_comparison(native: bool, chan
 
 @engines
 def test_recovers_is_not_violated_if_a_larger_channel_reaches_the_goal(native: bool) -> None:
-    burst = changed(
+    burst = edit_spec(
         STALE_CLIENT,
         ("if not served: broadcast request(known)", "if not served:\n" + "    broadcast request(known + 1)\n" * 5),
     )
@@ -217,18 +217,18 @@ def test_recovers_allows_as_many_terms_as_the_goal_needs(native: bool) -> None:
 
 def test_leads_to_finds_livelock_although_old_messages_stay_live(monkeypatch: pytest.MonkeyPatch) -> None:
     of = model(LIVELOCK, "2 nodes, term <= 1")
-    found = led_to(of, "elected")
+    found = run_leads_to(of, "elected")
     assert found.is_violated and found.trace is not None and found.trace.loop is not None
     assert is_behaviour(found.trace)
     assert replay.confirm_violation(found.trace, found.claim) == found.trace.violation
     monkeypatch.setattr(leads_to, "MAX_REPLAYED_LASSOS", 0)
-    assert led_to(of, "elected").reason == Reason.BOUND_BEFORE_GOAL, "the exact search alone cannot decide it"
+    assert run_leads_to(of, "elected").reason == Reason.BOUND_BEFORE_GOAL, "the exact search alone cannot decide it"
 
 
 def test_leads_to_rejects_lasso_that_an_old_message_would_end() -> None:
     # A request from an earlier term makes its receiver the leader, so a run in which terms grow cannot avoid the goal.
-    text = changed(LIVELOCK, ("on vote(t)", "on request(t) from c if t + 1 < term: leads := true\non vote(t)"))
-    found = led_to(model(text, "2 nodes, term <= 1"), "elected")
+    text = edit_spec(LIVELOCK, ("on vote(t)", "on request(t) from c if t + 1 < term: leads := true\non vote(t)"))
+    found = run_leads_to(model(text, "2 nodes, term <= 1"), "elected")
     assert not found.is_violated
 
 
@@ -257,7 +257,7 @@ def test_summary_reports_unknown_leads_to_once_for_all_given_values() -> None:
     )
     assert "worker1 can exceed any bound" in summary and "--within" not in summary
     assert "use `recovers finishes: exists b in boss: b.done` instead" in summary
-    advised = changed(RUNAWAY, ("leads_to finishes: true ~>", "recovers finishes:"))
+    advised = edit_spec(RUNAWAY, ("leads_to finishes: true ~>", "recovers finishes:"))
     assert summarize(advised).endswith("holds within bounds")
 
 
@@ -268,7 +268,7 @@ def test_summary_explains_unbounded_gap_between_terms() -> None:
 
 
 def test_summary_lists_skipped_given_values_once() -> None:
-    text = changed(RUNAWAY, ("int 1..2", "int 1..4")) + "safety idle at worker: attempts == 0\n"
+    text = edit_spec(RUNAWAY, ("int 1..2", "int 1..4")) + "safety idle at worker: attempts == 0\n"
     assert "not explored: 1 worker, 1 boss with other values of id runaway: violated" in summarize(text)
 
 
@@ -311,7 +311,7 @@ def test_leads_to_requires_delivery_of_replies_to_stale_messages(relays: bool) -
     # Fairness forces a reply to an old ping, and then its delivery, although the reply carries a growing term.
     text = (CASES / "stale_reply.elect").read_text(encoding="utf-8")
     if relays:
-        text = changed(
+        text = edit_spec(
             text,
             ("message newer", "message relay(term: nat)\nmessage newer"),
             (
@@ -319,7 +319,7 @@ def test_leads_to_requires_delivery_of_replies_to_stale_messages(relays: bool) -
                 "    send relay(term) to p\non relay(t) from p if t < term:\n    send newer(term) to p",
             ),
         )
-    assert led_to(model(text, "2 nodes, term <= 2"), "finishes").reason == Reason.BOUND_BEFORE_GOAL
+    assert run_leads_to(model(text, "2 nodes, term <= 2"), "finishes").reason == Reason.BOUND_BEFORE_GOAL
 
 
 @pytest.mark.parametrize("healthy", ["<", ">"])

@@ -27,7 +27,7 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.compiler import needs_compiler
-from tests.modelcheck.liveness.specs import changed, claim_of, model, recovered
+from tests.modelcheck.liveness.specs import claim_of, edit_spec, model, recovered
 from tests.support.commands import run_cli
 
 LOCK = """\
@@ -61,7 +61,7 @@ recovers who_is_left with one client within 15 s: exists c in client: c.holds
 check quick: 2 clients, 1 service, channel <= 1
 """
 ROW = "2 clients, 1 service, channel <= 1"
-FORGOTTEN = changed(LOCK, ("    reset lease\n", "    pass\n"))
+FORGOTTEN = edit_spec(LOCK, ("    reset lease\n", "    pass\n"))
 """The service never takes the lock back."""
 
 engines = pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
@@ -95,7 +95,7 @@ def how_late(text: str, name: str, *, native: bool = True) -> BoundedResponseRes
 def test_worst_case_latency_matches_hand_calculation(
     name: str, changes: tuple[tuple[str, str], ...], seconds: int, native: bool
 ) -> None:
-    assert how_late(changed(LOCK, *changes), name, native=native).latest == 1000 * seconds
+    assert how_late(edit_spec(LOCK, *changes), name, native=native).latest == 1000 * seconds
 
 
 @engines
@@ -107,7 +107,7 @@ def test_unreachable_goal_has_no_latency_bound(native: bool) -> None:
 
 @engines
 def test_idle_run_has_no_latency_bound(native: bool) -> None:
-    silent = changed(LOCK, ("    broadcast ask()\n    reset retry\n", "    broadcast ask()\n"))
+    silent = edit_spec(LOCK, ("    broadcast ask()\n    reset retry\n", "    broadcast ask()\n"))
     assert how_late(silent, "somebody", native=native).latest is None
 
 
@@ -124,7 +124,7 @@ def test_idle_run_has_no_latency_bound(native: bool) -> None:
 def test_result_is_unknown_if_goal_lies_beyond_a_bound(
     vain: int, latest: int, holds: bool | None, native: bool
 ) -> None:
-    text = changed(
+    text = edit_spec(
         LOCK,
         ("    holds: bool = false\n", "    holds: bool = false\n    tries: nat = 0\n"),
         ("    broadcast ask()\n", f"    tries := tries + 1\n    if tries > {vain}:\n        broadcast ask()\n"),
@@ -139,7 +139,7 @@ def test_result_is_unknown_if_goal_lies_beyond_a_bound(
 @needs_compiler
 @pytest.mark.parametrize(("text", "latest"), [(LOCK, 15_000), (FORGOTTEN, None)])
 def test_slowest_run_is_rendered_saved_and_replayed(text: str, latest: int | None) -> None:
-    text = changed(text, ("within 15 s", "within 14 s"))
+    text = edit_spec(text, ("within 15 s", "within 14 s"))
     protocol, _ = check(Source("lock.elect", text))
     verdict = run_check(protocol, protocol.checks[0], Options())
     assert verdict.answer is Answer.VIOLATED
@@ -191,7 +191,7 @@ def test_report_shows_worst_case_latency() -> None:
     ],
 )
 def test_deadline_is_rejected_without_bounded_message_delay(changes: tuple[tuple[str, str], ...]) -> None:
-    protocol, _ = check(Source("lock.elect", changed(LOCK, *changes)))
+    protocol, _ = check(Source("lock.elect", edit_spec(LOCK, *changes)))
     with pytest.raises(SpecError) as refused:
         run_check(protocol, protocol.checks[0], Options())
     assert [problem.code for problem in refused.value.diagnostics] == ["E0509", "E0509"]
@@ -204,17 +204,17 @@ def test_weakly_fair_action_runs_within_one_tick(native: bool) -> None:
         "on start at client:\n    reset retry\non timeout retry at client if not holds:",
         "action try at client if not holds:",
     )
-    lazy = changed(
+    lazy = edit_spec(
         LOCK, eager, ("    broadcast ask()\n    reset retry\n", "    broadcast ask()\n"), ("    timer retry: 2 s\n", "")
     )
     assert how_late(lazy, "somebody", native=native).latest is None
-    promised = changed(lazy, ("network: loss\n", "network: loss\nfairness: weak action try\n"))
+    promised = edit_spec(lazy, ("network: loss\n", "network: loss\nfairness: weak action try\n"))
     assert how_late(promised, "somebody", native=native).latest == 1000 * (1 + 1 + 1)
 
 
 @engines
 def test_without_clause_excludes_faults(native: bool) -> None:
-    paused = changed(
+    paused = edit_spec(
         LOCK, ("crash of client", "crash of client, pause of client"), ("within 4 s", "within 4 s without pause")
     )
     protocol, _ = check(Source("lock.elect", paused))
@@ -228,7 +228,7 @@ def test_without_clause_excludes_faults(native: bool) -> None:
 @engines
 def test_recovers_without_deadline_works_on_timed_specs(native: bool) -> None:
     for text, holds in ((LOCK, True), (FORGOTTEN, False)):
-        of = model(changed(text, (" within 15 s", ""), (" within 4 s", "")), ROW)
+        of = model(edit_spec(text, (" within 15 s", ""), (" within 4 s", "")), ROW)
         assert recovered(of, "somebody", native=native).holds
         assert recovered(of, "who_is_left", native=native).holds is holds
 

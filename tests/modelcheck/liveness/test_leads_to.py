@@ -14,7 +14,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.leads_to_support import WORKS, reason
-from tests.modelcheck.liveness.specs import CLAIMS, RAFT, TURNS, changed, claim_of, led_to, model
+from tests.modelcheck.liveness.specs import CLAIMS, RAFT, TURNS, claim_of, edit_spec, model, run_leads_to
 
 engines = pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
 
@@ -100,7 +100,7 @@ def test_symmetry_does_not_merge_alternating_processes(native: bool) -> None:
 
 @engines
 def test_unreachable_premise_is_reported_as_vacuous(native: bool) -> None:
-    never = changed(TURNS, ("ready ~> served", "ready and served and not served ~> served"))
+    never = edit_spec(TURNS, ("ready ~> served", "ready and served and not served ~> served"))
     assert reason(never, "1 node", "ready_served", "weak timeout, strong action", native) == Reason.PREMISE_NEVER_TRUE
 
 
@@ -156,7 +156,7 @@ def test_reaching_a_bound_is_not_a_counterexample(native: bool) -> None:
 @engines
 def test_holding_result_lists_reached_bounds(native: bool) -> None:
     text = COUNTS + "action again if count == 2: count := 0\nleads_to on: count == 1 or count == 5 ~> count == 2\n"
-    found = led_to(model(text, "1 node, count <= 3", "eventually calm, weak action"), "on", native=native)
+    found = run_leads_to(model(text, "1 node, count <= 3", "eventually calm, weak action"), "on", native=native)
     assert (found.reason, found.bounds) == (Reason.FAIR_RUNS_REACH_GOAL, ("count <= 3", "count <= 4")), (
         "before the calm, and in it"
     )
@@ -165,9 +165,9 @@ def test_holding_result_lists_reached_bounds(native: bool) -> None:
 @needs_compiler
 def test_term_normalization_decides_property_beyond_bound() -> None:
     of = model(COUNTS, "1 node, count <= 3", "weak action")
-    found = led_to(of, "oddly")
+    found = run_leads_to(of, "oddly")
     assert found.rebased == ("count",) and found.holds is True
-    plain = led_to(of, "oddly", native=False)
+    plain = run_leads_to(of, "oddly", native=False)
     assert plain.holds is None and plain.reason in (Reason.NO_FAIR_RUN, Reason.BOUND_BEFORE_GOAL), (
         "the reference counts numbers as they are"
     )
@@ -216,7 +216,7 @@ leads_to told: true ~> knows
 
 @engines
 def test_crashed_node_must_recover_only_with_recovery_fairness(native: bool) -> None:
-    simple = changed(TURNS, ("true ~> served", "true ~> up(self)"), ("ready ~> served", "ready ~> up(self)"))
+    simple = edit_spec(TURNS, ("true ~> served", "true ~> up(self)"), ("ready ~> served", "ready ~> up(self)"))
     for fairness, expected in (
         ("eventually calm", Reason.FAIR_COUNTEREXAMPLE),
         ("eventually calm, weak recovery", Reason.FAIR_RUNS_REACH_GOAL),
@@ -249,7 +249,7 @@ def test_lasso_with_unbounded_terms_is_found() -> None:
 @needs_compiler
 def test_stuttering_counterexample_has_no_loop() -> None:
     of = model(TURNS, "1 node", "weak action")
-    found = led_to(of, "all_served")
+    found = run_leads_to(of, "all_served")
     assert found.trace is not None and found.trace.loop is None and len(found.trace) == 0
     assert found.trace.violation is not None
     assert found.trace.violation.clauses[0] == "the run can stop in this state"
@@ -258,7 +258,7 @@ def test_stuttering_counterexample_has_no_loop() -> None:
 @needs_compiler
 def test_counterexample_has_shortest_prefix() -> None:
     of = model(TURNS, "2 nodes", "none")
-    found = led_to(of, "ready_served")
+    found = run_leads_to(of, "ready_served")
     assert found.trace is not None and len(found.trace) == 1
 
 
@@ -271,7 +271,7 @@ def test_engines_agree_on_raft() -> None:
         (apart, (True, Reason.FAIR_RUNS_REACH_GOAL)),
     ):
         of = model(RAFT, "2 nodes, term <= 1", fairness)
-        found = [led_to(of, "there_is_a_leader", native=one) for one in (True, False)]
+        found = [run_leads_to(of, "there_is_a_leader", native=one) for one in (True, False)]
         assert [(one.holds, one.reason) for one in found] == [expected] * 2
 
 
@@ -279,9 +279,9 @@ def test_engines_agree_on_raft() -> None:
 @pytest.mark.parametrize("first", ["true", "not odd or odd"])
 def test_verdict_is_unknown_if_no_run_is_fair(first: str, native: bool) -> None:
     """What comes after the second half counts, too: the bound ends every run that is to go on."""
-    counts = changed(COUNTS, ("true ~> odd", f"{first} ~> count >= 0"))
+    counts = edit_spec(COUNTS, ("true ~> odd", f"{first} ~> count >= 0"))
     of = model(counts, "1 node, count <= 3", "weak action")
-    found = led_to(of, "oddly", native=native)
+    found = run_leads_to(of, "oddly", native=native)
     assert (found.holds, found.reason) == (None, Reason.NO_FAIR_RUN)
 
 
@@ -318,8 +318,11 @@ def test_message_that_matters_beyond_bounds_is_not_dropped() -> None:
     # It matters when numbers are 18 apart, which is more than all that is added anywhere, and is within no bound.
     fairness = "eventually calm, weak delivery, weak timeout"
     row = "1 node, high <= 3, low <= 3"
-    assert led_to(model(CLIMBS, row, fairness), "stays_good").reason in (Reason.BOUND_BEFORE_GOAL, Reason.NO_FAIR_RUN)
-    assert led_to(model(CLIMBS, row, fairness), "turns_bad").trace is None
+    assert run_leads_to(model(CLIMBS, row, fairness), "stays_good").reason in (
+        Reason.BOUND_BEFORE_GOAL,
+        Reason.NO_FAIR_RUN,
+    )
+    assert run_leads_to(model(CLIMBS, row, fairness), "turns_bad").trace is None
 
 
 RISING = """\

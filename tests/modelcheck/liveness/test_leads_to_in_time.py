@@ -8,7 +8,7 @@ from oneleader.modelcheck.liveness.results import Reason
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.leads_to_in_time_support import BEATS
 from tests.modelcheck.liveness.leads_to_support import WORKS, reason
-from tests.modelcheck.liveness.specs import changed
+from tests.modelcheck.liveness.specs import edit_spec
 
 
 @pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
@@ -36,14 +36,14 @@ def test_timed_timers_fire_without_fairness_assumption(native: bool) -> None:
 def test_step_without_time_limit_needs_fairness_assumption(
     timed: str, faults: str, fairness: str, expected: str
 ) -> None:
-    alone = changed(BEATS, ("tick 1 s, delay 1 s", timed))
+    alone = edit_spec(BEATS, ("tick 1 s, delay 1 s", timed))
     assert reason(alone, "1 node, channel <= 1", "one", fairness, False, faults=faults) == expected
 
 
 @pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
 def test_zeno_run_gives_unknown(native: bool) -> None:
     """Two answer each other, and timers wait for that: time waits for a timer that is due."""
-    answers = changed(
+    answers = edit_spec(
         WORKS, ("odd := not odd", "send pong() to p"), ("timer work: 1 s\n", "timer work: 1 s\ntimed: tick 1 s\n")
     )
     fairness, row = "eventually calm, timers apart", "1 pinger, 1 worker, channel <= 1"
@@ -79,7 +79,7 @@ def test_full_channel_to_recovering_node_does_not_block_run() -> None:
 @needs_compiler
 @pytest.mark.usefixtures("quickly_compiled")
 def test_full_channel_to_crashed_node_does_not_block_run() -> None:
-    untimed = changed(WAKES, ("timed: tick 1 s, delay 1 s\n", ""))
+    untimed = edit_spec(WAKES, ("timed: tick 1 s, delay 1 s\n", ""))
     fairness = "eventually calm, weak delivery, weak timeout, timers apart"
     for text, workers, expected in (
         (WAKES, "1 worker", Reason.FAIR_COUNTEREXAMPLE),

@@ -24,7 +24,7 @@ from oneleader.spec.typecheck import check
 from oneleader.tools.report.verify import compare_reports, parse_report
 from oneleader.tools.report.wording import load_wording
 from tests.compiler import needs_compiler
-from tests.modelcheck.liveness.specs import changed, claim_of, model, recovered
+from tests.modelcheck.liveness.specs import claim_of, edit_spec, model, recovered
 from tests.support.commands import HOLDS, run_cli
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -118,7 +118,7 @@ recovers goal with one client: exists c in client: c.done
 
 @pytest.mark.parametrize("options", [{"native": False}, {}, {"may_reduce": True}], ids=["python", "native", "local"])
 def test_need_is_certain_although_a_number_grows(options: dict[str, bool]) -> None:
-    text = changed(BOARD, ("    done:", "    count: nat = 0\n    done:"))
+    text = edit_spec(BOARD, ("    done:", "    count: nat = 0\n    done:"))
     text += "action wait: count := count + 1\ninput finish() if count > 0: done := true\n"
     checked = model(text, "2 nodes, count <= 1")
     result = check_recovers(checked, claim_of(checked, "goal"), Limits(), **options)  # type: ignore[arg-type]
@@ -128,7 +128,7 @@ def test_need_is_certain_although_a_number_grows(options: dict[str, bool]) -> No
 
 @engines
 def test_need_is_uncertain_if_the_other_way_exceeds_a_bound(native: bool) -> None:
-    text = changed(BOARD, ("    done:", "    count: nat = 0\n    done:"))
+    text = edit_spec(BOARD, ("    done:", "    count: nat = 0\n    done:"))
     text += "action wait:\n    count := count + 1\n    done := done or count > 9\ninput finish(): done := true\n"
     result = recovered(model(text, "1 node, count <= 1"), "goal", native=native)
     assert result.needs == (Need(frozenset({"finish"}), is_certain=False),)
@@ -137,7 +137,7 @@ def test_need_is_uncertain_if_the_other_way_exceeds_a_bound(native: bool) -> Non
 
 @engines
 def test_blocked_step_of_withheld_input_leaves_the_need_certain(native: bool) -> None:
-    text = changed(BOARD, ("    done:", "    count: nat = 0\n    done:"), ("recovers", "timed: tick 1 s\nrecovers"))
+    text = edit_spec(BOARD, ("    done:", "    count: nat = 0\n    done:"), ("recovers", "timed: tick 1 s\nrecovers"))
     text += "input finish(grow: bool):\n    done := true\n    if grow:\n        count := count + 3\n"
     assert list_certain(recovered(model(text, "1 node, count <= 0"), "goal", native=native)) == [{"finish"}]
 
@@ -198,14 +198,16 @@ def test_resumed_check_keeps_the_needs(tmp_path: Path) -> None:
 
 def test_recovery_prover_does_not_call_inputs() -> None:
     for head, is_proved in (("action finish", True), ("input finish()", False)):
-        checked = model(changed(BOARD, (": done", ": exists n in node: n.done")) + f"{head}: done := true\n", "2 nodes")
+        checked = model(
+            edit_spec(BOARD, (": done", ": exists n in node: n.done")) + f"{head}: done := true\n", "2 nodes"
+        )
         assert ScheduleProver()(checked, claim_of(checked, "goal")) is is_proved
 
 
 @engines
 @pytest.mark.parametrize("is_needed", [True, False])
 def test_fault_tolerance_names_the_input(is_needed: bool, native: bool) -> None:
-    protocol = parse(CORDON if is_needed else changed(CORDON, ("not cordoned and ", "")))
+    protocol = parse(CORDON if is_needed else edit_spec(CORDON, ("not cordoned and ", "")))
     scenario = next(iter_crash_scenarios(protocol, (2,)))
     with NativeEngine(protocol, protocol.checks[0].rows[0]) as engine:
         result = (engine if native else engine.plain)(protocol, (2,), scenario)
@@ -215,7 +217,7 @@ def test_fault_tolerance_names_the_input(is_needed: bool, native: bool) -> None:
 
 @engines
 def test_cluster_only_keeps_a_leader_that_only_an_input_replaces(native: bool) -> None:
-    text = changed(CORDON, ("not cordoned", "not leads"), ("cordoned := on_off", "leads := false"))
+    text = edit_spec(CORDON, ("not cordoned", "not leads"), ("cordoned := on_off", "leads := false"))
     protocol = parse(text)
     scenario = next(iter_crash_scenarios(protocol, (2,)))
     with NativeEngine(protocol, protocol.checks[0].rows[0]) as engine:
@@ -227,7 +229,7 @@ def test_cluster_only_keeps_a_leader_that_only_an_input_replaces(native: bool) -
 def test_upgrade_names_the_input_as_the_specs_do(options: tuple[str, ...], tmp_path: Path) -> None:
     old, new = tmp_path / "old.elect", tmp_path / "new.elect"
     old.write_text(CORDON)
-    new.write_text(changed(CORDON, ("cordoned := on_off", "cordoned := not on_off")))
+    new.write_text(edit_spec(CORDON, ("cordoned := on_off", "cordoned := not on_off")))
     result = run_cli("upgrade", old, new, *options, "--json")
     assert result.returncode == HOLDS
     assert json.loads(result.stdout)["needs"] == [{"inputs": ["cordon"], "old_messages": False, "certain": True}]

@@ -14,7 +14,7 @@ from oneleader.modelcheck.render.report import report
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.compiler import needs_compiler
-from tests.modelcheck.liveness.specs import RAFT, changed, model, recovered
+from tests.modelcheck.liveness.specs import RAFT, edit_spec, model, recovered
 from tests.support.commands import HOLDS, run_cli
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -35,7 +35,7 @@ on reply() from s: served := true
 recovers is_served: served
 check small: 2 nodes
 """
-RETRIES = changed(ASKS_ONCE, ("if not asked", "if not served"))
+RETRIES = edit_spec(ASKS_ONCE, ("if not asked", "if not served"))
 REMARK = "old messages"
 
 
@@ -48,7 +48,7 @@ def test_recovers_needs_old_messages_only_without_retries(native: bool) -> None:
 
 @engines
 def test_recovers_needs_old_messages_although_terms_grow(native: bool) -> None:
-    text = changed(ASKS_ONCE, ("    served: bool", "    term: nat = 0\n    served: bool"))
+    text = edit_spec(ASKS_ONCE, ("    served: bool", "    term: nat = 0\n    served: bool"))
     found = recovered(model(text + "action tick: term := term + 1\n", "2 nodes, term <= 1"), "is_served", native=native)
     assert found.holds and found.needs_old_messages is True
 
@@ -85,7 +85,7 @@ def test_verdict_and_json_disclose_old_messages(text: str, needs: bool) -> None:
 
 
 def test_verdict_says_if_a_bound_leaves_the_dependence_open() -> None:
-    text = changed(ASKS_ONCE, ("    served: bool", "    waited: nat = 0\n    served: bool"))
+    text = edit_spec(ASKS_ONCE, ("    served: bool", "    waited: nat = 0\n    served: bool"))
     text += "action wait:\n    waited := waited + 1\n    served := served or waited > 9\n"
     result = check_protocol(check(Source("p.elect", text))[0], within="2 nodes, waited <= 1")
     assert result.summarize()[-1].endswith("(is_served: assuming that old messages can still arrive)")

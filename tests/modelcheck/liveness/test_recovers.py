@@ -16,7 +16,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.recovers_support import COUNTS, FORKS
-from tests.modelcheck.liveness.specs import RAFT, changed, claim_of, model, recovered
+from tests.modelcheck.liveness.specs import RAFT, claim_of, edit_spec, model, recovered
 
 engines = pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
 
@@ -121,12 +121,12 @@ def test_raft_recovers_with_a_quorum(nodes: int, gone: int) -> None:
 @pytest.mark.parametrize("nodes", [3, 4, 5])
 def test_unanimous_voting_does_not_recover_with_a_quorum(nodes: int) -> None:
     # Whoever counts on more votes than there are left is never elected. The votes of all are enough.
-    stubborn = changed(RAFT, ("if quorum(votes):", "if votes == node:"))
+    stubborn = edit_spec(RAFT, ("if quorum(votes):", "if votes == node:"))
     of = model(stubborn, f"{nodes} nodes, term <= 1")
     found = recovered(of, "a_leader_emerges")
     assert not found.holds
     assert found.failing_states or found.blocked_states
-    everybody = model(changed(stubborn, (" with a quorum:", ":")), f"{nodes} nodes, term <= 1")
+    everybody = model(edit_spec(stubborn, (" with a quorum:", ":")), f"{nodes} nodes, term <= 1")
     assert recovered(everybody, "a_leader_emerges").holds
 
 
@@ -138,7 +138,7 @@ def test_surviving_quorum_is_up_and_connected(faults: str) -> None:
 
 @engines
 def test_crashed_nodes_restart_after_stabilization(native: bool) -> None:
-    waiting = changed(FORKS, ("recovers mine: ate", "recovers all_up: forall n in node: up(n)"))
+    waiting = edit_spec(FORKS, ("recovers mine: ate", "recovers all_up: forall n in node: up(n)"))
     of = model(waiting, "2 nodes", network="reliable", faults="crash up to 1, partition up to 1")
     assert recovered(of, "all_up", native=native).holds
 

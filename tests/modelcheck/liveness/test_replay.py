@@ -19,10 +19,10 @@ from tests.modelcheck.liveness.recovers_support import COUNTS
 from tests.modelcheck.liveness.replay_support import CALM, MADE, made
 from tests.modelcheck.liveness.specs import (
     TURNS,
-    changed,
-    led_to,
+    edit_spec,
     model,
     recovered,
+    run_leads_to,
 )
 
 pytestmark = needs_compiler
@@ -42,7 +42,7 @@ def test_replay_accepts_genuine_counterexample(name: str) -> None:
         assert again == trace
 
 
-def refused(name: str, change: Callable[[Any], None], reason: str, trace: Trace | None = None) -> None:
+def assert_rejected(name: str, change: Callable[[Any], None], reason: str, trace: Trace | None = None) -> None:
     whole = trace if trace is not None else made(name)
     written = copy.deepcopy(trace_to_json(whole))
     change(written)
@@ -97,12 +97,12 @@ def both(*changes: Callable[[Any], None]) -> Callable[[Any], None]:
     ],
 )
 def test_replay_rejects_tampered_trace(name: str, change: Callable[[Any], None], reason: str) -> None:
-    refused(name, change, reason)
+    assert_rejected(name, change, reason)
 
 
 def test_replay_rejects_fault_in_loop_after_stabilization() -> None:
-    restarts = changed(TURNS, ("leads_to ready_served: ready ~> served\n", ""))
-    trace = led_to(model(restarts, "1 node", "none"), "all_served").trace
+    restarts = edit_spec(TURNS, ("leads_to ready_served: ready ~> served\n", ""))
+    trace = run_leads_to(model(restarts, "1 node", "none"), "all_served").trace
     assert trace is not None
     of = model(restarts, "1 node", "none", faults="restart")
     (tick,) = (one for one in list_successors(of, trace.start) if one.step.name == "tick")
@@ -112,7 +112,7 @@ def test_replay_rejects_fault_in_loop_after_stabilization() -> None:
     )
     looped = Trace(of, trace.start, (tick, back), trace.violation, loop=0)
     assert read(looped, trace_to_json(looped)).loop == 0
-    refused("", put(fairness="eventually calm"), "node1 crashes and restarts` repeats forever", looped)
+    assert_rejected("", put(fairness="eventually calm"), "node1 crashes and restarts` repeats forever", looped)
 
 
 def test_replay_rejects_trace_that_reaches_the_goal() -> None:
@@ -134,25 +134,25 @@ def test_replay_rejects_trace_that_reaches_the_goal() -> None:
         one for one in list_successors(of, again.state) if one.step.name == "serve" and one.step.process == other
     )
     served = Trace(of, trace.start, (ready, serve, again, last), trace.violation)
-    refused("", put(fairness=None), "`served` is true in the final state", served)
+    assert_rejected("", put(fairness=None), "`served` is true in the final state", served)
 
 
 def test_replay_rejects_dead_end_caused_by_a_bound() -> None:
     trace = recovered(model(COUNTS, "1 node, count <= 2"), "high").trace
     assert trace is not None
-    refused("", put(), "`exists n in node: n.count >= 5` may be reachable beyond the bound count <= 4", trace)
+    assert_rejected("", put(), "`exists n in node: n.count >= 5` may be reachable beyond the bound count <= 4", trace)
 
 
 def test_replay_rejects_loop_for_non_liveness_property() -> None:
     def change(written: Any) -> None:
         written["shows"] |= {"property": "nothing"}
 
-    refused("no terms", change, "the trace has a cycle, but `nothing` is not a liveness property")
+    assert_rejected("no terms", change, "the trace has a cycle, but `nothing` is not a liveness property")
 
     def witness(written: Any) -> None:
         written["shows"] |= {"property": "some", "result": "witnessed"}
 
-    refused("no terms", witness, "has a cycle, but names no violated property")
+    assert_rejected("no terms", witness, "has a cycle, but names no violated property")
 
 
 def test_replay_rejects_loop_that_redelivers_stale_message() -> None:
@@ -166,4 +166,4 @@ def test_replay_rejects_loop_that_redelivers_stale_message() -> None:
     assert first.state is not None
     heard = next(one for one in list_successors(of, first.state) if one.step.packet is not None)
     wrong = Trace(of, start, (first, heard), trace.violation, loop=1)
-    refused("", put(fairness=None), "does not return to the state", wrong)
+    assert_rejected("", put(fairness=None), "does not return to the state", wrong)

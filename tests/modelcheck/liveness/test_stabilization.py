@@ -23,11 +23,11 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.leads_to_in_time_support import BEATS
-from tests.modelcheck.liveness.specs import changed, claim_of, model
+from tests.modelcheck.liveness.specs import claim_of, edit_spec, model
 
 STABLE = f"{BEATS}stays a_leader: leads\nstays notes: noted\n".replace("2 s .. 4 s", "3 s .. 5 s")
 """A follower waits for longer than a heartbeat may take after the one before."""
-HASTY = changed(STABLE, ("3 s .. 5 s", "2 s .. 4 s"))
+HASTY = edit_spec(STABLE, ("3 s .. 5 s", "2 s .. 4 s"))
 
 
 @pytest.mark.parametrize(
@@ -37,9 +37,9 @@ HASTY = changed(STABLE, ("3 s .. 5 s", "2 s .. 4 s"))
         (HASTY, "a_leader", Reason.FLAPS),
         (STABLE, "notes", Reason.FLAPS),
         # An application can always make a request, which does not violate `stays`.
-        (changed(STABLE, ("action note", "input note()")), "notes", Reason.STABILIZES),
+        (edit_spec(STABLE, ("action note", "input note()")), "notes", Reason.STABILIZES),
         # Without time a timer fires whenever it likes.
-        (changed(STABLE, ("timed: tick 1 s, delay 1 s\n", "")), "a_leader", Reason.FLAPS),
+        (edit_spec(STABLE, ("timed: tick 1 s, delay 1 s\n", "")), "a_leader", Reason.FLAPS),
     ],
 )
 def test_check_stabilization_gives_expected_verdicts(text: str, claim: str, expected: str) -> None:
@@ -71,7 +71,7 @@ stays never: not first
 def test_inconclusive_stabilization_gives_unknown() -> None:
     for text, claim, reason in (
         (COUNTS, "is_odd", Reason.STEADY_STATE_BEYOND_BOUNDS),
-        (changed(COUNTS, ("count := count + 1", "count := count")), "never", Reason.NO_STEADY_STATE),
+        (edit_spec(COUNTS, ("count := count + 1", "count := count")), "never", Reason.NO_STEADY_STATE),
     ):
         of = model(text, "1 node, count <= 2")
         found = check_stabilization(of, claim_of(of, claim), Limits())
@@ -81,7 +81,7 @@ def test_inconclusive_stabilization_gives_unknown() -> None:
 @needs_compiler
 def test_memory_limit_in_raised_bound_search_is_recorded() -> None:
     wide = f"action spread if count > {2 + BOUND_INCREMENTS[0]}:\n    wide := min(wide + 1, 200000)\n"
-    text = changed(COUNTS, ("    odd: bool", "    wide: int 0..200000 = 0\n    odd: bool")) + wide
+    text = edit_spec(COUNTS, ("    odd: bool", "    wide: int 0..200000 = 0\n    odd: bool")) + wide
     of = model(text, "1 node, count <= 2")
     found = check_stabilization(of, claim_of(of, "is_odd"), Limits(memory_bytes=400_000))
     assert (found.holds, found.reason, found.stopped) == (None, Reason.STEADY_STATE_BEYOND_BOUNDS, None)
@@ -90,12 +90,12 @@ def test_memory_limit_in_raised_bound_search_is_recorded() -> None:
 
 def test_steady_state_beyond_bound_is_found_by_raising_it() -> None:
     for last, holds in ((5, True), (9, None)):
-        of = model(changed(COUNTS, ("on timeout more:", f"on timeout more if count < {last}:")), "1 node, count <= 2")
+        of = model(edit_spec(COUNTS, ("on timeout more:", f"on timeout more if count < {last}:")), "1 node, count <= 2")
         assert check_stabilization(of, claim_of(of, "is_odd"), Limits(), native=False).holds is holds
 
 
 def test_without_clause_excludes_faults() -> None:
-    text = changed(STABLE, ("stays a_leader:", "faults: pause\nstays a_leader without pause:"))
+    text = edit_spec(STABLE, ("stays a_leader:", "faults: pause\nstays a_leader without pause:"))
     protocol, _ = check(Source("p.elect", f"{text}check quick: 2 nodes, channel <= 2\n"))
     asked = {
         tuple(p.name for p in one.protocol.properties): one.faults

@@ -13,7 +13,7 @@ from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
 from tests.compiler import needs_compiler
-from tests.modelcheck.liveness.specs import changed, claim_of, led_to, model, recovered
+from tests.modelcheck.liveness.specs import claim_of, edit_spec, model, recovered, run_leads_to
 
 CALLS = """\
 protocol calls
@@ -67,12 +67,12 @@ def test_survivors_exclude_non_members() -> None:
 
 
 def test_all_nodes_survive_if_no_quorum_exists() -> None:
-    assert left_at_first(changed(CALLS, ("2 * size(s", "0 * size(s")), "3 nodes, channel <= 1") == [[0, 1, 2]]
+    assert left_at_first(edit_spec(CALLS, ("2 * size(s", "0 * size(s")), "3 nodes, channel <= 1") == [[0, 1, 2]]
 
 
 @engines
 def test_goal_that_needs_all_members_is_violated(native: bool) -> None:
-    of = model(changed(CALLS, ("network: loss", "network: loss, duplication, reordering")), "3 nodes")
+    of = model(edit_spec(CALLS, ("network: loss", "network: loss, duplication, reordering")), "3 nodes")
     assert recovered(of, "most", native=native).holds
     found = recovered(of, "all", native=native)
     assert found.failing_states and "down and disconnected" in confirm_violation(found.trace, found.claim).clauses[0]
@@ -81,14 +81,14 @@ def test_goal_that_needs_all_members_is_violated(native: bool) -> None:
 @engines
 def test_survivors_follow_membership_changes(native: bool) -> None:
     assert recovered(model(SHRINKS, "3 nodes"), "two_finish", native=native).failing_states
-    fixed = changed(SHRINKS, ("members := {self}", "members := node"))
+    fixed = edit_spec(SHRINKS, ("members := {self}", "members := node"))
     assert recovered(model(fixed, "3 nodes"), "two_finish", native=native).holds
 
 
 @engines
 @pytest.mark.parametrize(("name", "latest"), [("most", 1000), ("all", None)])
 def test_latency_is_measured_with_survivors_only(native: bool, name: str, latest: int | None) -> None:
-    text = changed(CALLS, ("with a quorum:", "with a quorum within 5 s:"), ("network:", "timed: tick 1 s\nnetwork:"))
+    text = edit_spec(CALLS, ("with a quorum:", "with a quorum within 5 s:"), ("network:", "timed: tick 1 s\nnetwork:"))
     of = model(text, "3 nodes, channel <= 1")
     found = check_bounded_response(of, claim_of(of, name), Limits(), native=native)
     assert found.latest == latest
@@ -119,16 +119,16 @@ stays it_has at client with a quorum of node within 1 s: has
 def test_initial_members_are_not_symmetric_with_joiners(native: bool) -> None:
     text = SHRINKS.replace("if not done", "if not done and self in members").replace("members := {self}", "pass")
     text += "fairness: weak action finish\nleads_to it_finishes: not done ~> done\n"
-    assert led_to(model(text, "2 nodes"), "it_finishes", native=native).holds
-    assert led_to(model(text, "2 nodes, 1 founders"), "it_finishes", native=native).holds is False
+    assert run_leads_to(model(text, "2 nodes"), "it_finishes", native=native).holds
+    assert run_leads_to(model(text, "2 nodes, 1 founders"), "it_finishes", native=native).holds is False
 
 
 @needs_compiler
 def test_early_removal_notice_blocks_election() -> None:
     text, row = list_builtin_specs()["members"].read_text(encoding="utf-8"), "4 nodes, term <= 1, version <= 1"
     assert recovered(model(text, row), "somebody_leads").holds
-    told_at_once = changed(text, ("for n in m - {self}:", "for n in node - {self}:"))
+    told_at_once = edit_spec(text, ("for n in m - {self}:", "for n in node - {self}:"))
     # Term reports play no part in this bug, and with them the search for its dead end does not fit in memory.
-    told_at_once = changed(told_at_once, ("input tell_term(n: node):\n    send newer(term) to n\n", ""))
+    told_at_once = edit_spec(told_at_once, ("input tell_term(n: node):\n    send newer(term) to n\n", ""))
     found = recovered(model(told_at_once, row), "somebody_leads")
     assert not found.holds and "remove" in str(found.trace.steps)

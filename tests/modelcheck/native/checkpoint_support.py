@@ -14,7 +14,7 @@ def figures(outcome: Outcome) -> Outcome:
     return replace(outcome, seconds=0, bytes=0)
 
 
-def kept(explorer: Explorer, folder: Path, limits: Limits, every: float = 300) -> Outcome:
+def run_checkpointed(explorer: Explorer, folder: Path, limits: Limits, every: float = 300) -> Outcome:
     with CheckpointedSearch(explorer, limits, folder, every) as search:
         return search.run()
 

@@ -49,7 +49,7 @@ def test_canonical_form_is_unique_per_orbit(name: str) -> None:
         : 6000 // prod(factorial(size) for size in model.sizes)
     ]:
         canonical = native.canonicalise(native.encode(state))
-        orbit = [native.encode(other) for other in renamed(model, state)]
+        orbit = [native.encode(other) for other in list_renamings(model, state)]
         assert canonical in orbit
         assert {native.canonicalise(other) for other in orbit} == {canonical}
 
@@ -134,7 +134,7 @@ def is_path(native: Explorer, trace: tuple[tuple[int, ...], ...]) -> bool:
 # All renamings of the processes of a state ------------------------------------------------------------------------
 
 
-def renamed(model: Model, state: State) -> list[State]:
+def list_renamings(model: Model, state: State) -> list[State]:
     choices = [
         [tuple(range(size))] if kind.ordered else list(permutations(range(size)))
         for kind, size in zip(model.protocol.kinds, model.sizes, strict=True)

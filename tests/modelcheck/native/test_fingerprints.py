@@ -15,7 +15,7 @@ from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
 from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
-from tests.modelcheck.native.checkpoint_support import figures, kept, whole
+from tests.modelcheck.native.checkpoint_support import figures, run_checkpointed, whole
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
@@ -33,8 +33,8 @@ def test_fingerprint_search_matches_exact_in_less_memory(tmp_path: Path) -> None
         assert all(search.trace(hit) for hit in outcome.hits)
     assert figures(outcome) == figures(exact)
     assert whole(native).bytes < exact.bytes
-    assert kept(native, tmp_path, Limits(max_depth=7)).status is Status.DEPTH
-    assert figures(kept(native, tmp_path, Limits())) == figures(exact)
+    assert run_checkpointed(native, tmp_path, Limits(max_depth=7)).status is Status.DEPTH
+    assert figures(run_checkpointed(native, tmp_path, Limits())) == figures(exact)
 
 
 def test_omission_rate_respects_collision_probability_bound(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -16,23 +16,23 @@ from tests.paths import ROOT
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 
-def walked(limits: Limits, seed: int = 1, walks: int = 100) -> WalkResult:
+def run_walks(limits: Limits, seed: int = 1, walks: int = 100) -> WalkResult:
     model = models.model(models.VOTING, (3,), {"term": 1})
     return walk(compile_walker(model, Reductions(symmetry=True)), limits, seed, walks)
 
 
 def test_walks_depend_on_the_seed_alone() -> None:
-    one, four = (walked(Limits(threads=threads)).outcome for threads in (1, 4))
+    one, four = (run_walks(Limits(threads=threads)).outcome for threads in (1, 4))
     assert (one.levels, one.steps, one.covered) == (four.levels, four.steps, four.covered)
-    assert one.steps != walked(Limits(), seed=2).outcome.steps
+    assert one.steps != run_walks(Limits(), seed=2).outcome.steps
 
 
 def test_walks_stop_at_count_depth_or_time_limit() -> None:
-    found = walked(Limits(), walks=70).outcome
+    found = run_walks(Limits(), walks=70).outcome
     assert found.sampled is not None
     assert (found.status, found.sampled.walks) == (Status.WALKS, 70)
-    assert walked(Limits(max_depth=3)).outcome.depth == 3
-    assert walked(Limits(seconds=1e-9), walks=0).outcome.status is Status.TIME
+    assert run_walks(Limits(max_depth=3)).outcome.depth == 3
+    assert run_walks(Limits(seconds=1e-9), walks=0).outcome.status is Status.TIME
 
 
 def test_walks_visit_all_states_of_small_model() -> None:

@@ -20,12 +20,12 @@ from tests.modelcheck.refinement.verdict_support import CORE, FULL
 from tests.modelcheck.upgrades.specs import protocol
 
 
-def changed(text: str, before: str, after: str) -> str:
+def edit_spec(text: str, before: str, after: str) -> str:
     assert text.count(before) == 1, before
     return text.replace(before, after)
 
 
-def asked(full: str, core: str = CORE) -> Refinement:
+def run_refinement(full: str, core: str = CORE) -> Refinement:
     return check_refinement(build_refinement_mapping(protocol(full), protocol(core)), [2], 600)
 
 
@@ -34,7 +34,7 @@ def words(found: Refinement) -> str:
 
 
 def test_verdict_lists_inherited_and_remaining_properties() -> None:
-    found = asked(FULL)
+    found = run_refinement(FULL)
     assert found.answer is Answer.HOLDS
     follow, left = find_inherited_properties(found.pair)
     assert follow == ("failure", "one_leader_per_token", "token_never_goes_backwards", "counted")
@@ -62,7 +62,7 @@ def test_verdict_lists_inherited_and_remaining_properties() -> None:
     ],
 )
 def test_violation_shows_step_missing_from_abstract_spec(before: str, after: str, said: str) -> None:
-    found = asked(changed(FULL, before, after))
+    found = run_refinement(edit_spec(FULL, before, after))
     assert found.answer is Answer.VIOLATED
     assert said in words(found)
     unmatched = found.sizes[-1].unmatched
@@ -83,24 +83,26 @@ def test_violation_shows_step_missing_from_abstract_spec(before: str, after: str
     ],
 )
 def test_abstract_spec_must_allow_each_fault(full: str, core: str, holds: bool) -> None:
-    specs = (protocol(changed(text, "faults: restart", f"faults: {own}")) for text, own in ((FULL, full), (CORE, core)))
+    specs = (
+        protocol(edit_spec(text, "faults: restart", f"faults: {own}")) for text, own in ((FULL, full), (CORE, core))
+    )
     assert (check_refinement_at_size(build_refinement_mapping(*specs), 2, 600).unmatched is None) == holds
 
 
 def test_bounded_fault_cannot_match_ordinary_step() -> None:
-    full = changed(FULL, "faults: restart", "faults: none") + "action rest:\n    mode := idle\n"
-    assert asked(full).answer is Answer.HOLDS
-    assert asked(full, changed(CORE, "faults: restart", "faults: restart up to 1")).answer is Answer.VIOLATED
+    full = edit_spec(FULL, "faults: restart", "faults: none") + "action rest:\n    mode := idle\n"
+    assert run_refinement(full).answer is Answer.HOLDS
+    assert run_refinement(full, edit_spec(CORE, "faults: restart", "faults: restart up to 1")).answer is Answer.VIOLATED
 
 
 def test_refinement_uses_only_inductive_invariants(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("oneleader.modelcheck.refinement.verdict.MAX_SEARCH_STATES", 20)
     full = FULL + "action never if mode == busy and count == 0:\n    count := 7\n"
-    found = asked(full)
+    found = run_refinement(full)
     assert (found.answer, "never" in words(found)) == (Answer.UNKNOWN, True)
-    found = asked(full + "invariant counted: mode == busy implies count > 0\n")
+    found = run_refinement(full + "invariant counted: mode == busy implies count > 0\n")
     assert (found.answer, found.sizes[0].invariants) == (Answer.HOLDS, ("counted",))
-    assert asked(full + "invariant untrue: mode != busy\n").answer is Answer.UNKNOWN
+    assert run_refinement(full + "invariant untrue: mode != busy\n").answer is Answer.UNKNOWN
 
 
 @pytest.mark.parametrize(
@@ -158,7 +160,7 @@ def test_production_members_spec_refines_members_spec() -> None:
 def test_mutated_production_spec_fails_refinement(before: str, after: str) -> None:
     assert (
         check_refinement_at_size(
-            build_refinement_mapping(protocol(changed(DEPLOYED, before, after)), protocol(MEMBERS)), 3, 600
+            build_refinement_mapping(protocol(edit_spec(DEPLOYED, before, after)), protocol(MEMBERS)), 3, 600
         ).unmatched
         is not None
     )

@@ -19,7 +19,7 @@ from oneleader.modelcheck.traces.describe import FOR_EVER, describe_trace
 from oneleader.modelcheck.traces.trace import Trace
 from tests.exported import model_of
 from tests.golden import assert_golden
-from tests.modelcheck.behaviours import found, run
+from tests.modelcheck.behaviours import find_shortest_trace, run
 from tests.timed import HOLDING, SLEPT
 
 GOLDEN = Path(__file__).parent / "golden"
@@ -46,7 +46,7 @@ check small: 1 node, channel <= 1
 
 @cache
 def slept() -> Trace:
-    return found(model_of(SLEPT), "writes_follow_tokens")
+    return find_shortest_trace(model_of(SLEPT), "writes_follow_tokens")
 
 
 def both_asleep() -> Trace:
@@ -87,7 +87,7 @@ def test_timed_svg_mermaid_and_dot_match_golden() -> None:
 
 def test_explanation_uses_spec_syntax_for_time() -> None:
     text = NAP.replace("paused(n) or n.elapsed(rest) <= 1", "not paused(n) or n.elapsed(rest) <= 0")
-    violation = found(model_of(text), "in_time").violation
+    violation = find_shortest_trace(model_of(text), "in_time").violation
     assert violation is not None
     assert violation.text == "forall n in node: not paused(n) or n.elapsed(rest) <= 0"
     assert violation.clauses == (

@@ -14,25 +14,25 @@ from tests.modelcheck.behaviours import SPLIT, forgetful_trace, locks_trace, mod
 from tests.timed import SLEPT
 
 
-def saved(trace: Trace) -> SavedTrace:
+def round_trip_trace(trace: Trace) -> SavedTrace:
     return read_trace(write_trace(trace), trace.model.protocol)
 
 
 @pytest.mark.parametrize("trace", [forgetful_trace(), split_trace(), locks_trace(), witness_trace()])
 def test_replay_reproduces_saved_trace(trace: Trace) -> None:
-    assert replay(saved(trace)) == trace
+    assert replay(round_trip_trace(trace)) == trace
 
 
 def test_replay_recomputes_violation_explanation() -> None:
     trace = forgetful_trace()
     assert trace.violation is not None
     lying = replace(trace, violation=replace(trace.violation, clauses=("it is the moon's fault",)))
-    assert replay(saved(lying)) == trace
+    assert replay(round_trip_trace(lying)) == trace
 
 
 def test_replay_rejects_disabled_step_and_lists_enabled_ones() -> None:
     trace = forgetful_trace()
-    without_request = replace(saved(trace), steps=saved(trace).steps[1:])
+    without_request = replace(round_trip_trace(trace), steps=round_trip_trace(trace).steps[1:])
     with pytest.raises(ReplayError) as refused:
         replay(without_request)
     assert refused.value.step == 1
@@ -47,15 +47,15 @@ def test_replay_rejects_disabled_step_and_lists_enabled_ones() -> None:
     )
 
 
-def changed(trace: Trace, change: Callable[[SavedTrace], SavedTrace]) -> ReplayError:
+def get_replay_error(trace: Trace, change: Callable[[SavedTrace], SavedTrace]) -> ReplayError:
     with pytest.raises(ReplayError) as refused:
-        replay(change(saved(trace)))
+        replay(change(round_trip_trace(trace)))
     return refused.value
 
 
 def test_replay_rejects_wrong_initial_state() -> None:
     other = split_trace().states[1]
-    error = changed(split_trace(), lambda trace: replace(trace, start=other))
+    error = get_replay_error(split_trace(), lambda trace: replace(trace, start=other))
     assert error.step == 0
     assert "node1.epoch 0 -> 1, node1.role follower -> leader, node1.silence disarmed" in error.reason
     assert "the messages in flight differ, the history of leaders differs" in error.reason
@@ -67,7 +67,7 @@ def test_replay_rejects_wrong_successor_state() -> None:
         steps[3] = replace(steps[3], state=steps[2].state)
         return replace(trace, steps=tuple(steps))
 
-    error = changed(split_trace(), swap)
+    error = get_replay_error(split_trace(), swap)
     assert error.step == 4
     assert "node2 down -> up" in error.reason
     assert "the fault counts differ" in error.reason
@@ -77,7 +77,7 @@ def test_replay_rejects_wrong_sent_messages() -> None:
     def swap(trace: SavedTrace) -> SavedTrace:
         return replace(trace, steps=(replace(trace.steps[0], sent=trace.steps[0].sent[:1]), *trace.steps[1:]))
 
-    error = changed(forgetful_trace(), swap)
+    error = get_replay_error(forgetful_trace(), swap)
     assert error.reason == (
         "it sends request_vote(1) to node2, request_vote(1) to node3, but the trace records other messages"
     )
@@ -92,31 +92,31 @@ def test_replay_rejects_mismatched_runtime_errors() -> None:
         return swap
 
     assert (
-        changed(locks_trace(), other("rain")).reason
+        get_replay_error(locks_trace(), other("rain")).reason
         == "it fails with `free = -1 is outside the range of int 0..1`, not with `rain`"
     )
     assert (
-        changed(locks_trace(), other(None)).reason
+        get_replay_error(locks_trace(), other(None)).reason
         == "it causes a runtime error: free = -1 is outside the range of int 0..1"
     )
 
     def fail_early(trace: SavedTrace) -> SavedTrace:
         return replace(trace, steps=(*trace.steps[:-2], replace(trace.steps[-2], failure="rain", state=None)))
 
-    error = changed(locks_trace(), fail_early)
+    error = get_replay_error(locks_trace(), fail_early)
     assert (error.step, error.reason) == (4, "it succeeds, but the trace records an error: rain")
 
 
 def test_replay_rejects_step_beyond_a_bound() -> None:
     higher = run(model_of(SPLIT, 2, limits={"node.epoch": 2}), "node1: timeout silence", "node1 crashes and restarts")
     lower = model_of(SPLIT, 2, limits={"node.epoch": 0})
-    error = changed(higher, lambda trace: replace(trace, model=lower))
+    error = get_replay_error(higher, lambda trace: replace(trace, model=lower))
     assert (error.step, error.reason) == (1, "it exceeds the bound epoch <= 0")
 
 
 def test_replay_rejects_false_violation_or_witness_claim() -> None:
     def shown(trace: Trace, name: str, violation: bool, steps: int | None = None) -> str:
-        whole = saved(trace)
+        whole = round_trip_trace(trace)
         with pytest.raises(ReplayError) as refused:
             replay(replace(whole, steps=whole.steps[:steps], shows=name, is_violation=violation))
         return refused.value.reason
@@ -140,14 +140,14 @@ def test_replay_checks_step_property_on_last_step() -> None:
     trace = run(
         model_of(SPLIT, 2, limits={"node.epoch": 1}), "node1: timeout silence", "node1 loses its disk and restarts"
     )
-    found = replay(replace(saved(trace), shows="epochs_grow", is_violation=True)).violation
+    found = replay(replace(round_trip_trace(trace), shows="epochs_grow", is_violation=True)).violation
     assert found is not None
     assert found.clauses == ("self = node1: `next(epoch) >= epoch` is false (next(node1.epoch) = 0, node1.epoch = 1)",)
 
 
 def test_replay_accepts_trace_without_violation() -> None:
     trace = replace(forgetful_trace(), violation=None)
-    assert replay(saved(trace)) == trace
+    assert replay(round_trip_trace(trace)) == trace
 
 
 def test_replay_rejects_violation_under_excluded_fault() -> None:

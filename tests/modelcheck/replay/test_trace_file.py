@@ -16,7 +16,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.golden import assert_golden
 from tests.modelcheck.behaviours import RAFT, forgetful_trace, locks_trace, split_trace, witness_trace
-from tests.modelcheck.trace_validation.runs import simulated, validated
+from tests.modelcheck.trace_validation.runs import simulated, validate_files
 from tests.paths import ROOT
 
 SCHEMA = json.loads((ROOT / "docs" / "trace.schema.json").read_text(encoding="utf-8"))
@@ -158,7 +158,7 @@ def test_wrong_trace_type_error_suggests_right_command() -> None:
     with pytest.raises(TraceError, match="recorded by a node; use `oneleader validate-trace`"):
         read_trace(recorded.decode(), forgetful_trace().model.protocol)
     with pytest.raises(InvalidTraceError, match="a saved counterexample; use `oneleader replay`"):
-        validated({"a": write_trace(forgetful_trace()).encode()})
+        validate_files({"a": write_trace(forgetful_trace()).encode()})
 
 
 def test_read_trace_rejects_deeply_nested_json() -> None:

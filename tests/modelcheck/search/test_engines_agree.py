@@ -14,10 +14,10 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
-Found = tuple[str, str, dict[str, tuple[str, int | None]], frozenset[str]]
+CheckSummary = tuple[str, str, dict[str, tuple[str, int | None]], frozenset[str]]
 
 
-def found(text: str, choice: EngineOptions) -> Found:
+def summarize_check(text: str, choice: EngineOptions) -> CheckSummary:
     """The answer and its reason, the properties' results with the lengths of their runs, and the bounds reached."""
     protocol, _ = check(Source("small.elect", text))
     verdict = run_check(protocol, protocol.checks[0], Options(Limits(threads=1), choice))
@@ -27,11 +27,11 @@ def found(text: str, choice: EngineOptions) -> Found:
     return verdict.answer.value, verdict.reason, results, one.outcome.reached
 
 
-def agreed(text: str) -> Found:
+def agreed(text: str) -> CheckSummary:
     """What all engines find, which has to be the same, with all reductions and with each alone."""
-    expected = found(text, EngineOptions(EngineKind.PYTHON))
+    expected = summarize_check(text, EngineOptions(EngineKind.PYTHON))
     for reductions in (frozenset[str](), ALL, *(frozenset((one,)) for one in ALL)):
-        assert found(text, EngineOptions(EngineKind.NATIVE, reductions)) == expected
+        assert summarize_check(text, EngineOptions(EngineKind.NATIVE, reductions)) == expected
     return expected
 
 
@@ -81,9 +81,9 @@ action grow: x := squared(squared(squared(squared(squared(squared(x))))))
 safety small: x <= 2
 check small: 1 node
 """
-    assert found(text, EngineOptions(EngineKind.PYTHON))[1] == "1 node: failure: violated after 1 step"
+    assert summarize_check(text, EngineOptions(EngineKind.PYTHON))[1] == "1 node: failure: violated after 1 step"
     with pytest.raises(EngineUnavailableError, match="overflows 64 bits"):
-        found(text, EngineOptions(EngineKind.NATIVE))
+        summarize_check(text, EngineOptions(EngineKind.NATIVE))
 
 
 @pytest.mark.parametrize(
@@ -97,9 +97,9 @@ check small: 1 node
 def test_sum_over_64_bits_is_not_truncated(statements: list[str]) -> None:
     body = "".join(f"    {statement}\n" for statement in statements)
     text = f"protocol sums\nprocess node:\n    x: int 0..2 = 2\naction add:\n{body}check small: 1 node\n"
-    assert found(text, EngineOptions(EngineKind.PYTHON))[1] == "1 node: failure: violated after 1 step"
+    assert summarize_check(text, EngineOptions(EngineKind.PYTHON))[1] == "1 node: failure: violated after 1 step"
     with pytest.raises(EngineUnavailableError, match="overflows 64 bits"):
-        found(text, EngineOptions(EngineKind.NATIVE))
+        summarize_check(text, EngineOptions(EngineKind.NATIVE))
 
 
 def test_map_is_one_of_the_maps_with_the_same_entries() -> None:

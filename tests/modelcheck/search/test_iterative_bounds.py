@@ -25,7 +25,7 @@ check quick: 2 nodes, count <= 1
 """
 
 
-def found(claim: str, seconds: float = 600.0, text: str = SPEC) -> DeepeningResult:
+def run_deepening(claim: str, seconds: float = 600.0, text: str = SPEC) -> DeepeningResult:
     protocol, _ = check(Source("counter.elect", text.replace("CLAIM", claim)))
     one, options = protocol.checks[0], Options(choice=EngineOptions(engine=EngineKind.PYTHON))
     verdict = run_check(protocol, one, options)
@@ -42,7 +42,7 @@ def found(claim: str, seconds: float = 600.0, text: str = SPEC) -> DeepeningResu
     ],
 )
 def test_violation_beyond_bound_is_found_by_raising_it(claim: str, at: str) -> None:
-    beyond = found(claim)
+    beyond = run_deepening(claim)
     assert beyond.at == at and beyond.violated is not None and beyond.violated.answer is Answer.VIOLATED
     assert list(format_raised_bounds(beyond)) == [f"  violated at {at}, beyond the bounds of check quick"]
 
@@ -51,12 +51,12 @@ def test_bounds_of_given_constants_are_raised() -> None:
     text = SPEC.replace("count: nat = 0", "given id: nat\n    count: int 0..1 = 0").replace(
         "count := count + 1", "count := 1"
     )
-    beyond = found("forall n in node: n.id < 4", text=text.replace("count <= 1\n", "id <= 1\n"))
+    beyond = run_deepening("forall n in node: n.id < 4", text=text.replace("count <= 1\n", "id <= 1\n"))
     assert beyond.at == "id <= 4"
 
 
 def test_no_bound_is_raised_without_time_budget() -> None:
-    beyond = found("true", seconds=0.0)
+    beyond = run_deepening("true", seconds=0.0)
     assert beyond.violated is None
     assert all(one.reached == one.name for one in beyond.dimensions)
     lines = list(format_raised_bounds(beyond))
@@ -83,12 +83,12 @@ def test_liveness_only_check_raises_bounds_for_runtime_errors() -> None:
 
 
 def test_unreached_bound_is_not_raised_further() -> None:
-    beyond = found("size(node) <= 5 and size(node) > 0")
+    beyond = run_deepening("size(node) <= 5 and size(node) > 0")
     assert {one.name: one.ended for one in beyond.dimensions}["channel <= 2"] == "no run exceeds this bound"
 
 
 def test_reason_is_given_if_node_count_cannot_grow() -> None:
     text = SPEC.replace("    count:", "    given id: distinct int 1..2\n    count:")
-    beyond = found("forall n in node: n.count < 4", text=text)
+    beyond = run_deepening("forall n in node: n.count < 4", text=text)
     assert beyond.at == "count <= 4"
     assert beyond.dimensions[-1].ended.startswith("3 nodes cannot be searched: `int 1..2` has too few values")

@@ -44,19 +44,19 @@ def protocol(text: str) -> Protocol:
     return check(Source("ring.elect", text))[0]
 
 
-def given(text: str, *sizes: int) -> list[tuple[object, ...]]:
+def list_given_values(text: str, *sizes: int) -> list[tuple[object, ...]]:
     caps = Caps({("node", "id"): 3}, {}, 0)
     return [tuple(values for _, values in one) for one in enumerate_given_values(protocol(text), sizes, caps)]
 
 
 def test_ordered_processes_are_given_distinct_values_in_every_order() -> None:
-    assert len(given(RING, 3)) == 6
-    assert given(RING, 2)[0] == ((1, 2),)
+    assert len(list_given_values(RING, 3)) == 6
+    assert list_given_values(RING, 2)[0] == ((1, 2),)
 
 
 def test_given_nat_ranges_up_to_check_bound() -> None:
     boundless = RING.replace("int 1..3", "nat")
-    assert len(given(boundless, 3)) == 24
+    assert len(list_given_values(boundless, 3)) == 24
     ring = protocol(boundless.replace("check small: 3 nodes", "check small: 3 nodes, id <= 3"))
     verdict = run_check(ring, ring.checks[0], Options())
     assert verdict.answer is Answer.HOLDS, verdict.reason
@@ -68,8 +68,8 @@ def test_given_nat_ranges_up_to_check_bound() -> None:
 
 def test_given_values_are_enumerated_up_to_symmetry() -> None:
     text = "protocol p\nprocess node:\n    given witness: bool\n    given weight: int 1..2\n"
-    assert len(given(text, 2)) == 10
-    assert given(text.replace("int 1..2", "distinct int 1..2"), 2) == [
+    assert len(list_given_values(text, 2)) == 10
+    assert list_given_values(text.replace("int 1..2", "distinct int 1..2"), 2) == [
         ((False, False), (1, 2)),
         ((False, True), (1, 2)),
         ((False, True), (2, 1)),
@@ -119,4 +119,4 @@ def test_read_trace_rejects_duplicate_distinct_values() -> None:
 
 def test_too_few_distinct_values_are_rejected() -> None:
     with pytest.raises(SpecError, match=r"`int 1\.\.3` has too few values for 4 nodes to have distinct ones"):
-        given(RING, 4)
+        list_given_values(RING, 4)

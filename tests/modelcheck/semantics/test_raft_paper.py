@@ -220,7 +220,7 @@ def test_raft_spec_meets_each_rule_of_the_paper(demand: Demand) -> None:
 # What no single run shows ---------------------------------------------------------------------------------------------
 
 
-def silenced_by(text: str, message: str) -> bool:
+def resets_election_timer(text: str, message: str) -> bool:
     """Whether whoever accepts this message waits for a whole election timeout again."""
     protocol = protocol_of(text)
     model = build_models(protocol, check_from("3 nodes, term <= 2", protocol, "test"), Options())[0]
@@ -238,9 +238,9 @@ def silenced_by(text: str, message: str) -> bool:
     ],
 )
 def test_heartbeat_or_granted_vote_resets_election_timer(message: str, old: str) -> None:
-    assert silenced_by(RAFT, message)
+    assert resets_election_timer(RAFT, message)
     assert RAFT.count(old) == 1
-    assert not silenced_by(RAFT.replace(old, old.replace("reset election", "pass")), message)
+    assert not resets_election_timer(RAFT.replace(old, old.replace("reset election", "pass")), message)
 
 
 def starters(text: str) -> set[str]:

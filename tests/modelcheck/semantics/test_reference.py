@@ -51,7 +51,7 @@ def start(of: Model) -> State:
     return state
 
 
-def taken(of: Model, state: State) -> list[tuple[StepKind, Name | None]]:
+def list_steps(of: Model, state: State) -> list[tuple[StepKind, Name | None]]:
     return [(s.step.kind, s.step.process) for s in list_successors(of, state)]
 
 
@@ -68,7 +68,7 @@ ONE, TWO = Name("node", 0), Name("node", 1)
 def test_start_arms_the_timers_it_resets() -> None:
     state = start(model())
     assert [process.armed for process in state.processes[0]] == [(True,), (True,)]
-    assert taken(model(), state) == [(StepKind.TIMEOUT, ONE), (StepKind.TIMEOUT, TWO)]
+    assert list_steps(model(), state) == [(StepKind.TIMEOUT, ONE), (StepKind.TIMEOUT, TWO)]
 
 
 def test_firing_disarms_and_runs_the_handler_whose_guard_holds() -> None:
@@ -93,7 +93,7 @@ def test_redelivery_from_message_set_is_idempotent() -> None:
     fired = after(of, start(of), StepKind.TIMEOUT, ONE)
     heard = after(of, fired, StepKind.DELIVER, TWO)
     assert heard.packets == fired.packets
-    assert (StepKind.DELIVER, TWO) not in taken(of, heard)
+    assert (StepKind.DELIVER, TWO) not in list_steps(of, heard)
     assert (StepKind.DELIVER, TWO) in [(s.step.kind, s.step.process) for s in attempt_all_steps(of, heard)]
 
 
@@ -102,7 +102,7 @@ def test_delivery_consumes_message_without_duplication(network: str) -> None:
     of = model(network)
     fired = after(of, start(of), StepKind.TIMEOUT, ONE)
     assert [len(link.queue) for link in fired.links] == [1]
-    assert StepKind.LOSE not in [kind for kind, _ in taken(of, fired)]
+    assert StepKind.LOSE not in [kind for kind, _ in list_steps(of, fired)]
     assert after(of, fired, StepKind.DELIVER, TWO).links == frozenset()
 
 
@@ -129,7 +129,7 @@ def test_crash_clears_volatile_state_and_disables_steps() -> None:
     assert not down.processes[0][1].up
     assert down.processes[0][1].values == (0, frozenset())
     assert down.processes[0][1].armed == (False,)
-    assert {(kind, who) for kind, who in taken(of, down) if who == TWO} == {(StepKind.RECOVER, TWO)}
+    assert {(kind, who) for kind, who in list_steps(of, down) if who == TWO} == {(StepKind.RECOVER, TWO)}
     assert after(of, down, StepKind.RECOVER, TWO).processes[0][1].armed == (True,)
 
 
@@ -145,21 +145,21 @@ def test_bounded_faults_are_counted_and_run_out() -> None:
     fired = after(of, start(of), StepKind.TIMEOUT, ONE)
     restarted = after(of, fired, StepKind.RESTART, ONE)
     assert (fired.spent, restarted.spent) == ((0,), (1,))
-    assert StepKind.RESTART not in [kind for kind, _ in taken(of, after(of, restarted, StepKind.TIMEOUT, TWO))]
+    assert StepKind.RESTART not in [kind for kind, _ in list_steps(of, after(of, restarted, StepKind.TIMEOUT, TWO))]
 
 
 def test_no_op_restart_is_not_a_step() -> None:
     of = model(faults="restart up to 1")
-    assert StepKind.RESTART not in [kind for kind, _ in taken(of, start(of))]
+    assert StepKind.RESTART not in [kind for kind, _ in list_steps(of, start(of))]
 
 
 def test_nothing_crosses_a_partition_until_it_heals() -> None:
     of = model(faults="partition up to 1")
     cut = after(of, after(of, start(of), StepKind.TIMEOUT, ONE), StepKind.PARTITION)
-    assert StepKind.DELIVER not in [kind for kind, _ in taken(of, cut)]
+    assert StepKind.DELIVER not in [kind for kind, _ in list_steps(of, cut)]
     healed = after(of, cut, StepKind.HEAL)
-    assert (StepKind.DELIVER, TWO) in taken(of, healed)
-    assert StepKind.PARTITION not in [kind for kind, _ in taken(of, healed)]
+    assert (StepKind.DELIVER, TWO) in list_steps(of, healed)
+    assert StepKind.PARTITION not in [kind for kind, _ in list_steps(of, healed)]
 
 
 def test_each_partition_is_a_separate_step() -> None:
@@ -203,26 +203,26 @@ def counter() -> Model:
     return build_models(protocol, check_from("1 node, count <= 3", protocol, "test"), Options())[0]
 
 
-def reached(of: Model, count: int, small: int = 0) -> dict[str, Successor]:
+def map_successors_by_name(of: Model, count: int, small: int = 0) -> dict[str, Successor]:
     state = next(s for s in explore_reachable(of).successors if s.processes[0][0].values[:2] == (count, small))
     return {s.step.name: s for s in attempt_all_steps(of, state)}
 
 
 def test_a_step_beyond_a_bound_is_named_and_not_explored() -> None:
-    more = reached(counter(), 3)["more"]
+    more = map_successors_by_name(counter(), 3)["more"]
     assert more.beyond == "count <= 3"
     assert all(state.processes[0][0].values[0] <= 3 for state in explore_reachable(counter()).successors)
 
 
 @pytest.mark.parametrize(("count", "small", "name"), [(3, 0, "less"), (0, 2, "widen")])
 def test_out_of_range_value_is_a_runtime_error(count: int, small: int, name: str) -> None:
-    failed = reached(counter(), count, small)[name]
+    failed = map_successors_by_name(counter(), count, small)[name]
     assert failed.state is None
     assert failed.failure is not None
 
 
 def test_a_send_to_none_sends_nothing() -> None:
-    called = reached(counter(), 0)["call"]
+    called = map_successors_by_name(counter(), 0)["call"]
     assert called.sent == ()
     assert called.taken
 

@@ -35,12 +35,12 @@ leader at node if friend == self with token 1
 """
 
 
-def named(network: Network | None = None) -> Model:
+def build_named_model(network: Network | None = None) -> Model:
     protocol, _ = check(Source("named.elect", SPEC))
     return Model(protocol, (3, 2), compute_caps(protocol, (3, 2), ()), network or protocol.network, (), 2)
 
 
-def started(model: Model) -> State:
+def make_start_state(model: Model) -> State:
     state = take_initial_step(model).state
     assert state is not None
     return state
@@ -57,16 +57,16 @@ def test_orbit_count_matches_tlc() -> None:
 
 
 def test_only_unordered_processes_are_permuted() -> None:
-    found = list_permutations(named())
+    found = list_permutations(build_named_model())
     assert len(found) == 6
     assert found[0] == {"node": (0, 1, 2), "server": (0, 1)}
     assert all(to["server"] == (0, 1) for to in found)
 
 
 def test_every_name_in_a_state_is_renamed() -> None:
-    model = named()
+    model = build_named_model()
     to = {"node": (1, 2, 0), "server": (0, 1)}
-    before = started(model)
+    before = make_start_state(model)
     nodes, servers = before.processes
     nodes = (
         nodes[0]._replace(values=(1, frozenset({0, 2}), (None, 0, 2))),
@@ -97,24 +97,24 @@ def test_permutation_resorts_bags_and_keeps_queue_order() -> None:
     to = {"node": (1, 0, 2), "server": (0, 1)}
     one, other = (Packet("hello", Name("node", 0), Name("node", 2), (about, 0)) for about in (0, 1))
     for network, expected in ((Network(True, False, True), (0, 1)), (Network(True, False, False), (1, 0))):
-        model = named(network)
-        state = started(model)._replace(links=frozenset({Link(one.sender, one.receiver, (one, other))}))
+        model = build_named_model(network)
+        state = make_start_state(model)._replace(links=frozenset({Link(one.sender, one.receiver, (one, other))}))
         (link,) = permute_state(model, state, to).links
         assert (link.sender, link.receiver) == (Name("node", 1), Name("node", 2))
         assert tuple(packet.arguments[0] for packet in link.queue) == expected
 
 
 def test_permutation_renames_input_arguments_and_choices() -> None:
-    model = named()
+    model = build_named_model()
     step = Step(StepKind.INPUT, Name("node", 0), "greet", (2, Name("node", 1)))
-    successor = Successor(step, started(model), None, None, frozenset(), ())
+    successor = Successor(step, make_start_state(model), None, None, frozenset(), ())
     renamed = permute_successor(model, successor, {"node": (1, 2, 0), "server": (0, 1)})
     assert renamed.step == Step(StepKind.INPUT, Name("node", 1), "greet", (0, Name("node", 2)))
 
 
 def test_canonical_state_is_minimum_of_orbit() -> None:
-    model = named()
-    before = started(model)
+    model = build_named_model()
+    before = make_start_state(model)
     nodes, servers = before.processes
     state = before._replace(processes=((nodes[0]._replace(values=(0, frozenset(), (None,) * 3)), *nodes[1:]), servers))
     assert len(orbit(model, state)) == 3

@@ -40,7 +40,7 @@ def fails() -> Model:
     return build_models(protocol, protocol.checks[0], Options())[0]
 
 
-def expected(model: Model) -> set[int]:
+def list_reachable_points(model: Model) -> set[int]:
     return {number for number, point in enumerate(model.protocol.points) if not point.unreachable}
 
 
@@ -56,7 +56,7 @@ def test_small_sample_covers_every_handler_and_branch(path: Path) -> None:
     if path.stem == "priority":  # It reaches a second term only with two nodes.
         models += build_models(protocol, protocol.checks[0], Options())[-1:]
     found = [sample_steps(model, 1000, 175) for model in models]
-    assert {point for one in found for point in one.covered_points} >= expected(models[0])
+    assert {point for one in found for point in one.covered_points} >= list_reachable_points(models[0])
     assert all(one.states <= 175 for one in found)
 
 
@@ -130,7 +130,7 @@ def test_samples_record_resets_of_already_armed_timers() -> None:
 def test_samples_include_errors_rejections_and_faults() -> None:
     model = fails()
     found = sample_steps(model, 5000, 2000)
-    assert found.covered_points == expected(model)
+    assert found.covered_points == list_reachable_points(model)
     samples = found.samples
     assert {one.step.kind for one in samples} == {
         *(StepKind.DELIVER, StepKind.TIMEOUT, StepKind.INPUT, StepKind.ACTION),
@@ -146,10 +146,10 @@ def test_samples_include_errors_rejections_and_faults() -> None:
     asked = [one for one in samples if one.step.name == "ask" and one.taken and one.after is not None]
     assert {(one.reset, one.stopped) for one in asked} == {(("tock",), ("tick",))}
     began = {one.before for one in samples if one.step.kind is StepKind.DISK_LOSS}
-    assert began == {process_state(model, _unstarted(model), Name("node", 0))}
+    assert began == {process_state(model, _make_unstarted_state(model), Name("node", 0))}
 
 
-def _unstarted(model: Model) -> State:
+def _make_unstarted_state(model: Model) -> State:
     begun = take_initial_step(model).state
     assert begun is not None
     return begun._replace(

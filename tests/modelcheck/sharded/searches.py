@@ -25,20 +25,20 @@ def parted_explorer(model: Model, reductions: Reductions) -> Explorer:
     return compile_model(add_sharding(emit(model, reductions)))
 
 
-def found_by(search: NativeSearch | ShardedSearch) -> Found:
+def summarize_search(search: NativeSearch | ShardedSearch) -> Found:
     outcome = search.run()
     return replace(outcome, seconds=0, bytes=0), [search.trace(hit) for hit in outcome.hits]
 
 
 def in_one_table(explorer: Explorer, limits: Limits) -> Found:
     with NativeSearch(explorer, replace(limits, memory_bytes=0)) as search:
-        return found_by(search)
+        return summarize_search(search)
 
 
 def by_team(explorer: Explorer, limits: Limits, team: WorkerPool, kept: Path | None = None) -> tuple[Found, str]:
     """With its remarks."""
     with ShardedSearch(explorer, limits, Distribution(team), kept) as search:
-        return found_by(search), "\n".join((*search.resume_remarks, *search.remarks))
+        return summarize_search(search), "\n".join((*search.resume_remarks, *search.remarks))
 
 
 def by_workers(explorer: Explorer, limits: Limits, workers: int = 1, kept: Path | None = None) -> tuple[Found, str]:

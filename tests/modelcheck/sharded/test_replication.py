@@ -35,7 +35,7 @@ def at(*fates: tuple[str, int, Sequence[int]]) -> Callable[[int, str], Sequence[
     return fate
 
 
-def searched(explorer: Explorer, team: Mortal, kept: Path | None = None, limits: Limits = LIMITS) -> str:
+def run_search(explorer: Explorer, team: Mortal, kept: Path | None = None, limits: Limits = LIMITS) -> str:
     with team:
         found, remarks = by_team(explorer, limits, team, kept)
     assert found == in_one_table(explorer, limits)
@@ -52,7 +52,7 @@ def test_replicas_prefer_another_machine() -> None:
 @pytest.mark.parametrize("moment", [("step", 40), ("finish", 20), ("read", 18), ("keep", 18), ("before", 4)])
 def test_lost_worker_repeats_at_most_one_level(holding: Explorer, moment: tuple[str, int]) -> None:
     team = Mortal("abc", at((*moment, [1])))
-    remarks = searched(holding, team)
+    remarks = run_search(holding, team)
     assert "1 worker was lost and replaced" in remarks
     assert RESTART_REMARK not in remarks
     assert team.calls.count("finish") <= 3 * (9 + 1)
@@ -60,29 +60,29 @@ def test_lost_worker_repeats_at_most_one_level(holding: Explorer, moment: tuple[
 
 @pytest.mark.parametrize("moment", [("step", 60), ("keep", 25)])
 def test_lost_worker_with_spilled_states_is_replaced(holding: Explorer, moment: tuple[str, int]) -> None:
-    remarks = searched(holding, Mortal("ab", at((*moment, [0]))), limits=Limits(memory_bytes=20_000, max_depth=7))
+    remarks = run_search(holding, Mortal("ab", at((*moment, [0]))), limits=Limits(memory_bytes=20_000, max_depth=7))
     assert "1 worker was lost and replaced\nstates were spilled to disk from depth" in remarks
 
 
 def test_worker_lost_at_startup_needs_no_restart(holding: Explorer) -> None:
-    assert RESTART_REMARK not in searched(holding, Mortal("ab", at(("open", 1, [0]))))
+    assert RESTART_REMARK not in run_search(holding, Mortal("ab", at(("open", 1, [0]))))
 
 
 def test_lost_machine_needs_no_restart(holding: Explorer) -> None:
-    remarks = searched(holding, Mortal("abab", at(("step", 50, [0, 2]))))
+    remarks = run_search(holding, Mortal("abab", at(("step", 50, [0, 2]))))
     assert "2 workers were lost" in remarks
     assert RESTART_REMARK not in remarks
 
 
 def test_replicas_are_rebuilt_after_each_loss(holding: Explorer) -> None:
-    remarks = searched(holding, Mortal("ab", at(("finish", 9, [0]), ("finish", 3, [1]), ("finish", 3, [0]))))
+    remarks = run_search(holding, Mortal("ab", at(("finish", 9, [0]), ("finish", 3, [1]), ("finish", 3, [0]))))
     assert "3 workers were lost" in remarks
     assert RESTART_REMARK not in remarks
 
 
 @pytest.mark.parametrize("method", ["restore", "keep"])
 def test_lost_replacement_worker_needs_no_restart(holding: Explorer, method: str) -> None:
-    assert RESTART_REMARK not in searched(holding, Mortal("abc", at(("finish", 20, [1]), (method, 2, [1]))))
+    assert RESTART_REMARK not in run_search(holding, Mortal("abc", at(("finish", 20, [1]), (method, 2, [1]))))
 
 
 @pytest.mark.parametrize("moment", [("finish", 12), ("before", 3)])
@@ -90,7 +90,7 @@ def test_lost_replacement_worker_needs_no_restart(holding: Explorer, method: str
 def test_losing_shard_and_replica_restarts_unless_checkpointed(
     holding: Explorer, tmp_path: Path, moment: tuple[str, int], is_kept: bool
 ) -> None:
-    remarks = searched(holding, Mortal("abc", at((*moment, [0, 1]))), tmp_path if is_kept else None)
+    remarks = run_search(holding, Mortal("abc", at((*moment, [0, 1]))), tmp_path if is_kept else None)
     assert (RESTART_REMARK in remarks) == (not is_kept)
 
 
@@ -103,13 +103,13 @@ def test_search_gives_up_after_losses_without_progress(holding: Explorer) -> Non
 
 def test_worker_loss_at_any_point_needs_no_restart(holding: Explorer) -> None:
     whole = Mortal("abc", lambda *_: ())
-    searched(holding, whole)
+    run_search(holding, whole)
     for moment in range(0, len(whole.calls), 2):
         team = Mortal("abc", lambda call, _, moment=moment: [moment % 3] if call == moment else [])
-        assert RESTART_REMARK not in searched(holding, team)
+        assert RESTART_REMARK not in run_search(holding, team)
 
 
 def test_single_worker_runs_alone_and_restarts_if_lost(holding: Explorer) -> None:
     team = Mortal("a", at(("alone", 4, [0])))
-    assert RESTART_REMARK in searched(holding, team)
+    assert RESTART_REMARK in run_search(holding, team)
     assert not {"step", "finish"} & set(team.calls)

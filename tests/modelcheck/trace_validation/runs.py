@@ -67,13 +67,13 @@ def simulated(
     return recorder.files()
 
 
-def validated(files: Mapping[str, bytes], protocol: Protocol = RAFT) -> ValidationResult:
+def validate_files(files: Mapping[str, bytes], protocol: Protocol = RAFT) -> ValidationResult:
     return validate(protocol, read_traces(files.items(), protocol))
 
 
-def refused_at(files: Mapping[str, bytes], protocol: Protocol = RAFT) -> tuple[str, int, str]:
+def locate_rejection(files: Mapping[str, bytes], protocol: Protocol = RAFT) -> tuple[str, int, str]:
     """The file, the line and why."""
-    refusal = validated(files, protocol).refusal
+    refusal = validate_files(files, protocol).refusal
     assert refusal is not None
     return refusal.place.file, refusal.place.line, refusal.reason
 
@@ -86,7 +86,7 @@ def text_of(lines: list[dict[str, Any]]) -> bytes:
     return b"".join(json.dumps(line).encode() + b"\n" for line in lines)
 
 
-def changed(files: Files, file: str, number: int, change: Callable[[dict[str, Any]], object]) -> Files:
+def edit_line(files: Files, file: str, number: int, change: Callable[[dict[str, Any]], object]) -> Files:
     """The files with a line of one of them changed; lines count from 1."""
     lines = lines_of({file: files[file]})[file]
     change(lines[number - 1])

@@ -29,7 +29,7 @@ from oneleader.spec.upgrade import compare_for_upgrade, parse_initializers
 from oneleader.tools.simulate.runs import Run, load_processes, open_upgrade_setup, run
 from oneleader.tools.simulate.world import OldVersion, World, schedule_of
 from tests.modelcheck.trace_validation.monitor_support import world
-from tests.modelcheck.trace_validation.runs import Files, changed, hand_made, lines_of
+from tests.modelcheck.trace_validation.runs import Files, edit_line, hand_made, lines_of
 from tests.modelcheck.upgrades.specs import CHOICES, VOTES, protocol
 from tests.successor import SPEC, successor
 
@@ -43,7 +43,7 @@ def files_of(new: Protocol, old: Protocol | None = None, begin: tuple[str, ...] 
     return {one.name: one.text for one in generate_package(new, follows=follows)}
 
 
-def recorded() -> Files:
+def record_upgrade() -> Files:
     """A node votes, changes to the new spec, and back."""
     with load_processes(OLD, files_of(OLD, NEW, BEGIN)) as old, load_processes(NEW, files_of(NEW, OLD, BEGIN)) as new:
         running = dict.fromkeys(range(3), old)
@@ -62,14 +62,14 @@ def recorded() -> Files:
     return recorder.files()
 
 
-def validated(files: Files, begin: tuple[str, ...] = BEGIN) -> ValidationResult:
+def validate_mixed_files(files: Files, begin: tuple[str, ...] = BEGIN) -> ValidationResult:
     both = build_unchecked_cluster(OLD, NEW, parse_initializers(begin, OLD, NEW))
     return validate(both.protocol, merge_versions(both, read_traces(files.items(), NEW, OLD)))
 
 
 def test_mixed_version_traces_validate_against_mixed_cluster() -> None:
-    files = recorded()
-    found = validated(files)
+    files = record_upgrade()
+    found = validate_mixed_files(files)
     assert (found.refusal, found.lost) == (None, ())
     assert [line["protocol"] for line in lines_of(files)["node1.ndjson"] if "protocol" in line][-2:] == [
         "choices",
@@ -80,13 +80,13 @@ def test_mixed_version_traces_validate_against_mixed_cluster() -> None:
 
 
 def test_wrong_state_migration_is_rejected() -> None:
-    files = recorded()
-    refusal = validated(files, begin=()).refusal
+    files = record_upgrade()
+    refusal = validate_mixed_files(files, begin=()).refusal
     assert refusal is not None
     lines = lines_of(files)["node1.ndjson"]
     assert lines[refusal.place.line - 1]["event"] == "start"
-    forgot = changed(files, "node1.ndjson", refusal.place.line, lambda line: line["state"].update(term=0))
-    assert validated(forgot).refusal is not None
+    forgot = edit_line(files, "node1.ndjson", refusal.place.line, lambda line: line["state"].update(term=0))
+    assert validate_mixed_files(forgot).refusal is not None
 
 
 @contextmanager
@@ -177,5 +177,5 @@ def test_send_to_never_started_joiner_is_accepted() -> None:
     }
     spec = protocol(CALLS)
     files = hand_made(spec, "node", {"node": 2}, {0: [{"event": "start", "state": state, "letter": 10}, rung]})
-    files = changed(files, "node1.ndjson", 1, lambda header: header.update(founders=[0, 1]))
+    files = edit_line(files, "node1.ndjson", 1, lambda header: header.update(founders=[0, 1]))
     assert validate(spec, read_traces(files.items(), spec)).refusal is None

@@ -25,16 +25,16 @@ from oneleader.spec.typecheck import load
 from tests.modelcheck.trace_validation.runs import (
     RAFT,
     Files,
-    changed,
+    edit_line,
     hand_made,
     lines_of,
+    locate_rejection,
     protocol_of,
-    refused_at,
     simulated,
     text_of,
-    validated,
+    validate_files,
 )
-from tests.modelcheck.trace_validation.walks import walked
+from tests.modelcheck.trace_validation.walks import record_walk
 from tests.paths import ROOT
 from tests.support.profiles import examples
 
@@ -42,7 +42,7 @@ from tests.support.profiles import examples
 @pytest.mark.parametrize("seed", range(12))
 def test_validate_accepts_traces_of_real_nodes(seed: int) -> None:
     files = simulated(seed, nodes=3 + seed % 3, times=12)
-    found = validated(files)
+    found = validate_files(files)
     assert found.refusal is None
     assert found.steps == sum("step" in line for lines in lines_of(files).values() for line in lines)
     assert (found.lost, found.cut, found.silent) == ((), (), ())
@@ -56,7 +56,7 @@ def test_validate_accepts_traces_of_real_nodes(seed: int) -> None:
 )
 def test_validate_accepts_reference_random_walks(spec: str, sizes: tuple[int, ...], seed: int) -> None:
     protocol = load(ROOT / "spec" / "protocols" / f"{spec}.elect")[0]
-    found = validated(walked(protocol, sizes, seed, 60), protocol)
+    found = validate_files(record_walk(protocol, sizes, seed, 60), protocol)
     assert found.refusal is None, (found.refusal.place, found.refusal.reason)
     assert found.steps > sum(sizes)
 
@@ -82,14 +82,14 @@ def where(files: Files, wanted: Any, last: bool = False) -> tuple[str, int]:
 
 def test_validate_rejects_wrong_term(files: Files) -> None:
     file, number = where(files, lambda line: line["state"]["role"] == "leader")
-    spoiled = changed(files, file, number, lambda line: line["state"].update(term=line["state"]["term"] + 1))
-    assert refused_at(spoiled) == (file, number, "the step leads to a different state")
+    spoiled = edit_line(files, file, number, lambda line: line["state"].update(term=line["state"]["term"] + 1))
+    assert locate_rejection(spoiled) == (file, number, "the step leads to a different state")
 
 
 def test_validate_rejects_missing_armed_timer(files: Files) -> None:
     file, number = where(files, lambda line: "sent" in line)
-    spoiled = changed(files, file, number, lambda line: line["state"].update(armed=[]))
-    assert refused_at(spoiled)[:2] == (file, number)
+    spoiled = edit_line(files, file, number, lambda line: line["state"].update(armed=[]))
+    assert locate_rejection(spoiled)[:2] == (file, number)
 
 
 def test_validate_rejects_second_vote_in_a_term() -> None:
@@ -104,28 +104,30 @@ def test_validate_rejects_second_vote_in_a_term() -> None:
         line["state"]["voted_for"] = other
         line["sent"][0][1] = other
 
-    assert refused_at(changed(files, file, number, vote))[:2] == (file, number)
+    assert locate_rejection(edit_line(files, file, number, vote))[:2] == (file, number)
 
 
 def test_validate_rejects_message_never_sent(files: Files) -> None:
     file, number = where(files, lambda line: "from" in line)
     line = lines_of(files)[file][number - 1]
-    spoiled = changed(files, file, number, lambda line: line.update(letter=12345))
+    spoiled = edit_line(files, file, number, lambda line: line.update(letter=12345))
     sender = Name(*line["from"])
-    assert refused_at(spoiled) == (file, number, f"no trace shows {sender} sending message 12345")
+    assert locate_rejection(spoiled) == (file, number, f"no trace shows {sender} sending message 12345")
 
 
 def test_validate_rejects_altered_message_payload(files: Files) -> None:
     file, number = where(files, lambda line: line.get("message", [""])[0] == "heartbeat")
-    spoiled = changed(files, file, number, lambda line: line.update(message=["heartbeat", line["message"][1] + 1]))
-    assert refused_at(spoiled)[:2] == (file, number)
+    spoiled = edit_line(files, file, number, lambda line: line.update(message=["heartbeat", line["message"][1] + 1]))
+    assert locate_rejection(spoiled)[:2] == (file, number)
 
 
 def test_validate_rejects_wrong_sender(files: Files) -> None:
     file, number = where(files, lambda line: "from" in line)
     me = int(file[4]) - 1
     other = next(n for n in range(3) if n not in (me, lines_of(files)[file][number - 1]["from"][1]))
-    assert refused_at(changed(files, file, number, lambda line: line.update({"from": ["node", other]})))[:2] == (
+    assert locate_rejection(edit_line(files, file, number, lambda line: line.update({"from": ["node", other]})))[
+        :2
+    ] == (
         file,
         number,
     )
@@ -152,9 +154,9 @@ def test_validate_rejects_receive_before_send() -> None:
     }
     starts = [{"event": "start", "letter": number, "state": {"gone": False, "armed": []}} for number in (10, 20)]
     ordered = hand_made(two, "node", {"node": 2}, {0: [starts[0], ping, pong], 1: [starts[1], answer]})
-    assert validated(ordered, two).refusal is None
+    assert validate_files(ordered, two).refusal is None
     circular = hand_made(two, "node", {"node": 2}, {0: [starts[0], pong, ping], 1: [starts[1], answer]})
-    file, line, reason = refused_at(circular, two)
+    file, line, reason = locate_rejection(circular, two)
     assert (file, line) in (("node1.ndjson", 3), ("node2.ndjson", 3))
     assert "only after it is received here" in reason
 
@@ -180,7 +182,7 @@ def test_validate_rejects_missing_step(files: Files) -> None:
     file, number = where(files, lambda line: line["step"] == 10)
     lines = lines_of(files)[file]
     del lines[number - 1]
-    assert refused_at({**files, file: text_of(lines)}) == (
+    assert locate_rejection({**files, file: text_of(lines)}) == (
         file,
         number,
         "the line is numbered as step 11 of its run, but it is step 10",
@@ -191,20 +193,20 @@ def test_validate_rejects_duplicate_line(files: Files) -> None:
     file, number = where(files, lambda line: line["step"] == 10)
     lines = lines_of(files)[file]
     lines.insert(number, lines[number - 1])
-    assert refused_at({**files, file: text_of(lines)})[:2] == (file, number + 1)
+    assert locate_rejection({**files, file: text_of(lines)})[:2] == (file, number + 1)
 
 
 def test_validate_rejects_reordered_lines(files: Files) -> None:
     file, number = where(files, lambda line: line["step"] == 10)
     lines = lines_of(files)[file]
     lines[number - 1], lines[number] = lines[number], lines[number - 1]
-    assert refused_at({**files, file: text_of(lines)})[:2] == (file, number)
+    assert locate_rejection({**files, file: text_of(lines)})[:2] == (file, number)
 
 
 def test_validate_rejects_restart_that_loses_durable_state() -> None:
     files, file, number = with_a_restart()
-    spoiled = changed(files, file, number, lambda line: line["state"].update(term=0, voted_for=None))
-    assert refused_at(spoiled) == (file, number, "the step leads to a different state")
+    spoiled = edit_line(files, file, number, lambda line: line["state"].update(term=0, voted_for=None))
+    assert locate_rejection(spoiled) == (file, number, "the step leads to a different state")
 
 
 def with_a_restart() -> tuple[Files, str, int]:
@@ -231,7 +233,7 @@ leader if leads with token token
 """
 
 
-def leading(*steps: tuple[str, int, bool]) -> list[dict[str, Any]]:
+def make_leader_events(*steps: tuple[str, int, bool]) -> list[dict[str, Any]]:
     return [
         {"event": event, "state": {"token": token, "leads": leads, "armed": []}}
         | ({"letter": 5} if event == "start" else {})
@@ -241,39 +243,41 @@ def leading(*steps: tuple[str, int, bool]) -> list[dict[str, Any]]:
 
 def test_validate_rejects_two_leaders_with_same_token() -> None:
     small = protocol_of(LEADS)
-    both = leading(("start", 0, False), ("claim", 1, True))
+    both = make_leader_events(("start", 0, False), ("claim", 1, True))
     files = hand_made(small, "node", {"node": 2}, {0: both, 1: both})
-    file, line, reason = refused_at(files, small)
+    file, line, reason = locate_rejection(files, small)
     assert (file, line) == ("node2.ndjson", 3)
     assert reason == "node1 also led with token 1: one_leader_per_token is false"
 
 
 def test_validate_rejects_token_reuse_after_leader_restart() -> None:
     small = protocol_of(LEADS)
-    one = leading(("start", 0, False), ("claim", 1, True), ("start", 1, False))
-    other = leading(("start", 0, False), ("claim", 1, True))
-    assert "one_leader_per_token" in refused_at(hand_made(small, "node", {"node": 2}, {0: one, 1: other}), small)[2]
+    one = make_leader_events(("start", 0, False), ("claim", 1, True), ("start", 1, False))
+    other = make_leader_events(("start", 0, False), ("claim", 1, True))
+    assert (
+        "one_leader_per_token" in locate_rejection(hand_made(small, "node", {"node": 2}, {0: one, 1: other}), small)[2]
+    )
 
 
 def test_validate_rejects_decreasing_token() -> None:
     small = protocol_of(LEADS)
-    steps = leading(("start", 0, False), ("claim", 1, True), ("higher", 2, True), ("reset_it", 1, True))
+    steps = make_leader_events(("start", 0, False), ("claim", 1, True), ("higher", 2, True), ("reset_it", 1, True))
     files = hand_made(small, "node", {"node": 1}, {0: steps})
-    file, line, reason = refused_at(files, small)
+    file, line, reason = locate_rejection(files, small)
     assert (file, line) == ("node1.ndjson", 5)
     assert "token_never_goes_backwards" in reason
 
 
 def test_validate_rejects_restart_not_allowed_by_spec() -> None:
     small = protocol_of(LEADS.replace("faults: restart", "faults: none"))
-    steps = leading(("start", 0, False), ("start", 0, False))
-    assert "faults do not allow that" in refused_at(hand_made(small, "node", {"node": 1}, {0: steps}), small)[2]
+    steps = make_leader_events(("start", 0, False), ("start", 0, False))
+    assert "faults do not allow that" in locate_rejection(hand_made(small, "node", {"node": 1}, {0: steps}), small)[2]
 
 
 # Networks -----------------------------------------------------------------------------------------------------------
 
 
-def passing(network: str, received: list[int]) -> tuple[Files, Any]:
+def make_ping_traces(network: str, received: list[int]) -> tuple[Files, Any]:
     """Node 1 sends three pings, and node 2 receives some, by their letters."""
     small = protocol_of(
         "protocol small\nprocess node:\n    at: nat = 0\nmessage ping(at: nat)\n"
@@ -307,7 +311,7 @@ def passing(network: str, received: list[int]) -> tuple[Files, Any]:
     ],
 )
 def test_validate_enforces_network_assumptions(network: str, received: list[int], line: int | None) -> None:
-    refusal = validated(*passing(network, received)).refusal
+    refusal = validate_files(*make_ping_traces(network, received)).refusal
     assert (refusal.place.line if refusal else None) == line
 
 
@@ -322,14 +326,14 @@ def test_step_unlogged_before_restart_is_reconstructed(seed: int) -> None:
         ends = [at for at, line in enumerate(lines) if "step" not in line and at] + [len(lines)]
         for end in ends:
             if "step" in lines[end - 1]:
-                found = validated({**files, file: text_of(lines[: end - 1] + lines[end:])})
+                found = validate_files({**files, file: text_of(lines[: end - 1] + lines[end:])})
                 assert found.refusal is None, found.refusal.reason
                 assert len(found.lost) <= 1
 
 
 def test_unlogged_step_explains_its_writes_and_sends() -> None:
     files, file, number = with_a_lost_candidacy()
-    found = validated(files)
+    found = validate_files(files)
     assert found.refusal is None
     (lost,) = found.lost
     assert (lost.after.file, lost.after.line) == (file, number)
@@ -359,8 +363,8 @@ def _without(lines: list[dict[str, Any]], gone: set[int]) -> list[dict[str, Any]
 def test_validate_rejects_message_no_unlogged_step_could_send() -> None:
     files, _, _ = with_a_lost_candidacy()
     file, number = where(files, lambda line: line.get("message", [""])[0] == "request_vote")
-    spoiled = changed(files, file, number, lambda line: line.update(message=["request_vote", 7]))
-    assert refused_at(spoiled)[:2] == (file, number)
+    spoiled = edit_line(files, file, number, lambda line: line.update(message=["request_vote", 7]))
+    assert locate_rejection(spoiled)[:2] == (file, number)
 
 
 def test_validate_rejects_two_unlogged_steps() -> None:
@@ -372,36 +376,36 @@ def test_validate_rejects_two_unlogged_steps() -> None:
         if lines[at - 1].get("state", {}).get("term", 0) < lines[number - 1]["state"]["term"] - 1
     )
     spoiled = {**files, file: text_of(lines[:cut] + lines[number - 2 :])}
-    assert validated(spoiled).refusal is not None
+    assert validate_files(spoiled).refusal is not None
 
 
 def test_truncated_line_is_reported() -> None:
     files, file, number = with_a_restart()
     lines = files[file].splitlines(keepends=True)
     torn = b"".join([*lines[: number - 3], lines[number - 3][:40] + b"\n", *lines[number - 2 :]])
-    found = validated({**files, file: torn})
+    found = validate_files({**files, file: torn})
     assert found.refusal is None
     assert [(place.file, place.line) for place in found.cut] == [(file, number - 2)]
-    found = validated({**files, file: files[file][:-20]})
+    found = validate_files({**files, file: files[file][:-20]})
     assert found.refusal is None
     assert [(place.file, place.line) for place in found.cut] == [(file, len(lines))]
 
 
 def test_last_line_without_newline_is_validated(files: Files) -> None:
     file = next(iter(files))
-    whole = validated(files)
-    bare = validated({**files, file: files[file].removesuffix(b"\n")})
+    whole = validate_files(files)
+    bare = validate_files({**files, file: files[file].removesuffix(b"\n")})
     assert (bare.refusal, bare.steps, bare.cut) == (None, whole.steps, ())
     lines = lines_of(files)[file]
     lines[-1]["state"]["term"] += 7
     spoiled = text_of(lines).removesuffix(b"\n")
-    assert refused_at({**files, file: spoiled})[:2] == (file, len(lines))
+    assert locate_rejection({**files, file: spoiled})[:2] == (file, len(lines))
 
 
 def test_blank_lines_and_crlf_are_ignored(files: Files) -> None:
     saved = {name: text.replace(b"\n", b"\r\n") + b"\r\n \r\n" for name, text in files.items()}
-    found = validated(saved)
-    assert (found.refusal, found.steps, found.cut) == (None, validated(files).steps, ())
+    found = validate_files(saved)
+    assert (found.refusal, found.steps, found.cut) == (None, validate_files(files).steps, ())
 
 
 def test_line_numbers_include_blank_lines(files: Files) -> None:
@@ -409,15 +413,15 @@ def test_line_numbers_include_blank_lines(files: Files) -> None:
     lines = lines_of(files)[file]
     lines[-1]["state"]["term"] += 7
     spoiled = text_of(lines).replace(b"\n", b"\n\n")
-    assert refused_at({**files, file: spoiled})[:2] == (file, 2 * len(lines) - 1)
+    assert locate_rejection({**files, file: spoiled})[:2] == (file, 2 * len(lines) - 1)
 
 
 def test_bom_before_run_header_is_ignored() -> None:
     files, file, number = with_a_restart()
     lines = files[file].splitlines(keepends=True)
     lines[0], lines[number - 2] = BOM_UTF8 + lines[0], BOM_UTF8 + lines[number - 2]
-    joined = validated({**files, file: b"".join(lines)})
-    assert (joined.refusal, joined.steps, joined.cut) == (None, validated(files).steps, ())
+    joined = validate_files({**files, file: b"".join(lines)})
+    assert (joined.refusal, joined.steps, joined.cut) == (None, validate_files(files).steps, ())
 
 
 def test_invalid_utf8_is_rejected_unless_truncated(files: Files) -> None:
@@ -426,24 +430,24 @@ def test_invalid_utf8_is_rejected_unless_truncated(files: Files) -> None:
     for number in (1, 5, len(lines)):
         spoiled = lines[number - 1].replace(b'{"', b'{"\xe9', 1)
         with pytest.raises(InvalidTraceError, match=f"^{file}:{number}: column 3: the file is not valid UTF-8"):
-            validated({**files, file: b"".join([*lines[: number - 1], spoiled, *lines[number:]])})
-    found = validated({**files, file: files[file] + b'{"step":"\xc3'})
+            validate_files({**files, file: b"".join([*lines[: number - 1], spoiled, *lines[number:]])})
+    found = validate_files({**files, file: files[file] + b'{"step":"\xc3'})
     assert [(place.file, place.line) for place in found.cut] == [(file, len(lines) + 1)]
 
 
 def test_header_only_run_is_accepted() -> None:
     files, file, number = with_a_restart()
     lines = files[file].splitlines(keepends=True)
-    found = validated({**files, file: b"".join([*lines[: number - 1], lines[number - 2], *lines[number - 1 :]])})
+    found = validate_files({**files, file: b"".join([*lines[: number - 1], lines[number - 2], *lines[number - 1 :]])})
     assert found.refusal is None
 
 
 def test_missing_trace_is_allowed_only_for_silent_process(files: Files) -> None:
     small = protocol_of(LEADS)
-    found = validated(hand_made(small, "node", {"node": 2}, {0: leading(("start", 0, False))}), small)
+    found = validate_files(hand_made(small, "node", {"node": 2}, {0: make_leader_events(("start", 0, False))}), small)
     assert found.silent == (Name("node", 1),)
     with pytest.raises(InvalidTraceError, match="no trace of node1 was given"):
-        validated({file: text for file, text in files.items() if file != "node1.ndjson"})
+        validate_files({file: text for file, text in files.items() if file != "node1.ndjson"})
 
 
 @pytest.mark.parametrize(
@@ -462,7 +466,7 @@ def test_read_traces_rejects_malformed_input(line: bytes, reason: str, files: Fi
 def test_read_traces_rejects_too_many_processes(files: Files) -> None:
     """Before anything is made for each of them."""
     with pytest.raises(InvalidTraceError, match="`sizes` must give a number from 1 to 999"):
-        validated(changed(files, "node1.ndjson", 1, lambda header: header["sizes"].update(node=10**9)))
+        validate_files(edit_line(files, "node1.ndjson", 1, lambda header: header["sizes"].update(node=10**9)))
 
 
 # All single changes --------------------------------------------------------------------------------------------------
@@ -490,7 +494,7 @@ def test_mutated_trace_is_rejected_or_is_valid_behaviour(data: st.DataObject) ->
             spoil(data, lines[at])
     files = {**SMALL, file: text_of(lines)}
     try:
-        found = validated(files)
+        found = validate_files(files)
     except InvalidTraceError:
         return
     if found.refusal is None and not found.lost:
@@ -538,7 +542,7 @@ def assert_behaviour(files: Files) -> None:
         assert parse_state(model, "node", bytes(lines[0].state)) == process_state(model, state, history.process)
     while any(ways.values()):
         for name, lines in ways.items():
-            after = _taken(model, state, name, lines[0]) if lines else None
+            after = _take_step(model, state, name, lines[0]) if lines else None
             if after is not None:
                 state = after
                 lines.pop(0)
@@ -549,7 +553,7 @@ def assert_behaviour(files: Files) -> None:
             )
 
 
-def _taken(model: Model, state: State, name: Name, line: Line) -> State | None:
+def _take_step(model: Model, state: State, name: Name, line: Line) -> State | None:
     wanted = Step(StepKind.TIMEOUT, name, line.name)
     if line.event == "start":
         wanted = Step(StepKind.RESTART, name)

@@ -116,7 +116,7 @@ def plain(value: Any) -> Any:
     return [plain(entry) for entry in value] if isinstance(value, tuple) else value
 
 
-def walked(protocol: Protocol, sizes: tuple[int, ...], seed: int, steps: int) -> Files:
+def record_walk(protocol: Protocol, sizes: tuple[int, ...], seed: int, steps: int) -> Files:
     walk = Walk(protocol, sizes, seed)
     for _ in range(steps):
         if not walk.go():

@@ -5,8 +5,8 @@ from oneleader.modelcheck.semantics.reference import list_successors, take_initi
 from oneleader.modelcheck.traces.explain import explain, explain_standard, explain_witness
 from tests.modelcheck.behaviours import (
     FORGETFUL,
+    find_shortest_trace,
     forgetful_trace,
-    found,
     model_of,
 )
 
@@ -33,7 +33,7 @@ define highest(): max(term, 1)
 """
 
 
-def explained(expression: str, nodes: int = 2, kind: str = "safety") -> tuple[str, ...]:
+def explain_promotion(expression: str, nodes: int = 2, kind: str = "safety") -> tuple[str, ...]:
     """The clauses about the state in which node1 alone has been promoted (or about the step to it)."""
     model = model_of(SPEC.format(kind=kind, expression=expression), nodes, limits={"node.term": 1})
     before = take_initial_step(model).state
@@ -143,39 +143,41 @@ def explained(expression: str, nodes: int = 2, kind: str = "safety") -> tuple[st
     ],
 )
 def test_the_false_clause_is_found(expression: str, clauses: list[str]) -> None:
-    assert list(explained(expression)) == clauses
+    assert list(explain_promotion(expression)) == clauses
 
 
 def test_a_step_property_is_explained_by_both_states() -> None:
-    assert explained("next(term) <= term and next(role == role)", kind="step") == (
+    assert explain_promotion("next(term) <= term and next(role == role)", kind="step") == (
         "self = node1: `next(term) <= term` is false (next(node1.term) = 1, node1.term = 0)",
     )
 
 
 def test_step_property_ignores_stuttering_step() -> None:
     with pytest.raises(ValueError, match="`claim` is true here"):
-        explained("forall n in node: next(n.armed(election)) != n.armed(election)", kind="step")
+        explain_promotion("forall n in node: next(n.armed(election)) != n.armed(election)", kind="step")
 
 
 def test_witness_explanation_names_satisfying_process() -> None:
-    assert explained("exists n in node: n.role == leader and (n.term >= 1 or n.term > 7)", kind="reachable") == (
+    assert explain_promotion(
+        "exists n in node: n.role == leader and (n.term >= 1 or n.term > 7)", kind="reachable"
+    ) == (
         "n = node1: `n.role == leader and (n.term >= 1 or n.term > 7)` is true (node1.role = leader, node1.term = 1)",
     )
-    assert explained("role == leader", kind="reachable") == (
+    assert explain_promotion("role == leader", kind="reachable") == (
         "self = node1: `role == leader` is true (node1.role = leader)",
     )
 
 
 def test_many_witnesses_are_counted_and_not_listed() -> None:
-    clauses = explained("forall n, m in node: n.term > 7 and m.term > 7", nodes=3)
+    clauses = explain_promotion("forall n, m in node: n.term > 7 and m.term > 7", nodes=3)
     assert clauses[1] == "likewise for n = node1, m = node2; n = node1, m = node3; n = node2, m = node1; and 5 more"
 
 
 def test_explain_raises_without_violation_or_witness() -> None:
     with pytest.raises(ValueError, match="`claim` is true here"):
-        explained("forall n in node: n.term <= 1")
+        explain_promotion("forall n in node: n.term <= 1")
     with pytest.raises(ValueError, match="`claim` is false here"):
-        explained("exists n in node: n.term > 1", kind="reachable")
+        explain_promotion("exists n in node: n.term > 1", kind="reachable")
 
 
 def test_two_leaders_of_one_term_are_named() -> None:
@@ -225,7 +227,9 @@ leader if term > 0 with token term
 """
 
 
-def looked(expression: str, kind: str = "safety", network: str = "reliable", steps_taken: int = 2) -> tuple[str, ...]:
+def explain_grants(
+    expression: str, kind: str = "safety", network: str = "reliable", steps_taken: int = 2
+) -> tuple[str, ...]:
     """The clauses about the state in which node1 has stood, and node2 has granted it something twice."""
     text = LOOKS.format(network=network, kind=kind, expression=expression)
     model = model_of(text, 2, channel=2)
@@ -285,27 +289,29 @@ def looked(expression: str, kind: str = "safety", network: str = "reliable", ste
     ],
 )
 def test_explanation_names_offending_message_or_leader(expression: str, clauses: list[str]) -> None:
-    assert list(looked(expression)) == clauses
+    assert list(explain_grants(expression)) == clauses
 
 
 def test_duplicate_in_flight_message_is_named_once() -> None:
-    assert looked("forall ask(t) from a to b: t > 1", network="reordering", steps_taken=1) == (
+    assert explain_grants("forall ask(t) from a to b: t > 1", network="reordering", steps_taken=1) == (
         "ask(t = 1) from a = node1 to b = node2: `t > 1` is false",
     )
 
 
 def test_witness_can_be_message_or_past_leader() -> None:
-    assert looked("exists grant(t, p) from v to c: p == c", kind="reachable") == (
+    assert explain_grants("exists grant(t, p) from v to c: p == c", kind="reachable") == (
         "grant(t = 1, p = node1) from v = node2 to c = node1: `p == c` is true",
     )
-    assert looked("forall n led with t: t > 1", kind="reachable", steps_taken=0) == ("there has never been a leader",)
+    assert explain_grants("forall n led with t: t > 1", kind="reachable", steps_taken=0) == (
+        "there has never been a leader",
+    )
 
 
 # The standard properties ---------------------------------------------------------------------------------------------
 
 
 def test_explanation_names_past_leader_with_same_token() -> None:
-    trace = found(model_of(FORGETFUL, 3, limits={"node.term": 1}), "one_leader_per_token")
+    trace = find_shortest_trace(model_of(FORGETFUL, 3, limits={"node.term": 1}), "one_leader_per_token")
     assert trace.violation is not None
     assert trace.violation.text == "no two processes ever lead with the same fencing token"
     assert trace.violation.clauses == ("node1 led before with token 1", "node3 leads now with token 1")
@@ -328,13 +334,13 @@ leader if term > 0 with token term, elected by {n in node if n.term == term}
 
 
 def test_decreasing_token_shows_old_and_new_value() -> None:
-    violation = found(model_of(TOKENS, 2), "token_never_goes_backwards").violation
+    violation = find_shortest_trace(model_of(TOKENS, 2), "token_never_goes_backwards").violation
     assert violation is not None
     assert violation.clauses == ("node1 led before with token 2", "node1 leads now with token 1")
 
 
 def test_quorum_violation_shows_electors() -> None:
-    violation = found(model_of(TOKENS, 3), "leader_holds_quorum").violation
+    violation = find_shortest_trace(model_of(TOKENS, 3), "leader_holds_quorum").violation
     assert violation is not None
     assert violation.clauses == (
         "node1 leads with token 2",
@@ -357,7 +363,7 @@ def test_no_standard_property_is_false_at_the_start() -> None:
 
 def test_runtime_error_cites_source_line() -> None:
     text = TOKENS.replace("term := 1", "term := 1\n    assert term == 2")
-    trace = found(model_of(text, 2), "failure")
+    trace = find_shortest_trace(model_of(text, 2), "failure")
     assert trace.violation is not None
     assert trace.violation.clauses == ("the assertion is false", "example.elect:11: `assert term == 2`")
     assert isinstance(trace.steps[-1].failure, Failure)

@@ -161,12 +161,12 @@ def changes(protocol: Protocol, text: str, file: str) -> Iterator[Change]:
             continue
         called = getattr(place, "name", "") or getattr(getattr(place, "target", None), "id", "") or "module"
         for node in _run(place):
-            for sort, what in _changed(node, words, fields):
+            for sort, what in _mutate_node(node, words, fields):
                 ast.fix_missing_locations(tree)
                 after = ast.unparse(tree)
                 if after != before:
                     yield Change(sort, f"{called}: {what}", after)
-    yield from _exchanged(tree)
+    yield from _swap_function_names(tree)
 
 
 def _run(place: ast.AST) -> Iterator[ast.AST]:
@@ -180,7 +180,7 @@ def _run(place: ast.AST) -> Iterator[ast.AST]:
                 yield from _run(one)
 
 
-def _changed(node: ast.AST, words: list[str], fields: list[str]) -> Iterator[tuple[str, str]]:
+def _mutate_node(node: ast.AST, words: list[str], fields: list[str]) -> Iterator[tuple[str, str]]:
     """Changes the node in one way after the other, and back."""
     match node:
         case ast.Compare(ops=[was]):
@@ -267,7 +267,7 @@ def _statements(node: ast.AST, field_name: str) -> Iterator[tuple[str, str]]:
     setattr(node, field_name, body)
 
 
-def _exchanged(tree: ast.Module) -> Iterator[Change]:
+def _swap_function_names(tree: ast.Module) -> Iterator[Change]:
     """Functions that are called each other's name."""
     functions = [node for node in tree.body if isinstance(node, ast.FunctionDef)]
     for one, other in pairwise(functions):

@@ -44,7 +44,7 @@ def behaves(mutant: Mutant) -> None:
                     waiting.append(after)
 
 
-def held(chosen: list[Mutant]) -> int:
+def count_killed_mutants(chosen: list[Mutant]) -> int:
     """How many are killed. Those that are not have to have a reason, and to behave."""
     killed = 0
     for mutant in chosen:
@@ -59,7 +59,7 @@ def held(chosen: list[Mutant]) -> int:
 def test_sampled_code_mutants_are_killed_or_equivalent() -> None:
     chosen = [one for one in sample(110) if not is_by_hand(one)]
     assert len(chosen) >= 60
-    assert held(chosen) >= 50
+    assert count_killed_mutants(chosen) >= 50
 
 
 def is_by_hand(mutant: Mutant) -> bool:
@@ -73,4 +73,4 @@ def test_handwritten_code_mutants_are_killed() -> None:
 @pytest.mark.exhaustive
 def test_all_code_mutants_are_killed_or_equivalent() -> None:
     chosen = list(mutants())
-    assert held(chosen) >= len(chosen) * 4 // 5
+    assert count_killed_mutants(chosen) >= len(chosen) * 4 // 5

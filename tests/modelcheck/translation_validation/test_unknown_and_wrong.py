@@ -189,7 +189,7 @@ WRONG = {
 """What looks like emitted text and is something else."""
 
 
-def changed(old: str, new: str) -> dict[str, str]:
+def edit_node_module(old: str, new: str) -> dict[str, str]:
     _, texts = subjects()["raft"]
     assert old in texts["node.py"], "the change is of something that is there"
     return {**texts, "node.py": texts["node.py"].replace(old, new, 1)}
@@ -197,13 +197,13 @@ def changed(old: str, new: str) -> dict[str, str]:
 
 @pytest.mark.parametrize("what", UNKNOWN)
 def test_unsupported_code_is_rejected(what: str) -> None:
-    found = found_in(subjects()["raft"][0], changed(*UNKNOWN[what]), (3,))
+    found = found_in(subjects()["raft"][0], edit_node_module(*UNKNOWN[what]), (3,))
     assert any("does not support this code" in one.what for one in found), found
 
 
 @pytest.mark.parametrize("what", WRONG)
 def test_subtly_wrong_code_is_detected(what: str) -> None:
-    assert found_in(subjects()["raft"][0], changed(*WRONG[what]), (3, 4))
+    assert found_in(subjects()["raft"][0], edit_node_module(*WRONG[what]), (3, 4))
 
 
 def test_extra_code_or_module_in_package_is_detected() -> None:

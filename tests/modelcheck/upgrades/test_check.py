@@ -22,32 +22,34 @@ from tests.modelcheck.upgrades.specs import ASKS_FIRST, CHOICES, PLEAS, VOTES, p
 pytestmark = [pytest.mark.usefixtures("quickly_compiled"), needs_compiler]
 
 
-def asked(old: str, new: str, *begin: str, within: str = "3 nodes, term <= 1", back: bool = False) -> Upgrade:
+def run_upgrade_check(
+    old: str, new: str, *begin: str, within: str = "3 nodes, term <= 1", back: bool = False
+) -> Upgrade:
     one, other = protocol(old), protocol(new)
     return check_upgrade(
         one, other, World(within=within, begun=parse_initializers(begin, one, other)), Options(), back=back, freely=back
     )
 
 
-def told(found: Upgrade) -> str:
+def format_report(found: Upgrade) -> str:
     return "\n".join(part for part in report(found, "old", "new") if isinstance(part, str))
 
 
 def test_renaming_durable_vote_makes_upgrade_unsafe() -> None:
-    found = asked(VOTES, CHOICES)
+    found = run_upgrade_check(VOTES, CHOICES)
     assert found.answer is Answer.VIOLATED
     assert get_violated_property(found.rolling) == "one_leader_per_token"
     assert found.rolling.trace is not None and is_behaviour(found.rolling.trace)
     assert found.stopped is not None and found.stopped.answer is Answer.VIOLATED
-    assert "unsafe for a rolling upgrade" in told(found)
-    assert "--begin 'choice = ...'" in told(found)
+    assert "unsafe for a rolling upgrade" in format_report(found)
+    assert "--begin 'choice = ...'" in format_report(found)
 
 
 def test_initializers_make_renamed_vote_safe() -> None:
-    found = asked(VOTES, CHOICES, "choice = voted_for", "voted_for = choice", back=True)
+    found = run_upgrade_check(VOTES, CHOICES, "choice = voted_for", "voted_for = choice", back=True)
     assert found.answer is Answer.HOLDS
     assert found.back is not None and found.freely is not None
-    assert "safe for a rolling upgrade and rollback, within the bounds" in told(found)
+    assert "safe for a rolling upgrade and rollback, within the bounds" in format_report(found)
 
 
 def test_report_warns_if_old_nodes_cannot_confirm_leader() -> None:
@@ -58,27 +60,29 @@ def test_report_warns_if_old_nodes_cannot_confirm_leader() -> None:
         "leader if leads with token term, confirmed by heard from a quorum within election",
     )
     confirmed = confirmed.replace("        leads := true\n", "        leads := true\n        broadcast alive(term)\n")
-    assert "until a quorum runs new, because old does not send heard" in told(asked(VOTES, confirmed))
+    assert "until a quorum runs new, because old does not send heard" in format_report(
+        run_upgrade_check(VOTES, confirmed)
+    )
 
 
 def test_changed_message_meaning_requires_full_restart() -> None:
-    found = asked(VOTES, ASKS_FIRST)
+    found = run_upgrade_check(VOTES, ASKS_FIRST)
     assert get_violated_property(found.rolling) == "one_leader_per_token"
     assert found.stopped is not None and found.stopped.answer is Answer.HOLDS
-    assert "2. stop all nodes" in told(found)
+    assert "2. stop all nodes" in format_report(found)
 
 
 def test_incompatible_messages_prevent_election() -> None:
-    found = asked(VOTES, PLEAS)
+    found = run_upgrade_check(VOTES, PLEAS)
     assert get_violated_property(found.rolling) == SOMEBODY_CAN_LEAD
-    assert "no leader can be elected" in told(found)
+    assert "no leader can be elected" in format_report(found)
 
 
 def test_spec_violated_without_upgrade_is_named() -> None:
     forgetful = VOTES.replace("durable voted_for", "voted_for")
-    found = asked(VOTES, forgetful)
+    found = run_upgrade_check(VOTES, forgetful)
     assert found.violated_alone is found.new and found.stopped is None
-    assert "new is violated even without an upgrade" in told(found)
+    assert "new is violated even without an upgrade" in format_report(found)
 
 
 def states(of: Protocol) -> int:

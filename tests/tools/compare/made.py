@@ -35,7 +35,7 @@ def about(value: float, width: float = 0.01) -> Estimate:
     return Estimate(value, value * (1 - width), value * (1 + width))
 
 
-def answered(scenario: Scenario, answer: Answer) -> ScenarioResult:
+def make_scenario_result(scenario: Scenario, answer: Answer) -> ScenarioResult:
     winners = (0,) if answer in (Answer.SURVIVES, Answer.KEEPS) else ()
     return ScenarioResult(scenario, answer, winners, 10, 0.1, MADE_UP)
 
@@ -50,10 +50,12 @@ def tolerance(
     split = [one for one in iter_partition_scenarios(protocol, sizes) if len(one.sides) > 1]
     return Tolerance(
         tuple(
-            answered(one, Answer.SURVIVES if len(one.down) <= survives else beyond)
+            make_scenario_result(one, Answer.SURVIVES if len(one.down) <= survives else beyond)
             for one in iter_crash_scenarios(protocol, sizes)
         ),
-        tuple(answered(one, Answer.SURVIVES if index < apart else beyond) for index, one in enumerate(split)),
+        tuple(
+            make_scenario_result(one, Answer.SURVIVES if index < apart else beyond) for index, one in enumerate(split)
+        ),
     )
 
 

@@ -100,7 +100,7 @@ def test_the_csv_has_a_line_for_each_size() -> None:
     assert (never["election_worst_seconds"], never["election_without_leader"]) == ("", "90")
 
 
-def shown(one: Comparison) -> str:
+def render_to_text(one: Comparison) -> str:
     console = Console(file=io.StringIO(), width=300)
     with console.capture() as captured:
         console.print(render_table(one, 100))
@@ -108,7 +108,7 @@ def shown(one: Comparison) -> str:
 
 
 def test_the_table_shows_figures_with_their_intervals() -> None:
-    lines = shown(usual()).splitlines()
+    lines = render_to_text(usual()).splitlines()
     assert lines[0].split() == ["raft", "3", "nodes", "4", "nodes"]
     at = next(number for number, line in enumerate(lines) if line.startswith("write latency"))
     assert lines[at].split("  ")[-1].strip() == "2 ms"
@@ -119,13 +119,13 @@ def test_the_table_shows_figures_with_their_intervals() -> None:
 
 
 def test_table_marks_unknown_and_unmeasured_values() -> None:
-    text = shown(bare())
+    text = render_to_text(bare())
     assert "2 clients, unknown:" in text
     assert "  Unknown: made up." in text
     assert "failover and message load were not measured: nobody led" in text
     assert re.search(r"^crashes tolerated +unknown$", text, re.MULTILINE)
     assert "if only lock_services crash" in text
-    assert "never" in shown(endless())
+    assert "never" in render_to_text(endless())
 
 
 def test_percentages_counts_and_partitions_are_formatted() -> None:

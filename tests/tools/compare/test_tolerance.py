@@ -13,7 +13,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import iter_crash_scenarios 
 from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.tolerance import Tolerance, compute_availability, evaluate_tolerance
-from tests.tools.compare.made import LOCKS, RAFT, answered, tolerance
+from tests.tools.compare.made import LOCKS, RAFT, make_scenario_result, tolerance
 
 S, K, D, U = Answer.SURVIVES, Answer.KEEPS, Answer.DOES_NOT, Answer.UNKNOWN
 
@@ -22,7 +22,10 @@ def of_answers(*answers: Answer) -> Tolerance:
     """Of nodes of one kind: one answer for each number of crashes."""
     made = tolerance(RAFT, len(answers) - 1, 0)
     return replace(
-        made, crashes=tuple(answered(one.scenario, answer) for one, answer in zip(made.crashes, answers, strict=True))
+        made,
+        crashes=tuple(
+            make_scenario_result(one.scenario, answer) for one, answer in zip(made.crashes, answers, strict=True)
+        ),
     )
 
 
@@ -53,7 +56,7 @@ def test_crash_tolerance_is_worst_case_overall_and_per_type() -> None:
     def survives(protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
         down = {name.kind for name in scenario.down}
         all_clients = sum(name.kind == "client" for name in scenario.down) == 2
-        return answered(scenario, D if "lock_service" in down or all_clients else S)
+        return make_scenario_result(scenario, D if "lock_service" in down or all_clients else S)
 
     asked: list[Scenario] = []
     found = evaluate_tolerance(LOCKS, sizes, survives, asked.append)

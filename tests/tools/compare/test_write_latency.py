@@ -23,7 +23,7 @@ def raft(nodes: int) -> Model:
     return build_model(RAFT, row, (nodes,), Options())
 
 
-def done_by(nodes: int, at: float) -> float:
+def compute_completion_probability(nodes: int, at: float) -> float:
     """How likely a write is done in some time, where each message takes DELAY and stores are exponential with mean
     STORE: the leader has stored it, and so have half of the others (or one more) two messages earlier."""
 
@@ -42,7 +42,7 @@ def exact(nodes: int) -> tuple[float, float]:
     mean, at = 0.0, 0.0
     percentile = None
     while at < 0.08:
-        done = done_by(nodes, at + step / 2)
+        done = compute_completion_probability(nodes, at + step / 2)
         mean += (1 - done) * step
         if percentile is None and done >= 0.99:
             percentile = at

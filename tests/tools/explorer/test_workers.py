@@ -8,7 +8,7 @@ from oneleader.tools.explorer.workers import Workers
 from tests.tools.explorer.specs import settings
 
 
-def told(lines: list[bytes]) -> list[object]:
+def decode_messages(lines: list[bytes]) -> list[object]:
     return [msgspec.json.decode(line, type=WorkerMessage) for line in lines]
 
 
@@ -17,7 +17,7 @@ def test_idle_worker_is_reused_for_successive_tasks() -> None:
     worker = workers.take()
     for within, expected in (("3 nodes, trem <= 2", Rejection), ("2 nodes, term <= 1", SearchResult)):
         task = Task(kind="check", settings=settings("vote_forgotten", within=within))
-        *before, last = told(list(worker.run_task(msgspec.json.encode(task))))
+        *before, last = decode_messages(list(worker.run_task(msgspec.json.encode(task))))
         assert isinstance(last, expected) and all(isinstance(one, Progress) for one in before)
     workers.release(worker, idle=True)
     assert workers.take() is worker
@@ -29,7 +29,7 @@ def test_busy_worker_is_terminated_on_release() -> None:
     worker = workers.take()
     task = Task(kind="check", settings=settings("production", within="5 nodes, term <= 3"))
     answers = worker.run_task(msgspec.json.encode(task))
-    assert isinstance(told([next(answers)])[0], Progress)
+    assert isinstance(decode_messages([next(answers)])[0], Progress)
     workers.release(worker, idle=False)
     assert list(answers) == []
     assert workers.take() is not worker

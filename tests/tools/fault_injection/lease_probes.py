@@ -84,7 +84,7 @@ def lease(name: str = "a", metadata: dict[str, Any] | None = None, **spec: Any) 
     }
 
 
-def held_by(holder: str, stored: dict[str, Any], **metadata: Any) -> dict[str, Any]:
+def set_holder(holder: str, stored: dict[str, Any], **metadata: Any) -> dict[str, Any]:
     return {**stored, "metadata": stored["metadata"] | metadata, "spec": stored["spec"] | {"holderIdentity": holder}}
 
 
@@ -194,13 +194,13 @@ async def unknown_fields(api: Session) -> None:
 async def update(api: Session) -> None:
     first = await api.create()
     await api.send("PUT", "/a", first)
-    second = await api.send("PUT", "/a", held_by("two", first))
-    await api.send("PUT", "/a", held_by("three", first))
+    second = await api.send("PUT", "/a", set_holder("two", first))
+    await api.send("PUT", "/a", set_holder("three", first))
     await api.send("PUT", "/a", first)
     await api.send("PUT", "/a", lease())
-    await api.send("PUT", "/a", held_by("three", second, uid="other"))
-    await api.send("PUT", "/a", held_by("three", second, name="b"))
-    await api.send("PUT", "/a", held_by("three", second, resourceVersion="latest"))
+    await api.send("PUT", "/a", set_holder("three", second, uid="other"))
+    await api.send("PUT", "/a", set_holder("three", second, name="b"))
+    await api.send("PUT", "/a", set_holder("three", second, resourceVersion="latest"))
     await api.send("PUT", "/a", lease("a", {"resourceVersion": second["metadata"]["resourceVersion"]}))
 
 
@@ -216,7 +216,7 @@ async def update_after_delete(api: Session) -> None:
 @probe
 async def delete(api: Session) -> None:
     first = await api.create()
-    second = await api.send("PUT", "/a", held_by("two", first))
+    second = await api.send("PUT", "/a", set_holder("two", first))
     for stored in (first, {"metadata": second["metadata"] | {"uid": "other"}}, second, second):
         preconditions = {name: stored["metadata"][name] for name in ("uid", "resourceVersion")}
         await api.send("DELETE", "/a", {"preconditions": preconditions})
@@ -242,11 +242,11 @@ async def dry_run(api: Session) -> None:
     await api.send("POST", "?dryRun=All", lease())
     await api.send("GET", "/a")
     first = await api.create()
-    await api.send("PUT", "/a?dryRun=All", held_by("two", first))
+    await api.send("PUT", "/a?dryRun=All", set_holder("two", first))
     await api.send("PATCH", "/a?dryRun=All", {"spec": {"holderIdentity": "two"}}, MERGE)
     await api.send("DELETE", "/a?dryRun=All")
     await api.send("DELETE", "/a", {"dryRun": ["All"]})
-    await api.send("PUT", "/a?dryRun=true", held_by("two", first))
+    await api.send("PUT", "/a?dryRun=true", set_holder("two", first))
     await api.send("GET", "/a")
     await api.send("DELETE", "/a?dryRun=All", {})
     await api.send("GET", "/a")

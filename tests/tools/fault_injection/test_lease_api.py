@@ -24,55 +24,57 @@ ALL = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 ONE = f"{ALL}/mine"
 
 
-def asked(store: Store, method: str, path: str, body: Any = None, kind: str = "application/json") -> Any:
+def send_request(store: Store, method: str, path: str, body: Any = None, kind: str = "application/json") -> Any:
     return handle_request(store, Request(method, path, {}, kind, b"" if body is None else json.dumps(body).encode()))
 
 
-def created(**spec: Any) -> tuple[Store, Answer]:
+def create_lease(**spec: Any) -> tuple[Store, Answer]:
     whole = {"metadata": {"name": "mine"}, "spec": {"holderIdentity": "a", "leaseDurationSeconds": 15, **spec}}
-    store, answer = asked(Store(), "POST", ALL, whole)
+    store, answer = send_request(Store(), "POST", ALL, whole)
     assert answer.code == 201, answer
     return store, answer
 
 
 def test_created_lease_can_be_read() -> None:
-    store, answer = created(renewTime="2026-01-02T03:04:05.500000+01:00")
+    store, answer = create_lease(renewTime="2026-01-02T03:04:05.500000+01:00")
     assert answer.body["spec"]["renewTime"] == "2026-01-02T02:04:05.500000Z"
-    assert asked(store, "GET", ONE)[1] == Answer(200, answer.body)
-    assert asked(store, "GET", ALL)[1].body["items"] == [{name: answer.body[name] for name in ("metadata", "spec")}]
-    assert asked(store, "POST", ALL, lease("mine"))[1].body["reason"] == "AlreadyExists"
-    assert asked(store, "GET", f"{ALL}/other")[1].code == 404
+    assert send_request(store, "GET", ONE)[1] == Answer(200, answer.body)
+    assert send_request(store, "GET", ALL)[1].body["items"] == [
+        {name: answer.body[name] for name in ("metadata", "spec")}
+    ]
+    assert send_request(store, "POST", ALL, lease("mine"))[1].body["reason"] == "AlreadyExists"
+    assert send_request(store, "GET", f"{ALL}/other")[1].code == 404
 
 
 def test_conflicting_update_returns_409() -> None:
-    store, answer = created()
-    store, first = asked(store, "PUT", ONE, {**answer.body, "spec": {"holderIdentity": "b"}})
-    same, second = asked(store, "PUT", ONE, {**answer.body, "spec": {"holderIdentity": "c"}})
+    store, answer = create_lease()
+    store, first = send_request(store, "PUT", ONE, {**answer.body, "spec": {"holderIdentity": "b"}})
+    same, second = send_request(store, "PUT", ONE, {**answer.body, "spec": {"holderIdentity": "c"}})
     assert (first.code, second.code) == (200, 409)
     assert same is store
 
 
 def test_update_without_resource_version_returns_422() -> None:
-    store, answer = created()
+    store, answer = create_lease()
     unversioned = {**answer.body, "metadata": {"name": "mine"}}
-    assert asked(store, "PUT", ONE, unversioned)[1].code == 422
+    assert send_request(store, "PUT", ONE, unversioned)[1].code == 422
 
 
 def test_deleted_lease_rejects_stale_update_but_put_recreates() -> None:
-    store, answer = created()
+    store, answer = create_lease()
     store = delete_all_leases(store)
-    assert asked(store, "GET", ONE)[1].code == 404
-    assert asked(store, "PUT", ONE, answer.body)[1].code == 409
-    assert asked(store, "PUT", ONE, {"metadata": {"name": "mine"}})[1].code == 201
+    assert send_request(store, "GET", ONE)[1].code == 404
+    assert send_request(store, "PUT", ONE, answer.body)[1].code == 409
+    assert send_request(store, "PUT", ONE, {"metadata": {"name": "mine"}})[1].code == 201
 
 
 def test_merge_patch_changes_only_named_fields() -> None:
-    store, answer = created()
+    store, answer = create_lease()
     patch = {"spec": {"holderIdentity": None, "leaseTransitions": 1}}
-    store, patched = asked(store, "PATCH", ONE, patch, "application/merge-patch+json")
+    store, patched = send_request(store, "PATCH", ONE, patch, "application/merge-patch+json")
     assert patched.body["spec"] == {"leaseDurationSeconds": 15, "leaseTransitions": 1}
     stale = {"metadata": {"resourceVersion": answer.body["metadata"]["resourceVersion"]}}
-    assert asked(store, "PATCH", ONE, stale, "application/merge-patch+json")[1].code == 409
+    assert send_request(store, "PATCH", ONE, stale, "application/merge-patch+json")[1].code == 409
 
 
 @pytest.mark.parametrize(
@@ -87,7 +89,7 @@ def test_merge_patch_changes_only_named_fields() -> None:
 )
 def test_invalid_lease_is_rejected_without_changes(body: Any, code: int) -> None:
     store = Store()
-    same, answer = asked(store, "POST", ALL, body)
+    same, answer = send_request(store, "POST", ALL, body)
     assert answer.code == code and same is store
 
 
@@ -99,11 +101,11 @@ def test_malformed_or_unsupported_requests_are_rejected() -> None:
 
 
 def test_watch_lists_existing_leases_then_changes() -> None:
-    store, answer = created()
+    store, answer = create_lease()
     watch = Request("GET", ALL, {"watch": "1", "fieldSelector": "metadata.name=mine"})
     assert [event.type for event in list_watch_events(store, watch, None)] == ["ADDED"]
     since = store.version
-    store, _ = asked(store, "PUT", ONE, {**answer.body, "spec": {"holderIdentity": "b"}})
+    store, _ = send_request(store, "PUT", ONE, {**answer.body, "spec": {"holderIdentity": "b"}})
     store = delete_all_leases(store)
     assert [event.type for event in list_watch_events(store, watch, since)] == ["MODIFIED", "DELETED"]
     other = Request("GET", ALL, {"watch": "1", "fieldSelector": "metadata.name=other"})
@@ -111,14 +113,14 @@ def test_watch_lists_existing_leases_then_changes() -> None:
 
 
 def test_discovery_advertises_only_leases() -> None:
-    (group,) = asked(Store(), "GET", "/apis")[1].body["groups"]
-    (found,) = asked(Store(), "GET", f"/apis/{group['preferredVersion']['groupVersion']}")[1].body["resources"]
+    (group,) = send_request(Store(), "GET", "/apis")[1].body["groups"]
+    (found,) = send_request(Store(), "GET", f"/apis/{group['preferredVersion']['groupVersion']}")[1].body["resources"]
     assert ALL.endswith(found["name"]) and found["namespaced"]
-    assert asked(Store(), "GET", "/api/v1")[1].body["resources"] == []
+    assert send_request(Store(), "GET", "/api/v1")[1].body["resources"] == []
 
 
 def test_watch_with_initial_events_ends_them_with_a_bookmark() -> None:
-    store, _ = created()
+    store, _ = create_lease()
     added, bookmark = list_watch_events(
         store, Request("GET", ALL, {"watch": "true", "sendInitialEvents": "true"}), None
     )
@@ -145,14 +147,14 @@ OPERATIONS = st.fixed_dictionaries(
 def test_any_object_gets_a_reply(media_type: str, metadata: dict[str, Any], spec: dict[str, Any]) -> None:
     body = json.dumps(lease("mine", metadata) | {"spec": spec}).encode()
     for method, path in (("POST", ALL), ("PUT", ONE), ("PATCH", ONE), ("DELETE", ONE)):
-        for store in (Store(), created()[0]):
+        for store in (Store(), create_lease()[0]):
             after, answer = handle_request(store, Request(method, path, {"fieldManager": "test"}, media_type, body))
             assert answer.code < 300 or after is store
 
 
 @given(st.lists(OPERATIONS | VALUES, max_size=3))
 def test_any_json_patch_gets_a_reply(patch: list[Any]) -> None:
-    assert asked(created()[0], "PATCH", ONE, patch, JSON_PATCH)[1].code in (200, 400, 422)
+    assert send_request(create_lease()[0], "PATCH", ONE, patch, JSON_PATCH)[1].code in (200, 400, 422)
 
 
 @given(st.binary(max_size=20))

@@ -18,7 +18,7 @@ LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 LEASE = {"metadata": {"name": "mine"}, "spec": {"holderIdentity": "a", "leaseDurationSeconds": 15}}
 
 
-def asking(what: Callable[[LeaseEndpoint, httpx.AsyncClient], Awaitable[None]]) -> None:
+def run_client(what: Callable[[LeaseEndpoint, httpx.AsyncClient], Awaitable[None]]) -> None:
     async def main() -> None:
         async with (
             listen_on_endpoint(LeaseEndpoint(api=Api())) as front,
@@ -40,7 +40,7 @@ def test_endpoint_serves_requests_and_records_holders() -> None:
         assert [holder for _, holder in front.identities] == ["a"]
         assert front.api.get_lease_seconds() == 15
 
-    asking(what)
+    run_client(what)
 
 
 def test_lost_response_fault_still_applies_write() -> None:
@@ -50,7 +50,7 @@ def test_lost_response_fault_still_applies_write() -> None:
             await client.post(LEASES, json=LEASE)
         assert (await client.get(f"{LEASES}/mine")).status_code == 200
 
-    asking(what)
+    run_client(what)
 
 
 @pytest.mark.parametrize(("kind", "code"), [(FaultKind.BUSY, 429), (FaultKind.ERROR, 500)])
@@ -63,7 +63,7 @@ def test_rejected_write_is_not_applied(kind: FaultKind, code: int) -> None:
         await front.end(kind)
         assert (await client.get(f"{LEASES}/mine")).status_code == 404
 
-    asking(what)
+    run_client(what)
 
 
 def test_partition_and_outage_faults_block_requests() -> None:
@@ -78,7 +78,7 @@ def test_partition_and_outage_faults_block_requests() -> None:
         await front.end(FaultKind.SILENT)
         assert (await client.get(LEASES)).json()["items"] == []
 
-    asking(what)
+    run_client(what)
 
 
 def test_late_response_fault_applies_write_first() -> None:
@@ -90,7 +90,7 @@ def test_late_response_fault_applies_write_first() -> None:
         assert not writing.done()
         writing.cancel()
 
-    asking(what)
+    run_client(what)
 
 
 def test_watch_streams_lease_events() -> None:
@@ -104,4 +104,4 @@ def test_watch_streams_lease_events() -> None:
         assert [first["type"], second["type"]] == ["ADDED", "DELETED"]
         assert first["object"]["spec"] == LEASE["spec"]
 
-    asking(what)
+    run_client(what)

@@ -21,7 +21,7 @@ def stage_of(name: str, lease: int = 4000) -> TimedModel:
     return timed_model
 
 
-def speaking(words: bytes) -> ExternalServer:
+def make_captured_server(words: bytes) -> ExternalServer:
     place = ServerAddress("127.0.0.1", 1)
     return ExternalServer(place, timed_model=make_model_factory(None), relays=[Relay(address=place, captured=words)])
 
@@ -59,7 +59,7 @@ def test_fault_simulation_raises_if_no_leader_is_elected() -> None:
 
 def test_derived_scenario_note_lists_untestable_faults(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(schedule_synthesis, "REPLY_DELAYS_LEASES", (0.3,))
-    faults, note = derive_faults(speaking(b"*3\r\n$3\r\nSET\r\n"), 4)
+    faults, note = derive_faults(make_captured_server(b"*3\r\n$3\r\nSET\r\n"), 4)
     assert [fault.kind for fault in faults] == [FaultKind.LATE, FaultKind.MUTE]
     assert note.startswith("in the spec redis_lock with a lease of 4 s, this causes split brain for ")
     assert ", or longer if the work continues after the lock is lost;" in note
@@ -73,5 +73,5 @@ def test_derived_scenario_falls_back_to_pause(monkeypatch: pytest.MonkeyPatch) -
 
 
 def test_unknown_client_protocol_skips_counterexample() -> None:
-    faults, note = derive_faults(speaking(b"HELO"), 4)
+    faults, note = derive_faults(make_captured_server(b"HELO"), 4)
     assert faults is SkipReason.NO_SPEC and "--spec" in note

@@ -16,7 +16,7 @@ Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 SOON = 0.2
 
 
-def relaying(what: Callable[[Relay, list[bytes]], Awaitable[None]]) -> None:
+def run_with_echo_server(what: Callable[[Relay, list[bytes]], Awaitable[None]]) -> None:
     """Before a server that answers each line with the same one."""
 
     async def main() -> None:
@@ -44,7 +44,7 @@ def relaying(what: Callable[[Relay, list[bytes]], Awaitable[None]]) -> None:
     asyncio.run(main())
 
 
-async def connected(front: Relay) -> Streams:
+async def open_connection(front: Relay) -> Streams:
     return await asyncio.open_connection("127.0.0.1", front.port)
 
 
@@ -58,7 +58,7 @@ async def nothing_comes(reader: asyncio.StreamReader) -> None:
 )
 def test_relay_delivers_held_data_when_fault_ends(kind: FaultKind, arrives: bool) -> None:
     async def what(front: Relay, captured: list[bytes]) -> None:
-        reader, writer = await connected(front)
+        reader, writer = await open_connection(front)
         writer.write(b"one\n")
         assert await reader.readline() == b"one\n"
         await front.begin(kind)
@@ -71,12 +71,12 @@ def test_relay_delivers_held_data_when_fault_ends(kind: FaultKind, arrives: bool
         assert await reader.readline() == b"two\n"
         writer.close()
 
-    relaying(what)
+    run_with_echo_server(what)
 
 
 def test_relay_forwards_requests_but_withholds_replies() -> None:
     async def what(front: Relay, captured: list[bytes]) -> None:
-        reader, writer = await connected(front)
+        reader, writer = await open_connection(front)
         writer.write(b"one\n")
         assert await reader.readline() == b"one\n"
         asked = asyncio.ensure_future(front.wait_for_request())
@@ -91,13 +91,13 @@ def test_relay_forwards_requests_but_withholds_replies() -> None:
         assert front.captured == b"one\ntwo\nthree\n"
         writer.close()
 
-    relaying(what)
+    run_with_echo_server(what)
 
 
 def test_relay_drops_connection_abandoned_during_partition() -> None:
     async def what(front: Relay, captured: list[bytes]) -> None:
         await front.begin(FaultKind.SILENT)
-        impatient, patient = await connected(front), await connected(front)
+        impatient, patient = await open_connection(front), await open_connection(front)
         impatient[1].write(b"impatient\n")
         patient[1].write(b"patient\n")
         await nothing_comes(patient[0])
@@ -109,30 +109,30 @@ def test_relay_drops_connection_abandoned_during_partition() -> None:
         assert captured == [b"patient\n"]
         patient[1].close()
 
-    relaying(what)
+    run_with_echo_server(what)
 
 
 def test_relay_resets_and_refuses_connections_during_fault() -> None:
     async def what(front: Relay, captured: list[bytes]) -> None:
-        reader, writer = await connected(front)
+        reader, writer = await open_connection(front)
         writer.write(b"one\n")
         await reader.readline()
         await front.begin(FaultKind.DOWN)
         with pytest.raises(ConnectionResetError):
             await reader.readline()
         with pytest.raises(ConnectionRefusedError):
-            await connected(front)
+            await open_connection(front)
         await front.end(FaultKind.DOWN)
-        reader, writer = await connected(front)
+        reader, writer = await open_connection(front)
         writer.write(b"two\n")
         assert await reader.readline() == b"two\n"
         await front.begin(FaultKind.RESET)
         with pytest.raises(ConnectionResetError):
             await reader.readline()
-        reader, writer = await connected(front)
+        reader, writer = await open_connection(front)
         writer.close()
 
-    relaying(what)
+    run_with_echo_server(what)
 
 
 def test_lease_mismatch_with_observed_request_warns() -> None:

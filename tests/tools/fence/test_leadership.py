@@ -26,7 +26,7 @@ class Answers:
         return SimpleNamespace(content=answer)
 
 
-def told(*answers: bytes | Exception) -> list[int | None]:
+def list_tokens(*answers: bytes | Exception) -> list[int | None]:
     """The token after each answer."""
 
     async def main() -> list[int | None]:
@@ -43,14 +43,14 @@ LEADS = b'{"leads": true, "node": "client1", "token": 41, "since": "", "until": 
 
 def test_token_follows_sidecar_response() -> None:
     other = b'{"leads": false, "node": "client2", "token": 42, "since": "", "until": null, "seconds_left": null}'
-    assert told(b"null", LEADS % b"9.5", other, LEADS % b"null") == [None, 41, None, 41]
+    assert list_tokens(b"null", LEADS % b"9.5", other, LEADS % b"null") == [None, 41, None, 41]
 
 
 @pytest.mark.parametrize(
     "trouble", [httpcore.ConnectError(), httpcore.ReadError(), httpcore.RemoteProtocolError(), TimeoutError(), b"ok\n"]
 )
 def test_token_stays_valid_until_expiry_when_sidecar_fails(trouble: bytes | Exception) -> None:
-    assert told(LEADS % b"60", trouble, LEADS % b"0", trouble) == [41, 41, 41, None]
+    assert list_tokens(LEADS % b"60", trouble, LEADS % b"0", trouble) == [41, 41, 41, None]
 
 
 def test_token_is_dropped_when_sidecar_exits() -> None:

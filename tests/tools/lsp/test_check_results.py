@@ -31,7 +31,7 @@ check quick: 1 node
 """
 
 
-def found(text: str) -> list[tuple[str, str]]:
+def list_marked_diagnostics(text: str) -> list[tuple[str, str]]:
     """Return the marked parts of the text, each with the first line of its diagnostic."""
     protocol, _ = check(Source("/somewhere/else.elect", text))
     verdict = run_check(protocol, protocol.checks[0], Options(choice=EngineOptions(EngineKind.PYTHON)))
@@ -41,7 +41,7 @@ def found(text: str) -> list[tuple[str, str]]:
 
 
 def test_passing_check_gives_no_diagnostics() -> None:
-    assert found(SPEC) == []
+    assert list_marked_diagnostics(SPEC) == []
 
 
 @pytest.mark.parametrize(
@@ -62,7 +62,7 @@ def test_passing_check_gives_no_diagnostics() -> None:
     ],
 )
 def test_violation_is_reported_at_its_location(old: str, new: str, place: str, said: str) -> None:
-    told = found(SPEC.replace(old, new, 1))
+    told = list_marked_diagnostics(SPEC.replace(old, new, 1))
     assert told
     assert told[0][0].startswith(place)
     assert said in told[0][1]
@@ -70,6 +70,8 @@ def test_violation_is_reported_at_its_location(old: str, new: str, place: str, s
 
 
 def test_split_brain_is_reported_at_leader_declaration() -> None:
-    told = found(SPEC.replace(", elected by {n in node if n.on_now}", "").replace("1 node", "2 nodes"))
+    told = list_marked_diagnostics(
+        SPEC.replace(", elected by {n in node if n.on_now}", "").replace("1 node", "2 nodes")
+    )
     assert told[0][0] == "leader if on_now with token 1"
     assert told[0][1].startswith("2 nodes: `one_leader_per_token` is violated after 2 steps\n")

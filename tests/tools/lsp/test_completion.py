@@ -5,18 +5,18 @@ from __future__ import annotations
 import pytest
 
 from oneleader.tools.lsp.completion import complete
-from tests.tools.lsp.texts import CURSOR, SMALL, marked, pointing
+from tests.tools.lsp.texts import CURSOR, SMALL, analyze_marked_text, locate_in_text
 
 
-def proposed(text: str, after_blank: bool = False) -> list[str]:
+def list_completions(text: str, after_blank: bool = False) -> list[str]:
     """What is proposed at the end of a text that goes on like that, what fits first."""
-    found = complete(*marked(SMALL + text + CURSOR), after_blank)
+    found = complete(*analyze_marked_text(SMALL + text + CURSOR), after_blank)
     return [one.text for one in sorted(found, key=lambda one: not one.fits)]
 
 
-def fitting(text: str) -> set[str]:
+def list_well_typed_completions(text: str) -> set[str]:
     """Of what is proposed, that of the type that is wanted."""
-    return {one.text for one in complete(*marked(SMALL + text + CURSOR)) if one.fits}
+    return {one.text for one in complete(*analyze_marked_text(SMALL + text + CURSOR)) if one.fits}
 
 
 ON = "on reply(t, granted) from voter:\n    "
@@ -43,7 +43,7 @@ ON = "on reply(t, granted) from voter:\n    "
     ],
 )
 def test_completion_offers_only_valid_tokens(begun: str, next: set[str]) -> None:
-    assert set(proposed(begun)) == next
+    assert set(list_completions(begun)) == next
 
 
 @pytest.mark.parametrize(
@@ -59,47 +59,47 @@ def test_completion_offers_only_valid_tokens(begun: str, next: set[str]) -> None
     ],
 )
 def test_completion_ranks_matching_types_first(begun: str, wanted: set[str]) -> None:
-    assert fitting(begun) == wanted
+    assert list_well_typed_completions(begun) == wanted
 
 
 def test_top_level_completion_offers_declaration_keywords() -> None:
-    found = complete(*marked(SMALL + "saf" + CURSOR))
+    found = complete(*analyze_marked_text(SMALL + "saf" + CURSOR))
     assert {"safety", "check", "on"} <= {one.text for one in found}
     assert next(one for one in found if one.text == "safety").detail == "safety NAME: CONDITION"
 
 
 def test_statement_completion_offers_keywords_and_names() -> None:
-    found = set(proposed(ON))
+    found = set(list_completions(ON))
     assert {"send", "if", "term", "catch_up"} <= found
     assert found.isdisjoint({"while", "t", "safety", "leads"})
 
 
 def test_completion_offers_locals_only_in_scope() -> None:
-    assert {"t", "voter", "granted"} <= set(proposed(f"{ON}let x = "))
-    assert "x" in proposed(f"{ON}let x = t\n    term := ")
-    assert "x" not in proposed(f"{ON}let x = t\non start:\n    term := ")
+    assert {"t", "voter", "granted"} <= set(list_completions(f"{ON}let x = "))
+    assert "x" in list_completions(f"{ON}let x = t\n    term := ")
+    assert "x" not in list_completions(f"{ON}let x = t\non start:\n    term := ")
 
 
 def test_handler_completion_omits_property_only_builtins() -> None:
-    assert {"up", "next", "armed"}.isdisjoint(proposed(f"{ON}term := "))
-    assert {"up", "armed"} <= set(proposed("safety two: "))
+    assert {"up", "next", "armed"}.isdisjoint(list_completions(f"{ON}term := "))
+    assert {"up", "armed"} <= set(list_completions("safety two: "))
 
 
 def test_completion_works_despite_earlier_syntax_errors() -> None:
-    assert {"follower", "leading"} <= fitting(f"{ON}term = = 3\n    role := ")
+    assert {"follower", "leading"} <= list_well_typed_completions(f"{ON}term = = 3\n    role := ")
     wrong = SMALL.replace("define leads(): role ==", "define leads( role ==")
-    reading, place = pointing(wrong, f"role := {CURSOR}leading")
+    reading, place = locate_in_text(wrong, f"role := {CURSOR}leading")
     assert {"follower", "leading"} <= {one.text for one in complete(reading, place) if one.fits}
 
 
 def test_space_triggers_completion_only_with_few_candidates() -> None:
-    assert set(proposed(f"{ON}role := ", after_blank=True)) == {"follower", "leading", "role"}
-    assert set(proposed(f"{ON}send ", after_blank=True)) == {"request", "reply"}
-    assert set(proposed("on ", after_blank=True)) == {"request", "reply", "start", "timeout"}
+    assert set(list_completions(f"{ON}role := ", after_blank=True)) == {"follower", "leading", "role"}
+    assert set(list_completions(f"{ON}send ", after_blank=True)) == {"request", "reply"}
+    assert set(list_completions("on ", after_blank=True)) == {"request", "reply", "start", "timeout"}
     for begun in (ON, "", "on start: ", "safety ", f"{ON}let ", f"{ON}let x = "):
-        assert proposed(begun, after_blank=True) == []
+        assert list_completions(begun, after_blank=True) == []
 
 
 @pytest.mark.parametrize("begun", ["# a comment with ", 'safety two "some ', "process ", f"{ON}let "])
 def test_completion_is_empty_in_comments_strings_and_new_names(begun: str) -> None:
-    assert proposed(begun) == []
+    assert list_completions(begun) == []

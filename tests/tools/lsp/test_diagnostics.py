@@ -14,7 +14,7 @@ from tests.docs.markdown import Block
 from tests.tools.lsp.texts import SMALL, SPECS
 
 
-def told(text: str) -> list[str]:
+def list_diagnostics(text: str) -> list[str]:
     return [f"{one.code} {one.span.line}: {one.message}" for one in collect_diagnostics(read(text))]
 
 
@@ -30,12 +30,12 @@ def test_documented_error_examples_are_diagnosed(spec: Block) -> None:
 
 
 def test_valid_spec_has_no_diagnostics() -> None:
-    assert told(SMALL) == []
+    assert list_diagnostics(SMALL) == []
 
 
 def test_syntax_error_does_not_hide_other_errors() -> None:
     text = SMALL.replace("role := leading\n", "role = leading\n").replace("catch_up(t)\n", "catch_up(true)\n")
-    codes = [line.split()[0] for line in told(text)]
+    codes = [line.split()[0] for line in list_diagnostics(text)]
     assert codes == ["E0304", "E0101"]
 
 
@@ -60,10 +60,10 @@ def test_syntax_error_does_not_hide_other_errors() -> None:
 def test_unfinished_line_causes_no_cascading_errors(whole: str, begun: str) -> None:
     """Nothing that is right is called wrong since a line is unfinished."""
     assert SMALL.count(whole) == 1
-    found = told(SMALL.replace(whole, begun))
+    found = list_diagnostics(SMALL.replace(whole, begun))
     assert found
     assert all(line.startswith("E01") or " int " in line for line in found), found
 
 
 def test_unbounded_variable_is_diagnosed_without_search() -> None:
-    assert [line.split()[0] for line in told(SMALL.replace(", term <= 2", ""))] == ["E0501"]
+    assert [line.split()[0] for line in list_diagnostics(SMALL.replace(", term <= 2", ""))] == ["E0501"]

@@ -10,7 +10,7 @@ from oneleader.spec.tokens import list_code_tokens
 from oneleader.tools.lsp.document import read
 from oneleader.tools.lsp.rename import find_occurrences
 from oneleader.tools.lsp.symbols import SymbolKind
-from tests.tools.lsp.texts import CURSOR, SMALL, SPECS, pointing
+from tests.tools.lsp.texts import CURSOR, SMALL, SPECS, locate_in_text
 
 
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
@@ -21,9 +21,9 @@ def test_every_name_in_builtin_specs_resolves(path: Path) -> None:
     assert not unknown
 
 
-def named(at: str) -> tuple[SymbolKind, str, list[int]]:
+def describe_symbol(at: str) -> tuple[SymbolKind, str, list[int]]:
     """What is meant at a place, whose it is, and on which lines it is named."""
-    reading, place = pointing(SMALL, at)
+    reading, place = locate_in_text(SMALL, at)
     found = reading.occurrence_at(place)
     assert found is not None
     return found.meaning.sort, found.meaning.owner, [span.line for span in find_occurrences(reading, found.meaning)]
@@ -35,33 +35,37 @@ def lines(*parts: str) -> list[int]:
 
 
 def test_variable_references_include_qualified_and_bare_uses() -> None:
-    sort, owner, found = named(f"durable te{CURSOR}rm")
+    sort, owner, found = describe_symbol(f"durable te{CURSOR}rm")
     assert (sort, owner) == (SymbolKind.VARIABLE, "node")
     used = ("term := t", "= term + 1", "t > term", "request(term)", "token term", "a.term", "<= term", "term <= 2")
     assert sorted(set(found)) == lines("durable term", *used)
 
 
 def test_message_field_is_distinct_from_variable() -> None:
-    assert named(f"request({CURSOR}term: nat)") == (SymbolKind.CARRIED, "request", lines("request(term: nat)"))
+    assert describe_symbol(f"request({CURSOR}term: nat)") == (
+        SymbolKind.CARRIED,
+        "request",
+        lines("request(term: nat)"),
+    )
 
 
 def test_local_name_is_scoped_to_its_handler() -> None:
-    sort, _, found = named(f"on reply({CURSOR}t, granted)")
+    sort, _, found = describe_symbol(f"on reply({CURSOR}t, granted)")
     assert sort is SymbolKind.LOCAL
     assert found == lines("on reply(t, granted)", "[voter] := t")
 
 
 def test_enum_value_resolves_to_one_symbol() -> None:
-    assert named(f"role := {CURSOR}leading") == (SymbolKind.VALUE, "", lines("leading"))
+    assert describe_symbol(f"role := {CURSOR}leading") == (SymbolKind.VALUE, "", lines("leading"))
 
 
 def test_type_and_variable_with_same_name_are_distinct() -> None:
-    assert named(f"type {CURSOR}mood")[0] is SymbolKind.TYPE
-    assert named(f"    {CURSOR}mood: mood = calm")[0] is SymbolKind.VARIABLE
+    assert describe_symbol(f"type {CURSOR}mood")[0] is SymbolKind.TYPE
+    assert describe_symbol(f"    {CURSOR}mood: mood = calm")[0] is SymbolKind.VARIABLE
 
 
 def test_plural_process_type_resolves_to_its_stem() -> None:
-    reading, place = pointing(SMALL, f"3 no{CURSOR}des")
+    reading, place = locate_in_text(SMALL, f"3 no{CURSOR}des")
     found = reading.occurrence_at(place)
     assert found is not None
     assert (found.meaning.sort, found.meaning.name) == (SymbolKind.KIND, "node")
@@ -69,14 +73,14 @@ def test_plural_process_type_resolves_to_its_stem() -> None:
 
 
 def test_cursor_at_end_of_name_resolves_it() -> None:
-    reading, place = pointing(SMALL, f"a.term{CURSOR} ==")
+    reading, place = locate_in_text(SMALL, f"a.term{CURSOR} ==")
     found = reading.occurrence_at(place)
     assert found is not None
     assert found.meaning.name == "term"
 
 
 def test_names_resolve_next_to_syntax_error() -> None:
-    reading, place = pointing(SMALL.replace("    catch_up(t)\n", "    catch_up(t\n"), f"t > {CURSOR}term")
+    reading, place = locate_in_text(SMALL.replace("    catch_up(t)\n", "    catch_up(t\n"), f"t > {CURSOR}term")
     found = reading.occurrence_at(place)
     assert found is not None
     assert found.meaning.name == "term"

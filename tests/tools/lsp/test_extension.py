@@ -53,7 +53,7 @@ Module._load = (name, ...more) =>
 """
 
 
-def asked(tmp_path: Path, **settings: object) -> dict[str, object]:
+def record_editor_requests(tmp_path: Path, **settings: object) -> dict[str, object]:
     """What the extension asks of an editor with these settings: it is started, started again, and ended."""
     script = tmp_path / "editor.js"
     script.write_text(STAND_IN, encoding="utf-8")
@@ -66,7 +66,7 @@ def asked(tmp_path: Path, **settings: object) -> dict[str, object]:
 
 @pytest.mark.external("node")
 def test_extension_starts_and_stops_server(tmp_path: Path) -> None:
-    found = asked(tmp_path, oneleader__command="/opt/oneleader", oneleader__openCounterexample=False)
+    found = record_editor_requests(tmp_path, oneleader__command="/opt/oneleader", oneleader__openCounterexample=False)
     first, second = found["clients"]  # type: ignore[misc]
     assert first == second
     assert first["server"] == {"command": "/opt/oneleader", "args": ["lsp"]}
@@ -78,14 +78,14 @@ def test_extension_starts_and_stops_server(tmp_path: Path) -> None:
 
 @pytest.mark.external("node")
 def test_extension_reports_missing_executable(tmp_path: Path) -> None:
-    found = asked(tmp_path, broken=True)
+    found = record_editor_requests(tmp_path, broken=True)
     assert found["errors"] == ["Cannot start `oneleader lsp`: spawn oneleader ENOENT"] * 2
     assert found["stopped"] == 0
 
 
 @pytest.mark.external("node")
 def test_extension_server_command_speaks_lsp(tmp_path: Path) -> None:
-    (client, _) = asked(tmp_path, oneleader__openCounterexample=True)["clients"]  # type: ignore[misc]
+    (client, _) = record_editor_requests(tmp_path, oneleader__openCounterexample=True)["clients"]  # type: ignore[misc]
     assert client["server"]["command"] == "oneleader"
     command = [sys.executable, "-m", "oneleader", *client["server"]["args"]]
     uri = (tmp_path / "small.elect").as_uri()

@@ -12,7 +12,7 @@ from tests.support.profiles import examples
 from tests.tools.lsp.texts import SMALL
 
 
-def edited(text: str) -> str:
+def apply_edits(text: str) -> str:
     """A text after the edits, which an editor makes from the last one on."""
     for span, new in reversed(compute_format_edits(text)):
         lines = text.split("\n")
@@ -30,7 +30,7 @@ def test_format_edits_produce_canonical_form(data: st.DataObject) -> None:
         at = data.draw(st.integers(0, len(lines) - 1))
         lines[at] = data.draw(st.sampled_from((lines[at] + "  ", lines[at].replace(" := ", ":="), lines[at] + "\n\n")))
     text = "\n".join(lines) + data.draw(st.sampled_from(("", "\n\n", "  ")))
-    assert edited(text) == format_source(Source("", text))
+    assert apply_edits(text) == format_source(Source("", text))
 
 
 def test_formatted_text_needs_no_edits() -> None:

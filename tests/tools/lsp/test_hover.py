@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from oneleader.tools.lsp.hover import build_hover
-from tests.tools.lsp.texts import CURSOR, SMALL, pointing
+from tests.tools.lsp.texts import CURSOR, SMALL, locate_in_text
 
 
-def said(at: str, text: str = SMALL) -> str:
-    found = build_hover(*pointing(text, at))
+def get_hover_text(at: str, text: str = SMALL) -> str:
+    found = build_hover(*locate_in_text(text, at))
     return "" if found is None else found[0]
 
 
@@ -32,37 +32,37 @@ def said(at: str, text: str = SMALL) -> str:
     ],
 )
 def test_hover_shows_declaration(at: str, shown: str) -> None:
-    assert f"```elect\n{shown}" in said(at)
+    assert f"```elect\n{shown}" in get_hover_text(at)
 
 
 def test_hover_describes_symbol_kind() -> None:
-    assert "A variable of `node`; it survives a restart." in said(f"t > {CURSOR}term")
-    assert "A variable of `node`; it is reset by a restart." in said(f"    {CURSOR}role :=")
-    assert "A message from `node` to `node`." in said(f"send {CURSOR}reply")
-    assert "A value of `mood`." in said(f"type mood = {CURSOR}calm")
-    assert "A definition of type `bool`." in said(f"leader if {CURSOR}leads()")
-    assert "A field of the message `reply`, declared as `granted`." in said(f"if {CURSOR}granted:")
+    assert "A variable of `node`; it survives a restart." in get_hover_text(f"t > {CURSOR}term")
+    assert "A variable of `node`; it is reset by a restart." in get_hover_text(f"    {CURSOR}role :=")
+    assert "A message from `node` to `node`." in get_hover_text(f"send {CURSOR}reply")
+    assert "A value of `mood`." in get_hover_text(f"type mood = {CURSOR}calm")
+    assert "A definition of type `bool`." in get_hover_text(f"leader if {CURSOR}leads()")
+    assert "A field of the message `reply`, declared as `granted`." in get_hover_text(f"if {CURSOR}granted:")
 
 
 def test_hover_includes_declaration_comments() -> None:
-    assert "grows with each election\nand never falls" in said(f"t > {CURSOR}term")
-    assert "Whoever takes part." in said(f"process {CURSOR}node")
-    assert "never falls" not in said(f"    {CURSOR}role :=")
+    assert "grows with each election\nand never falls" in get_hover_text(f"t > {CURSOR}term")
+    assert "Whoever takes part." in get_hover_text(f"process {CURSOR}node")
+    assert "never falls" not in get_hover_text(f"    {CURSOR}role :=")
 
 
 def test_hover_escapes_markdown_in_comments() -> None:
     text = SMALL.replace("# Whoever takes part.", "# <b>[x](y)</b> `z`")
-    assert r"\<b\>\[x\](y)\</b\> \`z\`" in said(f"process {CURSOR}node", text)
+    assert r"\<b\>\[x\](y)\</b\> \`z\`" in get_hover_text(f"process {CURSOR}node", text)
 
 
 def test_hover_explains_keywords() -> None:
-    assert said(f"{CURSOR}durable").startswith("**durable**: ")
-    assert said(f"broad{CURSOR}cast").startswith("**broadcast**: ")
+    assert get_hover_text(f"{CURSOR}durable").startswith("**durable**: ")
+    assert get_hover_text(f"broad{CURSOR}cast").startswith("**broadcast**: ")
     text = SMALL + "faults: restart, disk loss\n"
-    assert said(f"disk {CURSOR}loss", text).startswith("**disk loss**: ")
-    assert said(f"{CURSOR}disk loss", text).startswith("**disk loss**: ")
+    assert get_hover_text(f"disk {CURSOR}loss", text).startswith("**disk loss**: ")
+    assert get_hover_text(f"{CURSOR}disk loss", text).startswith("**disk loss**: ")
 
 
 def test_hover_is_empty_on_punctuation_and_comments() -> None:
-    assert said(f"type mood {CURSOR}= calm") == ""
-    assert said(f"# Whoever {CURSOR}takes part.") == ""
+    assert get_hover_text(f"type mood {CURSOR}= calm") == ""
+    assert get_hover_text(f"# Whoever {CURSOR}takes part.") == ""

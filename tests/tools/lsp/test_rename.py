@@ -11,32 +11,32 @@ from oneleader.spec.typecheck import check
 from oneleader.tools.lsp.diagnostics import collect_diagnostics
 from oneleader.tools.lsp.document import read
 from oneleader.tools.lsp.rename import RenameError, find_occurrences, plan_rename, replace_spans
-from tests.tools.lsp.texts import CURSOR, SMALL, SPECS, pointing
+from tests.tools.lsp.texts import CURSOR, SMALL, SPECS, locate_in_text
 
 
-def changed(at: str, name: str, text: str = SMALL) -> str:
-    reading, place = pointing(text, at)
+def apply_rename(at: str, name: str, text: str = SMALL) -> str:
+    reading, place = locate_in_text(text, at)
     return replace_spans(reading.source.text, plan_rename(reading, place, name), name)
 
 
 def test_rename_process_type_updates_plurals() -> None:
-    after = changed(f"process {CURSOR}node", "server")
+    after = apply_rename(f"process {CURSOR}node", "server")
     assert "3 servers" in after
     assert "node" not in after
 
 
 def test_rename_local_stays_in_scope() -> None:
-    after = changed(f"on request({CURSOR}t)", "theirs")
+    after = apply_rename(f"on request({CURSOR}t)", "theirs")
     assert "on request(theirs) from candidate if theirs > term:\n    catch_up(theirs)\n    send reply(theirs" in after
     assert "on reply(t, granted)" in after
 
 
 def test_rename_message_field_leaves_variable_unchanged() -> None:
-    assert changed(f"request({CURSOR}term: nat)", "of") == SMALL.replace("request(term: nat)", "request(of: nat)")
+    assert apply_rename(f"request({CURSOR}term: nat)", "of") == SMALL.replace("request(term: nat)", "request(of: nat)")
 
 
 def test_rename_enum_value_updates_all_uses() -> None:
-    assert changed(f"role := {CURSOR}leading", "in_charge") == SMALL.replace("leading", "in_charge")
+    assert apply_rename(f"role := {CURSOR}leading", "in_charge") == SMALL.replace("leading", "in_charge")
 
 
 @pytest.mark.parametrize(
@@ -56,19 +56,19 @@ def test_rename_enum_value_updates_all_uses() -> None:
 )
 def test_rename_rejects_invalid_name_with_reason(at: str, name: str, why: str) -> None:
     with pytest.raises(RenameError, match=why):
-        changed(at, name)
+        apply_rename(at, name)
 
 
 def test_rename_rejects_name_that_shadows_another() -> None:
     """A local name may hide a value, so that nothing is wrong with the text, and it means something else."""
     text = SMALL.replace("    if granted:", "    let was = role\n    if granted and was == follower:")
     with pytest.raises(RenameError, match="would change the spec's meaning"):
-        changed(f"let {CURSOR}was", "follower", text)
+        apply_rename(f"let {CURSOR}was", "follower", text)
 
 
 def test_rename_rejects_spec_with_syntax_errors() -> None:
     with pytest.raises(RenameError, match="lines with syntax errors"):
-        changed(f"t > {CURSOR}term", "x", SMALL.replace("term := t\n", "term = = t\n"))
+        apply_rename(f"t > {CURSOR}term", "x", SMALL.replace("term := t\n", "term = = t\n"))
 
 
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)

@@ -55,14 +55,14 @@ check quick: 3 nodes, term <= 2, seen <= 2
 """
 
 
-def marked(text: str) -> tuple[Analysis, Place]:
+def analyze_marked_text(text: str) -> tuple[Analysis, Place]:
     """A text without its mark, and where that stood."""
     before, _, after = text.partition(CURSOR)
     return read(before + after), (before.count("\n") + 1, len(before.rpartition("\n")[2]) + 1)
 
 
-def pointing(text: str, at: str) -> tuple[Analysis, Place]:
+def locate_in_text(text: str, at: str) -> tuple[Analysis, Place]:
     """A text, and the place that `at` marks in a part of it that stands there once."""
     part = at.replace(CURSOR, "")
     assert text.count(part) == 1, part
-    return marked(text.replace(part, at))
+    return analyze_marked_text(text.replace(part, at))

@@ -50,7 +50,7 @@ def configure(protocol: Protocol, **settings: object) -> Deployment:
     return resolve_deployment(make_settings(**settings), protocol, files)
 
 
-def explored(
+def make_exploration(
     protocol: Protocol,
     sizes: tuple[int, ...],
     results: Mapping[str, Result] = HOLDS,
@@ -84,7 +84,9 @@ def verdict(protocol: Protocol, *explorations: Exploration, never: tuple[str, ..
     return Verdict(protocol, protocol.checks[0].name, explorations, coverage, (), worst, "made up")
 
 
-def proved(protocol: Protocol, *sizes: tuple[int | None, ...], names: tuple[str, ...] = (LEADS,)) -> ProvedProperties:
+def make_proved_properties(
+    protocol: Protocol, *sizes: tuple[int | None, ...], names: tuple[str, ...] = (LEADS,)
+) -> ProvedProperties:
     return ProvedProperties(names, sizes, protocol.network, protocol.faults)
 
 

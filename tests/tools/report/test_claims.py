@@ -23,7 +23,17 @@ from oneleader.tools.report.guarantees import list_lease_terms
 from oneleader.tools.report.model import ClaimStatus
 from oneleader.tools.report.wording import load_wording
 from tests.golden import assert_golden
-from tests.tools.report.made import HOLDS, LEADS, LEASE, RAFT, RING, explored, proved, verdict, without
+from tests.tools.report.made import (
+    HOLDS,
+    LEADS,
+    LEASE,
+    RAFT,
+    RING,
+    make_exploration,
+    make_proved_properties,
+    verdict,
+    without,
+)
 
 
 def in_words(function):
@@ -46,8 +56,8 @@ def hash_of(protocol: Protocol) -> str:
 
 
 def test_proof_for_any_size_is_claimed_in_one_sentence() -> None:
-    checked = verdict(RAFT, explored(RAFT, (3,)))
-    evidence = Evidence(RAFT, (checked,), (proved(RAFT, (3,), (None,)),))
+    checked = verdict(RAFT, make_exploration(RAFT, (3,)))
+    evidence = Evidence(RAFT, (checked,), (make_proved_properties(RAFT, (3,), (None,)),))
     claim = "there is at most one leader per term: proved, Oneleader 1.2.3"
     under = "under message loss, duplication, reordering, partitions and restarts"
     said = f"For any number of nodes, {under}, {claim}, spec {hash_of(RAFT)}."
@@ -55,7 +65,9 @@ def test_proof_for_any_size_is_claimed_in_one_sentence() -> None:
 
 
 def test_recovery_claim_opens_with_its_condition() -> None:
-    evidence = Evidence(RAFT, proved=(proved(RAFT, (None,)),), recovery=(RecoveryProof(CAN_ELECT, None, ()),))
+    evidence = Evidence(
+        RAFT, proved=(make_proved_properties(RAFT, (None,)),), recovery=(RecoveryProof(CAN_ELECT, None, ()),)
+    )
     assert build_claims(evidence, "1.2.3")[1].text.startswith(
         "As long as a quorum of the nodes is up and connected, it can elect a new leader from every reachable state "
         "(two or more nodes, under message loss, duplication, reordering and restarts): proved"
@@ -63,13 +75,13 @@ def test_recovery_claim_opens_with_its_condition() -> None:
 
 
 def test_proof_for_fixed_sizes_names_them_and_excludes_others() -> None:
-    evidence = Evidence(RAFT, proved=(proved(RAFT, (3,), (5,)),))
+    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (3,), (5,)),))
     assert first(evidence)[1].startswith("For 3 and 5 nodes, ")
     assert "Cluster sizes other than 3 and 5 nodes." in list_exclusions(evidence)
 
 
 def test_bounded_check_claim_states_its_bounds() -> None:
-    evidence = Evidence(RAFT, (verdict(RAFT, explored(RAFT, (3,)), explored(RAFT, (4,))),))
+    evidence = Evidence(RAFT, (verdict(RAFT, make_exploration(RAFT, (3,)), make_exploration(RAFT, (4,))),))
     standing, text = first(evidence)
     assert standing is ClaimStatus.CHECKED
     assert text.startswith("For 3 and 4 nodes within term <= 2, ")
@@ -78,7 +90,7 @@ def test_bounded_check_claim_states_its_bounds() -> None:
 
 
 def test_claim_omits_bounds_that_were_never_reached() -> None:
-    evidence = Evidence(RING, (verdict(RING, explored(RING, (3,), reached=frozenset())),))
+    evidence = Evidence(RING, (verdict(RING, make_exploration(RING, (3,), reached=frozenset())),))
     text = first(evidence)[1]
     assert text.startswith("For 3 nodes, on a reliable network without faults, there is at most one leader")
     assert "checked in every reachable state" in text
@@ -86,7 +98,7 @@ def test_claim_omits_bounds_that_were_never_reached() -> None:
 
 def test_claim_omits_faults_that_the_check_excluded() -> None:
     """Rows of a check may leave out what the spec supposes to happen."""
-    some = explored(LEASE, (2, 1, 1)), explored(LEASE, (2, 1, 1), without=frozenset({FaultKind.PAUSE}))
+    some = make_exploration(LEASE, (2, 1, 1)), make_exploration(LEASE, (2, 1, 1), without=frozenset({FaultKind.PAUSE}))
     texts = [claim.text for claim in build_claims(Evidence(LEASE, (verdict(LEASE, some[1]),)), "1")]
     assert len(texts) == 1
     assert "pauses" not in texts[0]
@@ -96,16 +108,16 @@ def test_claim_omits_faults_that_the_check_excluded() -> None:
 
 
 def test_incomplete_search_claims_nothing() -> None:
-    cut = explored(RAFT, (3,), {LEADS: Result.UNDECIDED}, status=Status.MEMORY)
+    cut = make_exploration(RAFT, (3,), {LEADS: Result.UNDECIDED}, status=Status.MEMORY)
     standing, text = first(Evidence(RAFT, (verdict(RAFT, cut),)))
     assert standing is ClaimStatus.UNKNOWN
     assert text.startswith("Whether there is at most one leader per term is unknown")
-    whole = build_claims(Evidence(RAFT, (verdict(RAFT, explored(RAFT, (3,)), cut),)), "1")
+    whole = build_claims(Evidence(RAFT, (verdict(RAFT, make_exploration(RAFT, (3,)), cut),)), "1")
     assert [claim.text.partition(" within")[0] for claim in whole] == ["For 3 nodes"]
 
 
 def test_refuted_claim_comes_first() -> None:
-    wrong = explored(RAFT, (3,), {LEADS: Result.VIOLATED}, status=Status.VIOLATION)
+    wrong = make_exploration(RAFT, (3,), {LEADS: Result.VIOLATED}, status=Status.VIOLATION)
     standing, text = first(Evidence(RAFT, (verdict(RAFT, wrong),)))
     assert standing is ClaimStatus.REFUTED
     assert text.startswith(
@@ -114,37 +126,37 @@ def test_refuted_claim_comes_first() -> None:
 
 
 def test_liveness_violation_is_listed_before_proof() -> None:
-    wrong = explored(RAFT, (3,), {**HOLDS, "there_is_a_leader": Result.VIOLATED})
-    found = build_claims(Evidence(RAFT, (verdict(RAFT, wrong),), (proved(RAFT, (None,)),)), "1")
+    wrong = make_exploration(RAFT, (3,), {**HOLDS, "there_is_a_leader": Result.VIOLATED})
+    found = build_claims(Evidence(RAFT, (verdict(RAFT, wrong),), (make_proved_properties(RAFT, (None,)),)), "1")
     assert [claim.standing for claim in found] == [ClaimStatus.REFUTED, ClaimStatus.PROVED]
     assert "`there_is_a_leader` does not hold" in found[0].text
 
 
 def test_proof_contradicted_by_counterexample_is_discarded() -> None:
-    wrong = explored(RAFT, (3,), {LEADS: Result.VIOLATED}, status=Status.VIOLATION)
-    evidence = Evidence(RAFT, (verdict(RAFT, wrong),), (proved(RAFT, (None,)),))
+    wrong = make_exploration(RAFT, (3,), {LEADS: Result.VIOLATED}, status=Status.VIOLATION)
+    evidence = Evidence(RAFT, (verdict(RAFT, wrong),), (make_proved_properties(RAFT, (None,)),))
     assert [claim.standing for claim in build_claims(evidence, "1")] == [ClaimStatus.REFUTED]
     assert any("a bug in Oneleader" in line for line in list_exclusions(evidence))
 
 
 def test_violation_at_other_size_keeps_proof_claim() -> None:
-    wrong = explored(RAFT, (4,), {LEADS: Result.VIOLATED}, status=Status.VIOLATION)
-    found = build_claims(Evidence(RAFT, (verdict(RAFT, wrong),), (proved(RAFT, (3,)),)), "1")
+    wrong = make_exploration(RAFT, (4,), {LEADS: Result.VIOLATED}, status=Status.VIOLATION)
+    found = build_claims(Evidence(RAFT, (verdict(RAFT, wrong),), (make_proved_properties(RAFT, (3,)),)), "1")
     assert [claim.standing for claim in found] == [ClaimStatus.REFUTED, ClaimStatus.PROVED]
     assert found[1].text.startswith("For 3 nodes, ")
 
 
 def test_unreached_reachable_property_is_refuted() -> None:
-    checked = verdict(RAFT, explored(RAFT, (3,)), never=("a_second_term_is_led",))
-    found = build_claims(Evidence(RAFT, (checked,), (proved(RAFT, (None,)),)), "1")
+    checked = verdict(RAFT, make_exploration(RAFT, (3,)), never=("a_second_term_is_led",))
+    found = build_claims(Evidence(RAFT, (checked,), (make_proved_properties(RAFT, (None,)),)), "1")
     assert found[0].standing is ClaimStatus.REFUTED
     assert "`a_second_term_is_led` is never reached" in found[0].text
 
 
 def test_property_that_excludes_a_fault_is_claimed_without_it() -> None:
     names = ("one_believes",)
-    apart = without(proved(LEASE, (None, 1, 1), names=names), FaultKind.PAUSE)
-    found = build_claims(Evidence(LEASE, proved=(proved(LEASE, (None, 1, 1)), apart)), "1")
+    apart = without(make_proved_properties(LEASE, (None, 1, 1), names=names), FaultKind.PAUSE)
+    found = build_claims(Evidence(LEASE, proved=(make_proved_properties(LEASE, (None, 1, 1)), apart)), "1")
     assert found[0].text.startswith("For any number of clients with 1 lock_service and 1 storage, under message loss, ")
     assert "within the spec's timing assumptions, there is at most one leader per fencing token" in found[0].text
     assert "assuming no pauses, `one_believes` is always true: proved" in found[1].text
@@ -165,16 +177,18 @@ def test_environment_description_matches_network_and_faults(flags: tuple[bool, .
 
 
 def test_exclusions_list_faults_that_the_spec_does_not_model() -> None:
-    said = " ".join(list_exclusions(Evidence(RAFT, proved=(proved(RAFT, (None,)),))))
+    said = " ".join(list_exclusions(Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),))))
     assert "disk loss" in said
     assert "message loss" not in said
     reliable = replace(RAFT, network=Network(loss=False, duplication=False, reordering=False))
-    assert "message loss" in " ".join(list_exclusions(Evidence(reliable, proved=(proved(reliable, (None,)),))))
+    assert "message loss" in " ".join(
+        list_exclusions(Evidence(reliable, proved=(make_proved_properties(reliable, (None,)),)))
+    )
 
 
 def test_subsumed_searches_are_not_listed() -> None:
     models = [model for one in RAFT.checks for model in build_models(RAFT, one, Options())]
-    searches = [replace(explored(RAFT, model.sizes), model=model) for model in models]
+    searches = [replace(make_exploration(RAFT, model.sizes), model=model) for model in models]
     assert [model.sizes for model in models] == [(3,), (3,), (4,), (5,)]
     assert describe_bounded_sizes(RAFT, searches) == "3 nodes within term <= 3; 4 and 5 nodes within term <= 2"
     assert describe_bounded_sizes(RAFT, (searches[0], searches[0])) == "3 nodes within term <= 2"
@@ -185,7 +199,7 @@ def list_kinds(evidence: Evidence) -> list[str]:
 
 
 def test_guarantees_are_claimed_instead_of_disclaimed() -> None:
-    evidence = Evidence(RAFT, proved=(proved(RAFT, (None,)),), guarantees=tuple(Guarantee))
+    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), guarantees=tuple(Guarantee))
     assert list_kinds(evidence) == ["claim.exclusive", "claim.proved", "claim.rejoin_exclusive"]
     exclusions = {statement.kind: statement.values for statement in claims.list_exclusions(evidence)}
     assert "not_claimed.pause" in exclusions
@@ -219,17 +233,17 @@ def test_expected_failover_follows_from_the_default_timers() -> None:
 )
 def test_proof_names_partitions_only_if_its_network_covers_them(network, has_delay, excluded, count) -> None:
     protocol = replace(LEASE, network=network, timing=replace(LEASE.timing, delay=1000 if has_delay else None))
-    proof = without(replace(proved(protocol, (2, 1, 1)), faults=()), *excluded)
+    proof = without(replace(make_proved_properties(protocol, (2, 1, 1)), faults=()), *excluded)
     assert first(Evidence(protocol, proved=(proof,)))[1].count("partitions") == count
 
 
 def test_declared_partitions_are_named_once() -> None:
-    proof = replace(proved(RAFT, (None,)), faults=(Fault(FaultKind.PARTITION),))
+    proof = replace(make_proved_properties(RAFT, (None,)), faults=(Fault(FaultKind.PARTITION),))
     assert first(Evidence(RAFT, proved=(proof,)))[1].count("partitions") == 1
 
 
 def test_guarantees_are_claimed_for_generated_nodes() -> None:
-    evidence = Evidence(RAFT, proved=(proved(RAFT, (None,)),), guarantees=tuple(Guarantee))
+    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), guarantees=tuple(Guarantee))
     sentences = "".join(f"{claim.text}\n" for claim in build_claims(evidence, "1.2.3"))
     assert_golden(Path(__file__).parent / "golden" / "guarantees.txt", sentences.replace(hash_of(RAFT), "HASH"))
 
@@ -237,6 +251,6 @@ def test_guarantees_are_claimed_for_generated_nodes() -> None:
 @pytest.mark.parametrize("is_wider", [False, True])
 def test_proof_for_a_less_reliable_network_is_an_exception_to_the_disclaimer(is_wider: bool) -> None:
     protocol = replace(RAFT, network=Network(loss=False, duplication=False, reordering=True))
-    proof = proved(RAFT if is_wider else protocol, (None,))
+    proof = make_proved_properties(RAFT if is_wider else protocol, (None,))
     kinds = [statement.kind for statement in claims.list_exclusions(Evidence(protocol, (), (proof,)))]
     assert ("not_claimed.wider_proof" in kinds) is is_wider

@@ -27,7 +27,7 @@ check large: 3 nodes
 """
 
 
-def reported(text: str) -> Report:
+def build_worded_report(text: str) -> Report:
     protocol = check(Source("idle.elect", text))[0]
     inputs = collect_inputs(protocol, False, lambda *_: None, Extras, DEFAULT_RUN)
     return load_wording().apply(report_of(inputs, frozenset(), {}, "1"))
@@ -35,14 +35,14 @@ def reported(text: str) -> Report:
 
 @pytest.mark.usefixtures("quickly_compiled")
 def test_spec_that_never_elects_is_refuted() -> None:
-    found = reported(NOBODY)
+    found = build_worded_report(NOBODY)
     assert found.standing is ClaimStatus.REFUTED
     assert "no leader is ever elected" in found.claims[0].text
 
 
 @pytest.mark.usefixtures("quickly_compiled")
 def test_unproved_spec_runs_all_checks() -> None:
-    found = reported(NOBODY.replace("ticks > 1 and ticks < 2", "ticks > 1").replace("1, 2 nodes", "1 node"))
+    found = build_worded_report(NOBODY.replace("ticks > 1 and ticks < 2", "ticks > 1").replace("1, 2 nodes", "1 node"))
     assert [one.name for one in found.checks] == ["small", "large"]
     assert found.standing is ClaimStatus.REFUTED
     assert "With 3 nodes" in found.claims[0].text
@@ -50,7 +50,7 @@ def test_unproved_spec_runs_all_checks() -> None:
 
 @pytest.mark.usefixtures("quickly_compiled")
 def test_displayed_runs_omit_internal_election_property() -> None:
-    (run,) = reported(NOBODY.replace("ticks > 1 and ticks < 2", "ticks > 1")).runs
+    (run,) = build_worded_report(NOBODY.replace("ticks > 1 and ticks < 2", "ticks > 1")).runs
     assert run.played.ending is not None
     assert {claim.name for claim in run.played.frames[0].claims} == {
         "one_leader_per_token",

@@ -19,7 +19,16 @@ from oneleader.tools.report.guarantees import claim_exclusivity, list_lease_term
 from oneleader.tools.report.model import ClaimStatus, Coverage
 from oneleader.tools.report.node_settings import read_node_settings
 from oneleader.tools.report.wording import load_wording
-from tests.tools.report.made import LEADS, LEASE, RAFT, configure, explored, load_built_in, proved, verdict
+from tests.tools.report.made import (
+    LEADS,
+    LEASE,
+    RAFT,
+    configure,
+    load_built_in,
+    make_exploration,
+    make_proved_properties,
+    verdict,
+)
 
 SECRETS = """
 cluster = "SECRET"
@@ -36,7 +45,9 @@ members = { node1 = "SECRET:4" }
 tls = { certificate = "SECRET", key = "SECRET", authority = "SECRET" }
 """
 ALL_PROPERTIES = (LEADS, *(claim.name for claim in RAFT.properties))
-PROVED_RAFT = Evidence(RAFT, proved=(proved(RAFT, (None,), names=ALL_PROPERTIES),), guarantees=(Guarantee.EXCLUSIVE,))
+PROVED_RAFT = Evidence(
+    RAFT, proved=(make_proved_properties(RAFT, (None,), names=ALL_PROPERTIES),), guarantees=(Guarantee.EXCLUSIVE,)
+)
 
 
 def list_coverage(evidence: Evidence, *, holds: bool = True, **settings: object) -> dict[str, Coverage]:
@@ -83,24 +94,24 @@ def test_nothing_is_covered_unless_the_verdict_holds() -> None:
 
 
 def test_size_without_a_proof_or_a_search_is_not_covered() -> None:
-    evidence = Evidence(RAFT, (verdict(RAFT, explored(RAFT, (3,))),), (proved(RAFT, (4,)),))
+    evidence = Evidence(RAFT, (verdict(RAFT, make_exploration(RAFT, (3,))),), (make_proved_properties(RAFT, (4,)),))
     coverage = [list_coverage(evidence, nodes=nodes)["members"] for nodes in (3, 4, 5)]
     assert coverage == [Coverage.PARTIAL, Coverage.PARTIAL, Coverage.NONE]
 
 
 def test_search_without_a_fault_of_the_spec_covers_no_cluster() -> None:
-    search = explored(RAFT, (3,), without=frozenset({FaultKind.RESTART}))
+    search = make_exploration(RAFT, (3,), without=frozenset({FaultKind.RESTART}))
     assert find_status(Evidence(RAFT, (verdict(RAFT, search),)), LEADS, Cluster((3,))) is ClaimStatus.UNKNOWN
 
 
 def test_undecided_search_covers_no_cluster() -> None:
-    search = explored(RAFT, (3,), {LEADS: Result.UNDECIDED})
+    search = make_exploration(RAFT, (3,), {LEADS: Result.UNDECIDED})
     assert find_status(Evidence(RAFT, (verdict(RAFT, search),)), LEADS, Cluster((3,))) is ClaimStatus.UNKNOWN
 
 
 def test_search_covers_only_its_own_constants() -> None:
     protocol = load_built_in("priority")
-    search = explored(protocol, (3,))
+    search = make_exploration(protocol, (3,))
     ((key, values),) = search.model.given
     evidence = Evidence(protocol, (verdict(protocol, search),))
     statuses = [find_status(evidence, LEADS, Cluster((3,), ((key, own),))) for own in (values[::-1], (7, 8, 9))]
@@ -114,7 +125,7 @@ def test_lease_bounds_are_not_covered_without_the_guarantee() -> None:
 
 
 def test_timed_spec_covers_only_its_own_durations() -> None:
-    evidence = Evidence(LEASE, proved=(proved(LEASE, (None, 1, 1)[: len(LEASE.kinds)]),))
+    evidence = Evidence(LEASE, proved=(make_proved_properties(LEASE, (None, 1, 1)[: len(LEASE.kinds)]),))
     client = {"members": (), "uses_lock_service": True}
     assert list_coverage(evidence, **client)["timer lease"] is Coverage.FULL
     coverage = list_coverage(evidence, **client, timers={"lease": "1 min"})

@@ -152,18 +152,18 @@ def test_edited_page_is_detected(report: Report, before: str, after: str) -> Non
     assert "of the page says" in wrong[0]
 
 
-def forged(change: Callable[[Report], Report], report: Report) -> tuple[str, ...]:
+def list_forgery_problems(change: Callable[[Report], Report], report: Report) -> tuple[str, ...]:
     """What is found wrong with a page that was made of changed data."""
     return compare_reports(parse_report(render_page(change(report), b"", ())), report, PROTOCOL).wrong
 
 
 def test_forged_claim_in_report_data_is_detected(report: Report) -> None:
     claim = QuotableClaim(standing=ClaimStatus.PROVED, text="For any number of nodes, all is well: proved.")
-    wrong = forged(lambda one: msgspec.structs.replace(one, claims=(claim,)), report)
+    wrong = list_forgery_problems(lambda one: msgspec.structs.replace(one, claims=(claim,)), report)
     assert any("all is well" in line for line in wrong)
-    wrong = forged(lambda one: msgspec.structs.replace(one, not_claimed=()), report)
+    wrong = list_forgery_problems(lambda one: msgspec.structs.replace(one, not_claimed=()), report)
     assert any(line.startswith("not_claimed") for line in wrong)
-    wrong = forged(lambda one: msgspec.structs.replace(one, tools=("z3 0.0",)), report)
+    wrong = list_forgery_problems(lambda one: msgspec.structs.replace(one, tools=("z3 0.0",)), report)
     assert not wrong  # another version may find other examples, which the output mentions
 
 
@@ -183,7 +183,9 @@ def test_unknown_build_report_with_other_wording_is_not_confirmed(report: Report
 
 def test_report_from_an_unknown_build_is_rejected_if_its_verdict_differs(report: Report) -> None:
     claim = QuotableClaim(standing=ClaimStatus.PROVED, text=report.claims[0].text)
-    assert forged(lambda one: msgspec.structs.replace(one, made_by="Oneleader 9.9", claims=(claim,)), report)
+    assert list_forgery_problems(
+        lambda one: msgspec.structs.replace(one, made_by="Oneleader 9.9", claims=(claim,)), report
+    )
 
 
 TOLERATED = Row(title="crashes tolerated", figures=("2",), intervals=("",))
@@ -195,7 +197,9 @@ ADDED_SECTIONS = {
 
 @pytest.mark.parametrize("section", ADDED_SECTIONS)
 def test_section_that_was_not_requested_is_rejected(report: Report, section: str) -> None:
-    wrong = forged(lambda one: replace(one, made_by="Oneleader 1.2.3", **{section: ADDED_SECTIONS[section]}), report)
+    wrong = list_forgery_problems(
+        lambda one: replace(one, made_by="Oneleader 1.2.3", **{section: ADDED_SECTIONS[section]}), report
+    )
     assert [line.partition(":")[0] for line in wrong] == [section]
 
 

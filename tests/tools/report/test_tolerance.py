@@ -10,7 +10,15 @@ from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.tolerance import build_tolerance_section
 from oneleader.tools.report.wording import load_wording
 from tests.modelcheck.proof.certificate.write_support import SPEC
-from tests.tools.report.made import RAFT, RING, configure, explored, load_built_in, proved, verdict
+from tests.tools.report.made import (
+    RAFT,
+    RING,
+    configure,
+    load_built_in,
+    make_exploration,
+    make_proved_properties,
+    verdict,
+)
 
 WEIGHTED = SPEC.replace("    votes:", "    given heavy: bool\n    votes:", 1) + (
     "define quorum(s: set of node): forall n in node: n.heavy implies n in s\n"
@@ -54,8 +62,10 @@ def test_quorums_with_constants_are_computed_only_for_the_configured_cluster() -
 
 
 def test_results_are_stated_only_for_their_sizes() -> None:
-    checked = (verdict(RAFT, explored(RAFT, (4,))),)
-    rows = tabulate(Evidence(RAFT, checked, (proved(RAFT, (3,)),), recovery=(RecoveryProof(CAN_ELECT, 3, ()),)))
+    checked = (verdict(RAFT, make_exploration(RAFT, (4,))),)
+    rows = tabulate(
+        Evidence(RAFT, checked, (make_proved_properties(RAFT, (3,)),), recovery=(RecoveryProof(CAN_ELECT, 3, ()),))
+    )
     assert rows["safety"] == ["proved", "checked", "unchecked"]
     assert rows["elects"] == ["proved", "unchecked", "unchecked"]
 

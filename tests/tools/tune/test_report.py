@@ -25,7 +25,7 @@ GROUND = SweepParameters({"node": 3}, World(), Roles("election", "heartbeat", "a
 SETTING = Setting(0.3, 0.2, 0.1)
 
 
-def measured(seconds: float, count: int = 400, *, limited: int = 0) -> Measurement:
+def make_measurement(seconds: float, count: int = 400, *, limited: int = 0) -> Measurement:
     some = (Election(seconds, 1, seconds, split=False, messages=1),) * (count - limited)
     cut = (Election(10.0, 0, 10.0, split=True, messages=1, limited=True),) * limited
     return Measurement(SETTING, Sample(some + cut, idle=(Idle(100.0, 8000, 0, 100.0),), nothing_rare=True))
@@ -52,7 +52,7 @@ def test_setting_is_formatted_as_node_config() -> None:
 
 def test_table_columns_are_aligned() -> None:
     unstable = Measurement(Setting(0.01, 0.01, 0.005), Sample(unstable=True))
-    lines = format_table([("*", measured(0.4)), ("", unstable)]).splitlines()
+    lines = format_table([("*", make_measurement(0.4)), ("", unstable)]).splitlines()
     assert lines[1].startswith("*  300..500 / 100       400 [400, 400]")
     assert "none seen" in lines[1]
     assert lines[1].endswith("80")
@@ -71,12 +71,12 @@ def test_numbers_are_formatted_to_significant_digits() -> None:
     assert [format_number(value) for value in (0.0, 3e-12, 0.01234, 3.456, 1234.0, float("inf"))] == [
         "0", "< 1e-9", "0.012", "3.5", "1,234", "?",
     ]  # fmt: skip
-    waited = Measurement(SETTING, Sample(measured(0.4).sample.elections, idle=(Idle(86_400.0, 1, 0, 1.0),)))
+    waited = Measurement(SETTING, Sample(make_measurement(0.4).sample.elections, idle=(Idle(86_400.0, 1, 0, 1.0),)))
     assert format_false_elections(waited) == "none seen [0, 3.7]"
 
 
 def test_advice_explains_why_no_setting_is_acceptable() -> None:
-    best = measured(0.4, limited=100)
+    best = make_measurement(0.4, limited=100)
     said = format_advice(GROUND, Verdict(SettingSelection(None, (), ())), [best], best, 0.03, 7)
     assert said[0].startswith(
         "No recommendation: none of the 7 settings both completes its failovers and stays within 0.03"
@@ -85,8 +85,8 @@ def test_advice_explains_why_no_setting_is_acceptable() -> None:
 
 
 def test_advice_mentions_dropped_settings() -> None:
-    best = measured(0.4)
-    verdict = Verdict(SettingSelection(best, (best,), (best,)), best, dropped=(measured(0.3),))
+    best = make_measurement(0.4)
+    verdict = Verdict(SettingSelection(best, (best,), (best,)), best, dropped=(make_measurement(0.3),))
     said = "\n".join(format_advice(GROUND, verdict, [best], best, 0.03, 7))
     assert "No spurious election was observed" in said
     assert "looked better at first, but a second measurement shows that it may exceed the limit" in said

@@ -51,7 +51,7 @@ def here(tasks: Sequence[Task[Any]]) -> Iterator[Any]:
     return (task({"node": PROCESS}) for task in tasks)
 
 
-def measured(
+def make_measurement(
     start: float, seconds: float, per_day: float, messages: int = 10, count: int = 400, windows: int = 300
 ) -> Measurement:
     """Build a setting with a given failover time and a given rate of spurious elections per day."""
@@ -65,7 +65,7 @@ def measured(
 
 
 def test_spurious_election_estimate_reports_its_method() -> None:
-    weighed = measured(1.0, 1.0, 2.0)
+    weighed = make_measurement(1.0, 1.0, 2.0)
     assert weighed.false_elections.how == FORCED
     assert weighed.false_elections.per_day.value == pytest.approx(2.0)
     often = Measurement(weighed.setting, weighed.sample + Sample(idle=(Idle(1000.0, 1, 7, 990.0),)))
@@ -78,7 +78,7 @@ def test_spurious_election_estimate_reports_its_method() -> None:
 
 
 def test_observed_elections_override_importance_sampling_estimate() -> None:
-    missed = measured(1.0, 1.0, 1e-6)
+    missed = make_measurement(1.0, 1.0, 1e-6)
     seen = Measurement(missed.setting, missed.sample + Sample(idle=(Idle(100.0, 1, 2, 100.0),)))
     assert seen.false_elections.how == COUNTED
     assert seen.false_elections.per_day.value == pytest.approx(2 / 110 * 86_400)
@@ -93,14 +93,17 @@ def test_too_few_weights_give_no_estimate() -> None:
 
 def test_pareto_front_keeps_non_dominated_settings() -> None:
     quick, middle, worse, slow = (
-        measured(1.0, 0.1, 10.0), measured(2.0, 0.5, 1.0), measured(3.0, 0.6, 5.0), measured(4.0, 1.0, 0.1),
-    )  # fmt: skip
+        make_measurement(1.0, 0.1, 10.0),
+        make_measurement(2.0, 0.5, 1.0),
+        make_measurement(3.0, 0.6, 5.0),
+        make_measurement(4.0, 1.0, 0.1),
+    )
     unstable = Measurement(Setting(5.0, 0.1, 0.01), Sample(unstable=True))
     assert find_pareto_front([slow, worse, unstable, quick, middle]) == (quick, middle, slow)
 
 
 def test_fastest_setting_within_spurious_election_limit_is_chosen() -> None:
-    found = [measured(1.0, 0.1, 10.0), measured(2.0, 0.5, 0.1), measured(3.0, 1.0, 0.001)]
+    found = [make_measurement(1.0, 0.1, 10.0), make_measurement(2.0, 0.5, 0.1), make_measurement(3.0, 1.0, 0.001)]
     taken = choose_setting(found, 1.0).taken
     assert taken is found[1]
     assert choose_setting(found, 0.01).taken is found[2]
@@ -108,17 +111,17 @@ def test_fastest_setting_within_spurious_election_limit_is_chosen() -> None:
 
 
 def test_tie_is_broken_by_clearly_fewer_messages() -> None:
-    found = [measured(1.0, 0.5, 0.1, messages=100), measured(2.0, 0.5, 0.1, messages=50)]
+    found = [make_measurement(1.0, 0.5, 0.1, messages=100), make_measurement(2.0, 0.5, 0.1, messages=50)]
     assert choose_setting(found, 1.0).taken is found[1]
-    alike = [measured(1.0, 0.5, 0.1, messages=100), measured(2.0, 0.5, 0.1, messages=95)]
+    alike = [make_measurement(1.0, 0.5, 0.1, messages=100), make_measurement(2.0, 0.5, 0.1, messages=95)]
     assert choose_setting(alike, 1.0).taken is min(alike, key=lambda one: one.slow.high)
 
 
 def test_own_setting_is_kept_unless_another_is_clearly_better() -> None:
     def choose(seconds: float, messages: int) -> bool:
-        own = measured(2.0, seconds, 0.1, messages=messages)
+        own = make_measurement(2.0, seconds, 0.1, messages=messages)
         own = Measurement(replace(own.setting, own=True), own.sample)
-        return choose_setting([measured(1.0, 0.5, 0.1, messages=100), own], 1.0).taken is own
+        return choose_setting([make_measurement(1.0, 0.5, 0.1, messages=100), own], 1.0).taken is own
 
     assert choose(0.50001, 100)
     assert not choose(1.0, 100)
@@ -126,11 +129,11 @@ def test_own_setting_is_kept_unless_another_is_clearly_better() -> None:
 
 
 def test_undersampled_setting_is_not_acceptable() -> None:
-    assert is_acceptable(measured(1.0, 0.5, 0.1), 1.0)
-    assert not is_acceptable(measured(1.0, 0.5, 0.1, windows=WINDOWS - 1), 1.0)
-    assert not is_acceptable(measured(1.0, 0.5, 0.1, count=100), 1.0)  # the 99th percentile has no bound
+    assert is_acceptable(make_measurement(1.0, 0.5, 0.1), 1.0)
+    assert not is_acceptable(make_measurement(1.0, 0.5, 0.1, windows=WINDOWS - 1), 1.0)
+    assert not is_acceptable(make_measurement(1.0, 0.5, 0.1, count=100), 1.0)  # the 99th percentile has no bound
     few = Measurement(
-        Setting(1.0, 0.1, 0.01), Sample(measured(1.0, 0.5, 0.1).sample.elections, idle=(Idle(9.0, 9, 0, 9.0),))
+        Setting(1.0, 0.1, 0.01), Sample(make_measurement(1.0, 0.5, 0.1).sample.elections, idle=(Idle(9.0, 9, 0, 9.0),))
     )
     assert not is_acceptable(few, 1.0)
     nothing = Measurement(few.setting, few.sample + Sample(nothing_rare=True))

@@ -11,7 +11,7 @@ from oneleader.tools.tune.timer_roles import TimerRolesError, infer_timer_roles
 from tests.paths import ROOT
 
 
-def shipped(name: str) -> Protocol:
+def load_builtin(name: str) -> Protocol:
     return load(ROOT / "spec" / f"{name}.elect")[0]
 
 
@@ -25,7 +25,7 @@ def shipped(name: str) -> Protocol:
     ],
 )
 def test_timer_roles_are_inferred_from_behaviour(name: str, election: str, heartbeat: str | None) -> None:
-    found = infer_timer_roles(shipped(name))
+    found = infer_timer_roles(load_builtin(name))
     assert (found.election, found.heartbeat) == (election, heartbeat)
 
 
@@ -41,13 +41,13 @@ def test_ambiguous_timer_roles_error_names_the_option() -> None:
     with pytest.raises(
         TimerRolesError, match=r"^cannot tell .* \(the candidates are answer and suspicion\); pass --election-timer$"
     ):
-        infer_timer_roles(shipped("broken/bully"))
-    found = infer_timer_roles(shipped("broken/bully"), election="suspicion", heartbeat="announcement")
+        infer_timer_roles(load_builtin("broken/bully"))
+    found = infer_timer_roles(load_builtin("broken/bully"), election="suspicion", heartbeat="announcement")
     assert (found.election, found.heartbeat) == ("suspicion", "announcement")
 
 
 def test_explicit_timer_roles_override_inference() -> None:
-    raft = shipped("protocols/raft")
+    raft = load_builtin("protocols/raft")
     assert infer_timer_roles(raft, heartbeat="none").heartbeat is None
     assert infer_timer_roles(raft, "heartbeat", "election").election == "heartbeat"
     with pytest.raises(
@@ -66,4 +66,4 @@ def test_explicit_timer_roles_override_inference() -> None:
 
 def test_spec_without_timers_is_rejected() -> None:
     with pytest.raises(TimerRolesError, match="no timers"):
-        infer_timer_roles(shipped("protocols/ring"))
+        infer_timer_roles(load_builtin("protocols/ring"))
