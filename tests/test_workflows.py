@@ -22,6 +22,13 @@ def test_every_supported_python_is_tested():
     assert read_job("test")["strategy"]["matrix"]["python"] == supported
 
 
+def test_macos_job_runs_the_fast_tests():
+    job = read_job("macos")
+    assert job["runs-on"].startswith("macos-")
+    assert "if" not in job and "continue-on-error" not in job
+    assert job["steps"][-1]["run"] == "make test"
+
+
 @pytest.mark.parametrize("name", ["slow", "external"])
 def test_nightly_job_runs_every_shard_with_the_drawn_seed(name):
     job = read_job(name)

@@ -35,6 +35,18 @@ jobs:
           cache-dependency-path: constraints.txt
       - run: .ci/run
 
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+          cache: pip
+          cache-dependency-path: constraints.txt
+      - run: make test
+
   # A separate job draws the seed, so that all shards share it, and "Re-run failed jobs" keeps it.
   seed:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
