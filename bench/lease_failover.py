@@ -1,12 +1,9 @@
-"""Measure lock failover after the holder is killed or paused, and check that no stale write is accepted.
-
-    python -m bench.lease_failover [--system embedded hosted etcd zookeeper redis kubernetes consul] [--trials 20]
-        [--pauses 100] [--save bench/results/lease_failover.json] [--shown FILE] [--document]
+"""Run lock clients as real processes, and kill or pause the holder, for the tests in `tests/cli/test_lease.py`.
 
 Three services use the generated client of spec/protocols/lease.elect. While a service holds the lock, it writes
 continuously to a store that checks fencing tokens. The holder is killed, or is paused for longer than its lease and
-then resumed. The benchmark measures the time until the store accepts the first write with a newer token. A resumed
-holder keeps writing with its old token without checking the clock, which produces the attempted stale writes.
+then resumed. A failover ends when the store accepts the first write with a newer token. A resumed holder keeps writing
+with its old token without checking the clock, which produces the attempted stale writes.
 
 Kubernetes and Consul are the test suite's fakes, written from the documented APIs. Consul's clock runs ten times as
 fast, so a client can rely on only a tenth of the lease that it requests.
@@ -14,23 +11,18 @@ fast, so a client can rely on only a tenth of the lease that it requests.
 
 from __future__ import annotations
 
-import argparse
 import asyncio
 import contextlib
-import json
 import random
 import signal
-import statistics
 import subprocess
 import sys
-import tempfile
 import time
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from bench.lease_store import Store
-from bench.measure import describe_machine
 from bench.servers import (
     ConsulStandIn,
     EtcdServer,
@@ -40,10 +32,8 @@ from bench.servers import (
     Server,
     ZooKeeperServer,
 )
-from bench.tables import document, markdown_table
 from tests.support.ports import free_ports
 
-COMMAND = "python -m bench.lease_failover"
 CLIENTS = 3
 TIMEOUT_SECONDS = 60.0
 MIN_HOLD_SECONDS = 0.3
@@ -62,13 +52,6 @@ class Setting:
     pace: str
     server: Callable[[Path], Server] | None = None
     path: str = ""
-    speed: float = 1.0
-    """The rate of the lock service's clock relative to real time."""
-
-    @property
-    def seconds(self) -> float:
-        amount, unit = self.lease.split()
-        return float(amount) / (1000 if unit == "ms" else 1) / self.speed
 
 
 # For etcd and ZooKeeper, the renewal interval is a third of the time to live, as in their usual clients.
@@ -79,33 +62,8 @@ SETTINGS = {
     "zookeeper": Setting("zookeeper", "500 ms", "400 ms", "165 ms", ZooKeeperServer, "/lease?tick=0"),
     "redis": Setting("redis", "250 ms", "180 ms", "40 ms", RedisServer, "/lease"),
     "kubernetes": Setting("kubernetes", "1 s", "800 ms", "150 ms", KubernetesStandIn, "/default/lease"),
-    "consul": Setting("consul", "10 s", "800 ms", "150 ms", ConsulStandIn, "/lease", speed=10.0),
+    "consul": Setting("consul", "10 s", "800 ms", "150 ms", ConsulStandIn, "/lease"),
 }
-
-
-@dataclass(frozen=True)
-class TrialSummary:
-    """The results for one system, with times in seconds.
-
-    `believed` counts the stale writes that were sent while the client's clock still showed a valid lease. For these,
-    the pause came between the check and the write.
-    """
-
-    system: str
-    lease_seconds: float
-    killed: tuple[float, ...]
-    paused: tuple[float, ...]
-    taken: int
-    stale_attempted: int
-    stale_taken: int
-    believed: int
-    in_order: bool
-
-
-@dataclass(frozen=True)
-class Results:
-    machine: str
-    found: tuple[TrialSummary, ...]
 
 
 @dataclass
@@ -236,121 +194,3 @@ async def time_pause_failover(world: World) -> float:
     finally:
         world.signal(node, signal.SIGCONT)
     return seen.at - start_time
-
-
-async def measure(
-    setting: Setting, trials: int, pauses: int, folder: Path, notify: Callable[[str], None]
-) -> TrialSummary:
-    async with start_world(setting, folder) as whole:
-        killing, pausing = [], []
-        for number in range(max(trials, pauses)):
-            if number < trials:
-                killing.append(await time_kill_failover(whole))
-            if number < pauses:
-                pausing.append(await time_pause_failover(whole))
-            notify(f"{setting.system}: {number + 1} of {max(trials, pauses)}")
-        await asyncio.sleep(0.3)
-        seen = whole.store.seen
-    refused = [entry for entry in seen if not entry.taken]
-    tokens = [entry.write.token for entry in seen if entry.taken]
-    stale = sum(later < max(tokens[: at + 1]) for at, later in enumerate(tokens))
-    return TrialSummary(
-        setting.system,
-        setting.seconds,
-        tuple(killing),
-        tuple(pausing),
-        len(tokens),
-        len(refused) + stale,
-        stale,
-        sum(entry.write.believed for entry in refused),
-        whole.store.has_monotonic_tokens(),
-    )
-
-
-NAMES = {
-    "embedded": "embedded, one process on SQLite",
-    "hosted": "hosted by three Oneleader nodes",
-    "etcd": "etcd",
-    "zookeeper": "ZooKeeper",
-    "redis": "Redis",
-    "kubernetes": "Kubernetes (mock)",
-    "consul": "Consul (mock, 10x speed)",
-}
-
-
-def shown(results: Results) -> str:
-    """Format the results as Markdown."""
-    titles = (
-        *("lock service", "time to live", "renews every", "killed", "stopped"),
-        *("writes accepted", "stale, attempted", "stale, unavoidable", "stale, accepted"),
-    )
-    rows = [
-        (
-            NAMES[summary.system],
-            f"{summary.lease_seconds:g} s",
-            SETTINGS[summary.system].pace,
-            _format_quantiles(summary.killed),
-            _format_quantiles(summary.paused),
-            *(
-                f"{count:,}"
-                for count in (summary.taken, summary.stale_attempted, summary.believed, summary.stale_taken)
-            ),
-        )
-        for summary in results.found
-    ]
-    return f"Milliseconds: median / 95th percentile / maximum. {results.machine}.\n\n{markdown_table(titles, rows)}"
-
-
-def _median(seconds: Sequence[float]) -> str:
-    return f"{statistics.median(seconds) * 1000:.0f}" if seconds else "-"
-
-
-def _format_quantiles(seconds: Sequence[float]) -> str:
-    if not seconds:
-        return "-"
-    ordered = sorted(seconds)
-    parts = (statistics.median(ordered), ordered[min(len(ordered) - 1, int(len(ordered) * 0.95))], ordered[-1])
-    return " / ".join(f"{part * 1000:.0f}" for part in parts)
-
-
-def _print_progress(line: str) -> None:
-    if sys.stderr.isatty():
-        print(f"\r{line}", end="", file=sys.stderr)
-
-
-def results_from(text: str) -> Results:
-    """Parse results that were saved as JSON."""
-    data = json.loads(text)
-    return Results(data["machine"], tuple(TrialSummary(**summary) for summary in data["found"]))
-
-
-def main(arguments: Sequence[str] | None = None) -> int:
-    """Run the benchmark and print the results. Return 1 if a stale write was accepted."""
-    parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("--system", nargs="+", choices=SETTINGS, default=[*SETTINGS])
-    parser.add_argument("--trials", type=int, default=20, help="lock holders to kill per system")
-    parser.add_argument("--pauses", type=int, default=100, help="lock holders to pause per system")
-    parser.add_argument("--save", type=Path, metavar="FILE", help="save all times as JSON")
-    parser.add_argument("--shown", type=Path, metavar="FILE", help="show saved results without measuring")
-    parser.add_argument("--document", action="store_true", help="write the tables to bench/results and docs")
-    options = parser.parse_args(arguments)
-    if options.shown is not None:
-        results = results_from(options.shown.read_text(encoding="utf-8"))
-    else:
-        results = Results(describe_machine(), tuple(_measure_systems(options)))
-    if options.save is not None:
-        options.save.write_text(json.dumps(asdict(results), indent=1) + "\n", encoding="utf-8")
-    if options.document:
-        document(COMMAND, shown(results))
-    print(shown(results))
-    return 0 if all(summary.in_order and summary.stale_taken == 0 for summary in results.found) else 1
-
-
-def _measure_systems(options: argparse.Namespace) -> Iterator[TrialSummary]:
-    for name in options.system:
-        with tempfile.TemporaryDirectory(prefix="lease-") as folder:
-            yield asyncio.run(measure(SETTINGS[name], options.trials, options.pauses, Path(folder), _print_progress))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""A benchmark client that writes to a store, with its fencing token, while it holds a lease.
+"""A client that writes to a store, with its fencing token, while it holds a lease.
 
     python -m bench.lease_service CLIENT.TOML HOST:PORT
 

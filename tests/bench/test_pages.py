@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from bench import growth, readme, sampling, saved
+from bench import growth, readme
 from bench.tables import HEADLINES, RESULTS, document, read_block
 
 WITH_HEADLINE = ("explorer", "proofs", "failover", "broken_links", "reduction")
-MEASURED = (*WITH_HEADLINE, "lease_failover", "many_elections", "recorder", "kept", "disk", "cluster")
+MEASURED = (*WITH_HEADLINE, "kept", "disk", "cluster")
 
 
 @pytest.mark.parametrize("name", MEASURED)
@@ -23,11 +23,6 @@ def test_results_pages_match_saved_results(name: str) -> None:
 
 def test_readme_matches_saved_results() -> None:
     assert _read_table(readme.README, readme.COMMAND) == readme.format_figures().strip("\n"), f"run {readme.COMMAND}"
-
-
-def test_sampling_page_matches_saved_results() -> None:
-    rows = saved.read(RESULTS / "sampling.json", sampling.SamplingResult)
-    assert _read_table(RESULTS / "sampling.md", sampling.COMMAND) == sampling.shown(rows).strip("\n")
 
 
 def test_growth_page_matches_saved_results() -> None:

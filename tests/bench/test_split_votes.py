@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from bench.published_experiments import CHAINS, chain_name
 from bench.split_votes import Cluster, closed_form, expected_earliest, first_round, next_round, solve_chain
 from oneleader.generated.raft.node import PROCESS
 from oneleader.tools.tune.distributions import Constant
@@ -14,6 +13,22 @@ from oneleader.tools.tune.world import World
 
 CONFIDENCE = 0.9999
 """The confidence level of each comparison, which is high enough for a few dozen of them. The seeds are fixed."""
+CHAINS = (
+    Cluster(3, 2, 0.150, 0.300, 0.005),
+    Cluster(3, 2, 0.150, 0.200, 0.010),
+    Cluster(5, 4, 0.150, 0.250, 0.001),
+    Cluster(5, 4, 0.150, 0.250, 0.010),
+    Cluster(5, 4, 0.150, 0.250, 0.020),
+    Cluster(5, 3, 0.150, 0.250, 0.020),
+    Cluster(5, 4, 0.150, 0.170, 0.012),
+    Cluster(7, 6, 0.150, 0.200, 0.010),
+    Cluster(9, 5, 0.150, 0.250, 0.020),
+)
+
+
+def chain_name(cluster: Cluster) -> str:
+    low, high = cluster.shortest * 1000, cluster.longest * 1000
+    return f"{cluster.up} of {cluster.servers} up, {low:g}-{high:g} ms, {cluster.latency * 1000:g} ms one way"
 
 
 @pytest.mark.parametrize(("latency", "published"), [(0.001, 0.0006), (0.010, 0.052), (0.020, 0.181)])

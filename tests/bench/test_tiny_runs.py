@@ -21,9 +21,11 @@ from tests.compiler import needs_compiler
 from tests.paths import PYTHONPATH, ROOT
 
 COMMANDS = sorted(path.stem for path in (ROOT / "bench").glob("*.py") if "__main__" in path.read_text("utf-8"))
-SUBPROCESSES = {"search": "explorer", "proof_parts": "proofs", "lease_service": "lease_failover"}
+SUBPROCESSES = {"search": "explorer", "proof_parts": "proofs"}
 """Modules that are not benchmarks, each with a benchmark that runs it as a child process."""
-BENCHMARKS = [name for name in COMMANDS if name not in (*SUBPROCESSES, "readme")]  # `readme` measures nothing
+HELPERS = ("readme", "lease_service")
+"""Commands that measure nothing."""
+BENCHMARKS = [name for name in COMMANDS if name not in (*SUBPROCESSES, *HELPERS)]
 TIMEOUT_SECONDS = 600
 
 needs_linux = pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
@@ -31,9 +33,7 @@ REQUIREMENTS = {
     "broken_links": [pytest.mark.external("network-tools")],
     "cluster": [needs_linux, pytest.mark.external("ray")],
     "locks": [needs_linux, pytest.mark.external("redis", "postgresql")],
-    "many_elections": [needs_linux],
     "peers": [pytest.mark.external("spin")],
-    "recorder": [needs_linux],
     "regressions": [needs_clone],
     "slow_disks": [needs_linux, pytest.mark.external("strace")],
 }
@@ -64,7 +64,7 @@ def read_recorded_figures() -> dict[Path, bytes]:
 
 def test_every_benchmark_has_a_tiny_run() -> None:
     assert sorted(RUNS) == BENCHMARKS
-    assert set(SUBPROCESSES) <= set(COMMANDS)
+    assert {*SUBPROCESSES, *HELPERS} <= set(COMMANDS)
     assert set(SUBPROCESSES.values()) <= set(RUNS)
 
 

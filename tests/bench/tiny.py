@@ -8,7 +8,6 @@ meaningless. Output files go into DIRECTORY.
 
 from __future__ import annotations
 
-import math
 import shlex
 import sys
 from collections.abc import Mapping, Sequence
@@ -21,7 +20,6 @@ from unittest.mock import patch
 from bench import intervals, liveness, proofs
 from bench.members import Timers
 from bench.search import Task
-from tests.support.ports import free_ports
 
 SAVED = "saved.json"
 SMALL_SEARCH = Task("tests/oracles/raft_election.elect", "3 nodes, term <= 3", reductions=())
@@ -34,7 +32,7 @@ class TinyRun:
     """The smallest useful run of one benchmark.
 
     Attributes:
-        arguments: The command line. `{directory}` and `{port}` are filled in.
+        arguments: The command line. `{directory}` is filled in.
         constants: Replacements for attributes of the benchmark's module.
         has_goals: Whether exit status 1 only means that a performance goal was missed.
         saves: Whether the benchmark has `--save FILE` and `--shown FILE`.
@@ -68,7 +66,6 @@ RUNS = {
     "intervals": TinyRun("--parts 2 --jobs 1", {"SETTINGS": intervals.SETTINGS[:1]}, saves=False),
     "kept": TinyRun("", {"ROW": "3 nodes, term <= 2", "DEPTH": 6}),
     "lateness": TinyRun("--runs 1", {"list_builtin_specs": lambda _: {"tiny": TINY_TIMED_SPEC}}, saves=False),
-    "lease_failover": TinyRun("--system embedded --trials 1 --pauses 1", {"PHASE": 0.0}),
     "lease_ratio": TinyRun("--renew 2 --retry 1 --delay 1 --tick 1 --drift 0", saves=False),
     "liveness": TinyRun(
         "--most 1 --runs 0",
@@ -76,7 +73,6 @@ RUNS = {
     ),
     "logs": TinyRun("--events 1", saves=False, has_goals=True),
     "locks": TinyRun("--rounds 1 --operations 2 --locks 2", {"HOLD_SECONDS": 0.1}, has_goals=True),
-    "many_elections": TinyRun("--count 1 --seconds 0.1 --port {port}", {"STEADY_SECONDS": 0.1}),
     "mistakes": TinyRun("tiny", {"SPECS": Path(TINY_SPEC).parent}),
     "peers": TinyRun("--terms 2 --runs 1 --engine spin", saves=False),
     "ported": TinyRun("two_phase_commit", expected_output="any number"),
@@ -92,11 +88,8 @@ RUNS = {
         },
         has_goals=True,
     ),
-    "published": TinyRun("--part 0.0001 --jobs 1 --plots {directory}"),
-    "recorder": TinyRun("--runs 1 --seconds 0.2 --steps 100", has_goals=True),
     "reduction": TinyRun("", {"ROWS": {"raft": ("raft", "2 nodes, term <= 1")}}),
     "regressions": TinyRun("murphi_drops_conjuncts", expected_output="test_murphi_text.py"),
-    "sampling": TinyRun("vote_forgotten", {"NODES": 3, "ENOUGH": math.inf}),
     "simulation": TinyRun("--elections 2 --seconds 1 --runs 1", saves=False),
     "search_floor": TinyRun("--terms 2 --runs 1", saves=False, expected_output="the whole search"),
     "slow_disks": TinyRun("--trials 1 --sync-ms 1 --without-etcd", expected_output="oneleader"),
@@ -111,8 +104,7 @@ RUNS = {
 def run_tiny(name: str, directory: Path, extra_arguments: Sequence[str] = ()) -> int:
     """Run one benchmark in this process and return its exit status."""
     run, module = RUNS[name], import_module(f"bench.{name}")
-    (port,) = free_ports(1)
-    arguments = [word.format(directory=directory, port=port) for word in shlex.split(run.arguments)]
+    arguments = [word.format(directory=directory) for word in shlex.split(run.arguments)]
     arguments += ["--save", str(directory / SAVED)] if run.saves else []
     # patch.multiple rejects a name that the module no longer has, which would otherwise run at full size.
     with patch.multiple(module, **run.constants) if run.constants else nullcontext():

@@ -10,9 +10,10 @@ from typing import Any
 
 import pytest
 
-from bench.published_experiments import generate_processes
+from oneleader.codegen.python.package import generate_package
 from oneleader.generated.raft.node import PROCESS
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.spec.typecheck import load
 from oneleader.tools.tune.distributions import Constant, Uniform
 from oneleader.tools.tune.importance_sampling import Windows
 from oneleader.tools.tune.measurements import (
@@ -41,6 +42,7 @@ from oneleader.tools.tune.timer_roles import Roles
 from oneleader.tools.tune.trials import Election, Idle
 from oneleader.tools.tune.validation import choose_and_validate
 from oneleader.tools.tune.world import Pauses, World
+from tests.paths import ROOT
 
 ROLES = Roles("election", "heartbeat", "as you say")
 WORLD = World(Uniform(0.001, 0.002), loss=0.001, pauses=Pauses(60.0, Uniform(0.0, 0.3)))
@@ -142,7 +144,8 @@ def test_undersampled_setting_is_not_acceptable() -> None:
 
 
 def test_sweep_is_independent_of_job_count() -> None:
-    protocol, files = generate_processes(ordered=False)
+    protocol, _ = load(ROOT / "spec" / "protocols" / "raft.elect")
+    files = {file.name: file.text for file in generate_package(protocol, "oneleader.runtime")}
     settings = (Setting(0.1, 0.1, 0.05, own=True), Setting(0.3, 0.1, 0.1))
     probes = [Probe(GROUND, setting, part, 3, 3, 1) for setting in settings for part in range(2)]
     with start_workers(protocol, files, RunContext(jobs=1)) as work:
