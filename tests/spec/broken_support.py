@@ -12,6 +12,9 @@ from tests.paths import ROOT
 BROKEN = ROOT / "spec" / "broken"
 HEADER = re.compile(r"^# Shortest counterexample: (\w+), (\d+) steps, at (.+)\.$", re.MULTILINE)
 
+LASSOS = {"split_vote_retried": 2}
+"""The specs that violate only a `leads_to`, each with the number of steps before its cycle."""
+
 Fix = tuple[tuple[str, str], ...]
 FIXES: dict[str, Fix] = {
     "auto_down": (("size(votes) > size(node - down)", "size(votes) > size(node)"),),
@@ -61,6 +64,7 @@ FIXES: dict[str, Fix] = {
     "sentinel_mixes_epochs": (
         ("waiting and in_epoch == epoch:", "waiting and in_epoch == epoch and epoch == failover_epoch:"),
     ),
+    "split_vote_retried": (("    elif t == term and role == candidate:\n        stand()", ""),),
     "stale_vote_counted": (("if role == candidate:", "if role == candidate and t == term:"),),
     "takeover": (("    voted_for := self\n    term := term + 1\n    lead()", "    stand()"),),
     "term_forgotten": (("    term: nat = 0", "    durable term: nat = 0"),),
@@ -93,8 +97,13 @@ class Promised:
     sizes: str
 
 
-def names() -> list[str]:
+def all_names() -> list[str]:
     return sorted(path.stem for path in BROKEN.glob("*.elect"))
+
+
+def names() -> list[str]:
+    """Return the specs that violate a safety property, so that a finite run shows their bug."""
+    return [name for name in all_names() if name not in LASSOS]
 
 
 def untimed_names() -> list[str]:

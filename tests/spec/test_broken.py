@@ -8,11 +8,24 @@ import pytest
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
-from tests.spec.broken_support import BROKEN, FIXES, Promised, fixed_text, found, names, promised, text_of
+from tests.compiler import needs_compiler
+from tests.spec.broken_support import (
+    BROKEN,
+    FIXES,
+    LASSOS,
+    Promised,
+    all_names,
+    fixed_text,
+    found,
+    names,
+    promised,
+    text_of,
+)
 
 EXPECTED_WARNINGS = {"lease_without_fence": ["W0605"], "lock_without_fence": ["W0605"]}
 """That nothing reads what was written is the flaw itself."""
@@ -25,18 +38,18 @@ def verdict(name: str, text: str, engine: EngineKind) -> Verdict:
 
 
 def test_every_broken_spec_has_a_fix() -> None:
-    assert names() == sorted(FIXES)
+    assert all_names() == sorted(FIXES)
 
 
 def test_readme_table_matches_spec_headers() -> None:
     table = (BROKEN / "README.md").read_text(encoding="utf-8")
     rows = re.findall(r"^\| \[(\w+)\]\((\w+)\.elect\) \| .+ \| `(\w+)` \| (\d+) \| (.+) \|$", table, re.MULTILINE)
-    assert [(name, file) for name, file, *_ in rows] == [(name, name) for name in names()]
+    assert [(name, file) for name, file, *_ in rows] == [(name, name) for name in all_names()]
     for name, _, violated, length, sizes in rows:
         assert Promised(violated, int(length), sizes) == promised(name)
 
 
-@pytest.mark.parametrize("name", names())
+@pytest.mark.parametrize("name", all_names())
 def test_broken_spec_matches_filename_and_marks_its_flaw(name: str) -> None:
     text = text_of(name)
     assert text.startswith("# BROKEN on purpose: ")
@@ -45,7 +58,7 @@ def test_broken_spec_matches_filename_and_marks_its_flaw(name: str) -> None:
     assert "\n# Where this happened: " in text and "\n# The fix: " in text
 
 
-@pytest.mark.parametrize("name", names())
+@pytest.mark.parametrize("name", all_names())
 def test_broken_spec_has_only_expected_warnings(name: str) -> None:
     _, warnings = check(Source(f"{name}.elect", text_of(name)))
     assert [warning.code for warning in warnings] == EXPECTED_WARNINGS.get(name, [])
@@ -67,7 +80,21 @@ def test_python_engine_finds_same_violation_length(name: str) -> None:
     assert found(exploration) == promised(name)
 
 
-@pytest.mark.parametrize("name", names())
+@needs_compiler
+@pytest.mark.parametrize("name", LASSOS)
+def test_liveness_bug_yields_the_lasso_that_header_states(name: str) -> None:
+    """The terms rise in each cycle. The Python engine has no reductions, so it only reaches their bound."""
+    result = verdict(name, text_of(name), EngineKind.NATIVE)
+    assert result.answer is Answer.VIOLATED
+    (exploration,) = result.explorations
+    assert exploration.outcome is not None and not exploration.outcome.violations
+    trace = exploration.trace
+    assert trace is not None and trace.violation is not None
+    assert Promised(trace.violation.property, len(trace.steps), describe_sizes(exploration.model)) == promised(name)
+    assert trace.loop == LASSOS[name]
+
+
+@pytest.mark.parametrize("name", all_names())
 def test_broken_spec_holds_after_fix(name: str) -> None:
     result = verdict(name, fixed_text(name), EngineKind.AUTO)
     assert result.answer is Answer.HOLDS, result.reason
