@@ -10,7 +10,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Strategy
-from oneleader.modelcheck.proof import prove as driver
+from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof.as_text import describe_proof
 from oneleader.modelcheck.proof.attempts import Attempts, ProofOptions, make_proof, make_setting
 from oneleader.modelcheck.proof.certificate.recheck import TRUSTS_MEMBERSHIP
@@ -174,7 +174,7 @@ def test_proof_from_the_theorem_is_not_claimed_for_a_weaker_network(is_weaker, m
         network = WEAKEST_NETWORK if is_weaker else assumptions.network
         return make_proof(protocol, (), (SizeProof(3, "3 nodes", (), "open"),), replace(assumptions, network=network))
 
-    monkeypatch.setattr(driver, "_plan_induction", lambda *_: [Strategy("failing", fail_after_theorem)])
+    monkeypatch.setattr(induction, "_plan_induction", lambda *_: [Strategy("failing", fail_after_theorem)])
     proof = prove(api.parse(SPECS["members"]), replace(PATIENT, network=replace(WEAKEST_NETWORK, duplication=False)))
     assert not proof.proved
     assert (proof.reduced is None) is is_weaker

@@ -20,7 +20,7 @@ from oneleader.api import proving
 from oneleader.cli import prove as command
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.base.scheduler import Reason
-from oneleader.modelcheck.proof import diagnosis, discharge, handover
+from oneleader.modelcheck.proof import diagnosis, discharge, explanations, handover, induction
 from oneleader.modelcheck.proof import prove as driver
 from oneleader.modelcheck.proof.attempts import ProofOptions
 from oneleader.modelcheck.proof.diagnosis import find_inductive_subset
@@ -64,7 +64,7 @@ safety small: count != 6
 def _skip_slow_work(monkeypatch, tmp_path):
     monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path / "cache"))
     monkeypatch.setattr(driver, "_list_shallow_checks", lambda _: [])
-    monkeypatch.setattr(driver, "EXPLANATIONS", driver.EXPLANATIONS[-1:])
+    monkeypatch.setattr(explanations, "EXPLANATIONS", explanations.EXPLANATIONS[-1:])
     monkeypatch.setattr(diagnosis, "CLAUSE_SECONDS", 3600.0)
     monkeypatch.setattr(handover, "INLINE_TIME_SHARE", 10.0)
     for name in ("EXAMINATION", "EXAMINE_AFTER", "SHOW_AFTER", "EXAMINE_AFTER_FAILURE", "SHOW_AFTER_FAILURE"):
@@ -82,7 +82,7 @@ def parse_clauses(protocol, text):
 
 def replace_search(monkeypatch, text, work):
     """Make the only search for this spec find `ORDERED` if that fits, and then call `work`."""
-    plan_searches = driver.plan_searches
+    plan_searches = induction.plan_searches
 
     def attempt(attempts, run):
         attempts.options.observer.on_search(lambda: parse_clauses(attempts.protocol, ORDERED))
@@ -91,7 +91,7 @@ def replace_search(monkeypatch, text, work):
 
     search = SimpleNamespace(is_slow=False, description="", attempt=attempt)
     monkeypatch.setattr(
-        driver,
+        induction,
         "plan_searches",
         lambda spec, *rest: [search] if spec.source.text == text else plan_searches(spec, *rest),
     )
@@ -219,16 +219,18 @@ def test_file_that_is_edited_during_the_search_is_not_replaced(monkeypatch, tmp_
     file = tmp_path / "my.invariant"
     file.write_text(BOUNDED)
     search = SimpleNamespace(is_slow=False, description="", attempt=edit_and_interrupt)
-    monkeypatch.setattr(driver, "plan_searches", lambda *_: [search])
+    monkeypatch.setattr(induction, "plan_searches", lambda *_: [search])
     result = run_prove(tmp_path, RELAY, "--sizes", "1", "--clauses", file, "--invariant", file)
     assert file.read_text() == "# Edited.\n"
     assert run_cli(*read_advised_command(result.stderr), cwd=tmp_path).returncode == 0
 
 
 def test_search_that_is_out_of_time_shows_where_its_clauses_fall_short(monkeypatch):
-    replace_search(
-        monkeypatch, RELAY, lambda _: monkeypatch.setattr(driver, "time", SimpleNamespace(monotonic=lambda: math.inf))
-    )
+    def use_up_time(_):
+        for module in (driver, induction, explanations):
+            monkeypatch.setattr(module, "time", SimpleNamespace(monotonic=lambda: math.inf))
+
+    replace_search(monkeypatch, RELAY, use_up_time)
     monkeypatch.setattr(driver, "prove_other_properties", lambda proof, *_: proof)
     result = api.prove(api.parse(RELAY), sizes=[1])
     assert (result.proof.was_out_of_time, result.proof.has_unused_time) == (True, False)
@@ -239,7 +241,7 @@ def test_more_time_is_not_advised_after_a_shortened_search(monkeypatch):
     def report_limit(_protocol, _options, _run, _prove, report):
         report("the counter is not supported")
 
-    monkeypatch.setattr(driver, "prove_with_counters", report_limit)
+    monkeypatch.setattr(induction, "prove_with_counters", report_limit)
     monkeypatch.setattr("oneleader.modelcheck.proof.counters.prove.UNPROMISING_SHARE", -1.0)
     result = api.prove(api.parse(STAGES), sizes=["any"])
     assert (result.answer, result.proof.was_out_of_time) == ("unknown", True)

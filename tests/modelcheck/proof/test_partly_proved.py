@@ -7,8 +7,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof import other_properties
-from oneleader.modelcheck.proof import prove as driver
+from oneleader.modelcheck.proof import explanations, induction, other_properties
 from oneleader.modelcheck.proof.as_text import describe_proof
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove, prove_or_refute
 from oneleader.modelcheck.proof.searches import plan_searches
@@ -58,8 +57,8 @@ safety few_terms "false, but only beyond every search for a counterexample":
 
 
 def test_unprovable_property_does_not_withhold_the_others(monkeypatch) -> None:
-    monkeypatch.setattr(driver, "plan_searches", lambda *given: plan_searches(*given)[:1])
-    monkeypatch.setattr(driver, "EXPLANATIONS", driver.EXPLANATIONS[-1:])
+    monkeypatch.setattr(induction, "plan_searches", lambda *given: plan_searches(*given)[:1])
+    monkeypatch.setattr(explanations, "EXPLANATIONS", explanations.EXPLANATIONS[-1:])
     monkeypatch.setattr(other_properties, "MAX_SECONDS", 3600.0)
     text = Path(__file__).with_name("rounds").joinpath("vote_terms.elect").read_text(encoding="utf-8")
     protocol = check(Source("late_bug", text.replace("\nleader if", f"{LATE_BUG}\nleader if")))[0]

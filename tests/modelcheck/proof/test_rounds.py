@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof import prove as driver
+from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof.discharge import choose_hypotheses
 from oneleader.modelcheck.proof.encode.obligations import AT_GOAL_SUFFIX
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_request_joins
@@ -96,6 +96,6 @@ def test_election_is_proved_without_hints(name):
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_broken_election_is_not_proved(name, monkeypatch):
-    monkeypatch.setattr(driver, "plan_searches", lambda *given: plan_searches(*given)[:1])
+    monkeypatch.setattr(induction, "plan_searches", lambda *given: plan_searches(*given)[:1])
     proof = prove(load(name, BROKEN[name]), replace(PATIENT, sizes=(3,), seconds=2.0, search_seconds=60.0))
     assert not proof.proved

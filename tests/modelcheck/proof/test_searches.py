@@ -8,8 +8,9 @@ from oneleader import api
 from oneleader.modelcheck.proof import counterexamples, searches
 from oneleader.modelcheck.proof.attempts import make_unattempted_proof
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.explanations import explain_failed_proof
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
-from oneleader.modelcheck.proof.prove import ProofOptions, explain_failed_proof, prove
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.searches import plan_searches
 from tests.paths import ROOT

@@ -7,8 +7,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof import counterexamples
-from oneleader.modelcheck.proof import prove as driver
+from oneleader.modelcheck.proof import counterexamples, induction
 from oneleader.modelcheck.proof.attempts import make_setting, make_unattempted_proof
 from oneleader.modelcheck.proof.encode.message_ages import list_timed_messages
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
@@ -184,7 +183,7 @@ def test_templates_are_not_offered_once_the_invariant_proves_some_size():
 
 
 def test_bug_that_needs_a_second_round_explains_a_failed_proof(monkeypatch):
-    monkeypatch.setattr(driver, "plan_searches", lambda *_: [])
+    monkeypatch.setattr(induction, "plan_searches", lambda *_: [])
     protocol = load("read_lease", (" and r == round", ""))
     assert api.check(protocol).exit_status == 0
     assert api.prove(protocol, sizes=[3], use_stored=False, search_seconds=3600).answer == "violated"
@@ -202,7 +201,7 @@ def test_shape_is_proved_without_hints(name):
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_broken_shape_is_not_proved(name, monkeypatch):
-    monkeypatch.setattr(driver, "plan_searches", lambda *given: plan_searches(*given)[:1])
+    monkeypatch.setattr(induction, "plan_searches", lambda *given: plan_searches(*given)[:1])
     proof = prove(load(name, BROKEN[name]), replace(PATIENT, sizes=(3,), seconds=2.0, search_seconds=60.0))
     assert not proof.proved
 

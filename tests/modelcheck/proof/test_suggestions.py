@@ -9,9 +9,10 @@ from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof import counterexamples, suggestions
 from oneleader.modelcheck.proof.attempts import make_unattempted_proof
+from oneleader.modelcheck.proof.explanations import EXPLANATIONS
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inference.relational import frame_clauses
-from oneleader.modelcheck.proof.prove import EXPLANATIONS, ProofOptions
+from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.size_problem import SizeProof
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from tests.modelcheck.proof.test_user_clauses import SPEC, parse_clause
@@ -34,7 +35,7 @@ check small: 2 nodes
 def without_time_limits(monkeypatch):
     monkeypatch.setattr(suggestions, "CHECK_SECONDS", 600.0)
     monkeypatch.setattr(suggestions, "MAX_SECONDS", 600.0)
-    monkeypatch.setattr("oneleader.modelcheck.proof.prove.EXPLANATIONS", EXPLANATIONS[-1:])
+    monkeypatch.setattr("oneleader.modelcheck.proof.explanations.EXPLANATIONS", EXPLANATIONS[-1:])
 
 
 def prove(text, size=3):

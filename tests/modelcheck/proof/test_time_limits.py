@@ -14,12 +14,13 @@ from pysat.examples.genhard import PHP
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
 from oneleader.modelcheck.base.scheduler import Reason
-from oneleader.modelcheck.proof import attempts, counterexamples, discharge, searches
+from oneleader.modelcheck.proof import attempts, counterexamples, discharge, explanations, induction, searches
 from oneleader.modelcheck.proof import prove as driver
+from oneleader.modelcheck.proof.explanations import explain_failed_proof
 from oneleader.modelcheck.proof.inference.search import Invariant
 from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant
 from oneleader.modelcheck.proof.parallel import map_forked
-from oneleader.modelcheck.proof.prove import ProofOptions, explain_failed_proof, prove
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
 from oneleader.spec.builtin import list_builtin_specs
@@ -46,11 +47,12 @@ def replace_searches(monkeypatch, work=lambda *_: None, *, runs_out_of_time=True
     def attempt(attempts, run):
         work(attempts, run.without_deadline())
         if runs_out_of_time:
-            monkeypatch.setattr(driver, "time", SimpleNamespace(monotonic=lambda: math.inf))
+            for module in (driver, induction, explanations):
+                monkeypatch.setattr(module, "time", SimpleNamespace(monotonic=lambda: math.inf))
         return Reason.INCONCLUSIVE
 
     search = SimpleNamespace(is_slow=False, description="", attempt=attempt)
-    monkeypatch.setattr(driver, "plan_searches", lambda *_: [search])
+    monkeypatch.setattr(induction, "plan_searches", lambda *_: [search])
 
 
 def propose(*clauses, needs=None):

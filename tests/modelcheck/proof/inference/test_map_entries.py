@@ -43,6 +43,6 @@ leader if role == leader with token term
     ],
 )
 def test_votes_in_a_map(monkeypatch, entry, empty, counted, reset, is_safe):
-    monkeypatch.setattr("oneleader.modelcheck.proof.prove.plan_searches", lambda *given: plan_searches(*given)[:1])
+    monkeypatch.setattr("oneleader.modelcheck.proof.induction.plan_searches", lambda *given: plan_searches(*given)[:1])
     spec = api.parse(SPEC.format(type=entry, empty=empty, counted=counted, reset=reset))
     assert prove(spec, ProofOptions((5, None))).proved == is_safe
