@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 
 from oneleader.modelcheck.proof.encode.obligations import (
@@ -43,42 +43,61 @@ def prove_size(
     `refuted` names the obligations and goals that are known to be false. They are not solved, and the others get a
     single attempt, because the size cannot be proved in any case.
     """
-    unguided = {
-        item.name: [
-            g.name for g in item.goals if g.name not in guide.get(item.name, {}) and (item.name, g.name) not in refuted
-        ]
-        for item in size.obligations
-    }
-    new_uses, open_goals = _solve_with_all_hypotheses(queue, size, unguided)
-    open_goals |= dict.fromkeys(refuted, "sat")
-    uses = {item.name: {**guide.get(item.name, {}), **new_uses.get(item.name, {})} for item in size.obligations}
+    uses, open_goals = _complete_guide(queue, size, guide, refuted)
     if refuted:
         answers = solve_obligations(queue, size, uses, open_goals, {})
-        return SizeProof(size.size, describe_sizes(size.setting), answers, "", uses)
-    # With many messages, finding that a guide is insufficient takes minutes, while computing a core takes seconds.
-    is_hasty = size.has_many_messages and any(guide.values())
-    known: dict[str, ObligationResult] = {}
-    if size.setting.any_number and any(guide.values()):
-        known = _repair_guide(queue, size, uses, open_goals)
-    answers = solve_obligations(
-        SolverQueue(queue.pool, min(queue.seconds, GUIDED_SECONDS)) if is_hasty else queue,
-        size,
-        uses,
-        open_goals,
-        known,
-    )
-    missing = {
-        item.file.name: [goal for goal in item.open if (item.file.name, goal) not in open_goals]
-        for item in answers[len(size.quorums) :]
-    }
-    if any(missing.values()):
-        retried_uses, still_open = _solve_with_all_hypotheses(queue, size, missing)
-        for name, goals in missing.items():
-            kept = {goal: hypotheses for goal, hypotheses in uses[name].items() if goal not in goals}
-            uses[name] = {**kept, **retried_uses.get(name, {})}
-        known = {item.file.text: item for item in answers if item.shown or not is_hasty}
-        answers = solve_obligations(queue, size, uses, {**open_goals, **still_open}, known)
+    else:
+        is_guided = any(guide.values())
+        # With many messages, it takes minutes to find that a guide is insufficient, but seconds to compute a core.
+        is_hasty = is_guided and size.has_many_messages
+        first_queue = _limit_queries(queue, GUIDED_SECONDS) if is_hasty else queue
+        known = _repair_guide(queue, size, uses, open_goals) if is_guided and size.setting.any_number else {}
+        answers = solve_obligations(first_queue, size, uses, open_goals, known)
+        if misguided := _list_misguided_goals(size, answers, open_goals):
+            open_goals |= _replace_hypotheses(queue, size, uses, misguided)
+            known = {result.file.text: result for result in answers if result.shown or not is_hasty}
+            answers = solve_obligations(queue, size, uses, open_goals, known)
     return SizeProof(size.size, describe_sizes(size.setting), answers, "", uses)
+
+
+def _limit_queries(queue: SolverQueue, seconds: float) -> SolverQueue:
+    return SolverQueue(queue.pool, min(queue.seconds, seconds))
+
+
+def _complete_guide(
+    queue: SolverQueue, size: SizeProblem, guide: Mapping[str, Uses], refuted: Collection[tuple[str, str]]
+) -> tuple[UsedHypotheses, OpenGoals]:
+    """Add to a guide the unsat cores of the goals that it lacks, and return it with the goals that have no core."""
+    settled = {(name, goal) for name, goals in guide.items() for goal in goals}.union(refuted)
+    unguided = {
+        obligation.name: [goal.name for goal in obligation.goals if (obligation.name, goal.name) not in settled]
+        for obligation in size.obligations
+    }
+    cores, open_goals = _solve_with_all_hypotheses(queue, size, unguided)
+    uses = {name: {**guide.get(name, {}), **cores.get(name, {})} for name in unguided}
+    return uses, open_goals | dict.fromkeys(refuted, "sat")
+
+
+def _list_misguided_goals(
+    size: SizeProblem, answers: Sequence[ObligationResult], open_goals: OpenGoals
+) -> dict[str, list[str]]:
+    """Return, by obligation, the goals that have failed with selected hypotheses but may follow from all of them."""
+    misguided = {
+        result.file.name: [goal for goal in result.open if (result.file.name, goal) not in open_goals]
+        for result in answers[len(size.quorums) :]
+    }
+    return {name: goals for name, goals in misguided.items() if goals}
+
+
+def _replace_hypotheses(
+    queue: SolverQueue, size: SizeProblem, uses: UsedHypotheses, goal_names: Mapping[str, Collection[str]]
+) -> OpenGoals:
+    """Replace the entries of some goals in `uses` with new unsat cores, and return the goals that have no core."""
+    cores, open_goals = _solve_with_all_hypotheses(queue, size, goal_names)
+    for name, goals in goal_names.items():
+        kept = {goal: hypotheses for goal, hypotheses in uses[name].items() if goal not in goals}
+        uses[name] = kept | cores.get(name, {})
+    return open_goals
 
 
 def _repair_guide(
@@ -89,7 +108,7 @@ def _repair_guide(
     For any number of processes, Z3 rarely detects that hypotheses are insufficient, and runs until the time limit. A
     goal may need a clause that small instances did not, or a quorum clause at a process that its instances miss.
     """
-    briefly = SolverQueue(queue.pool, min(queue.seconds, QUICK_QUERY_SECONDS))
+    briefly = _limit_queries(queue, QUICK_QUERY_SECONDS)
     answers = solve_obligations(briefly, size, uses, open_goals, {})
     still_open: defaultdict[str, list[str]] = defaultdict(list)
     retries = []
@@ -107,7 +126,7 @@ def _repair_guide(
             else:
                 still_open[obligation.name].append(goal)
                 retries.append((obligation, goal, whole))
-    longer = SolverQueue(queue.pool, min(queue.seconds, FIRST_ATTEMPT_SECONDS))
+    longer = _limit_queries(queue, FIRST_ATTEMPT_SECONDS)
     cores, unproved = _solve_with_all_hypotheses(longer, size, still_open)
     for name, goal_cores in cores.items():
         uses[name] |= goal_cores
