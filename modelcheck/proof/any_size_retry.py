@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.alternation import has_quorum_alternation, only_denies_quorums
@@ -70,25 +70,26 @@ def _retry_with_minimal_cores(
     open_goals = dict(_iter_open_goals(proof))
     uses = {name: dict(goal_uses) for name, goal_uses in proof.uses.items()}
     fixed_obligations = {item.name: item for item in fixed.obligations}
-    quorum_clauses = {
-        core.name for item in size.obligations for core in item.hypotheses if only_denies_quorums(core.formula)
-    }
-    for item in size.obligations:
-        for goal, core in known.get(item.name, {}).items():
-            if (item.name, goal) not in open_goals or time.monotonic() > deadline:
+    hypotheses = (hypothesis for obligation in size.obligations for hypothesis in obligation.hypotheses)
+    denying_clauses = {hypothesis.name for hypothesis in hypotheses if only_denies_quorums(hypothesis.formula)}
+    for obligation in size.obligations:
+        for goal, core in known.get(obligation.name, {}).items():
+            if (obligation.name, goal) not in open_goals or time.monotonic() > deadline:
                 continue
-            if focused := _try_instances_at_goal(queue, size, item, goal, core):
-                uses[item.name][goal] = focused
-                del open_goals[item.name, goal]
+            if focused := _try_instances_at_goal(queue, size, obligation, goal, core):
+                uses[obligation.name][goal] = focused
+                del open_goals[obligation.name, goal]
                 continue
-            cores = _shrink_core(queue, fixed, fixed_obligations[item.name], goal, core)
-            for tried in (cores[-1], tuple(dict.fromkeys((*cores[-1], *quorum_clauses))), *cores[-2::-1]):
-                given = tuple(name + EVERYWHERE_SUFFIX if name in quorum_clauses else name for name in tried)
-                if time.monotonic() <= deadline and is_proved_from(queue, size, item, goal, given, GUIDED_SECONDS):
-                    uses[item.name][goal] = given
-                    del open_goals[item.name, goal]
+            *larger_cores, minimal_core = _shrink_core(queue, fixed, fixed_obligations[obligation.name], goal, core)
+            with_denying_clauses = tuple(dict.fromkeys((*minimal_core, *denying_clauses)))
+            for names in (minimal_core, with_denying_clauses, *reversed(larger_cores)):
+                given = _add_suffix(names, EVERYWHERE_SUFFIX, denying_clauses)
+                has_time = time.monotonic() <= deadline
+                if has_time and is_proved_from(queue, size, obligation, goal, given, GUIDED_SECONDS):
+                    uses[obligation.name][goal] = given
+                    del open_goals[obligation.name, goal]
                     break
-    seen = {item.file.text: item for item in proof.answers}
+    seen = {result.file.text: result for result in proof.answers}
     return replace(proof, answers=solve_obligations(queue, size, uses, open_goals, seen), uses=uses)
 
 
@@ -99,15 +100,22 @@ def _try_instances_at_goal(
 
     The solver must intersect the quorums of all instances, so fewer instances help more than fewer clauses.
     """
-    formulas = {item.name: item.formula for item in obligation.hypotheses}
-    claiming = {
-        name for name, item in formulas.items() if has_quorum_alternation(item) and not only_denies_quorums(item)
-    }
-    for names in (core, tuple(formulas)) if claiming else ():
-        given = tuple(name + AT_GOAL_SUFFIX * (name in claiming) for name in names)
+    formulas = {hypothesis.name: hypothesis.formula for hypothesis in obligation.hypotheses}
+    alternating_clauses = (name for name, formula in formulas.items() if has_quorum_alternation(formula))
+    claiming_clauses = {name for name in alternating_clauses if not only_denies_quorums(formulas[name])}
+    if not claiming_clauses:
+        return None
+    all_hypotheses = tuple(formulas)
+    for names in (core, all_hypotheses):
+        given = _add_suffix(names, AT_GOAL_SUFFIX, claiming_clauses)
         if is_proved_from(queue, size, obligation, goal, given, FIRST_ATTEMPT_SECONDS):
             return given
     return None
+
+
+def _add_suffix(names: Iterable[str], suffix: str, selected: Collection[str]) -> tuple[str, ...]:
+    """Return the names of hypotheses, with a suffix that says how to instantiate the `selected` ones."""
+    return tuple(name + suffix if name in selected else name for name in names)
 
 
 def _shrink_core(

@@ -120,7 +120,7 @@ def _repair_guide(
                 if is_proved_from(briefly, size, obligation, goal, plain):
                     continue
             names = dict.fromkeys(name.removesuffix(EVERYWHERE_SUFFIX) for name in plain)
-            whole = tuple(name + EVERYWHERE_SUFFIX * (name in size.clauses) for name in names)
+            whole = tuple(name + EVERYWHERE_SUFFIX if name in size.clauses else name for name in names)
             if is_proved_from(briefly, size, obligation, goal, whole):
                 uses[obligation.name][goal] = whole
             else:

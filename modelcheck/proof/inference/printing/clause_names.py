@@ -107,7 +107,8 @@ def _describe_fact(fact: Fact) -> str:
         case Form.PROCESS:
             return fact.declared_name
         case Form.MESSAGE:
-            return f"{'current ' * fact.is_current_grant}{fact.declared_name} message"
+            prefix = "current " if fact.is_current_grant else ""
+            return f"{prefix}{fact.declared_name} message"
         case Form.MEMBER:
             return f"{'entry' if fact.is_map else 'member'} of {fact.declared_name}"
         case Form.LED:
