@@ -64,23 +64,27 @@ MIN_LARGEST_NUMBER = 4
 
 @immutable
 class Effort:
-    """The sizes of the search's inputs.
+    """The sizes of the search's inputs, and the kinds of candidates that it needs.
 
     Attributes:
         steps_by_size: The number of random steps to sample at each size.
         largest_number: The limit on the largest number of a small world.
         lemma_samples: The number of sampled states used to refute lemmas. The small worlds refute the rest.
         walk: Samples the states of a model in some number of steps.
+        has_rounds: Whether the spec grants leases or confirms its leader in rounds. Frames then compare only related
+            numbers, and clauses about messages are preferred to those about collected replies. There are also lemmas
+            about a unique leader, and about a set of replies in each mode.
     """
 
     steps_by_size: Mapping[int, int]
     largest_number: int
     lemma_samples: int
     walk: Callable[[semantics.Model, int], Iterator[semantics.State]] = sample_long_walks
+    has_rounds: bool = False
 
 
 ELECTION_EFFORT = Effort({1: 20, 2: 200, 3: 1200, 4: 800, 5: 200}, 3, 12)
-ROUND_EFFORT = Effort({1: 40, 2: 1000, 3: 6000, 4: 2000, 5: 500}, 3, 40, sample_branching_walks)
+ROUND_EFFORT = Effort({1: 40, 2: 1000, 3: 6000, 4: 2000, 5: 500}, 3, 40, sample_branching_walks, has_rounds=True)
 """The effort for specs that grant leases or confirm a leader in rounds, whose interesting states come late."""
 CONSENSUS_EFFORT = Effort({1: 50, 2: 500, 3: 2500, 4: 3000, 5: 1000}, 9, 30)
 """The effort for specs with Paxos-like acceptors, whose invariants relate several ballots."""
@@ -123,10 +127,10 @@ class FrameClauses(ClauseSource):
             self.sizes = (FIRST_SIZE, SINGLE_PROCESS, 2, LARGER_SIZE)
         self.templates = frames = [
             frame
-            for frame in build_frames(protocol, has_rounds=self._effort is ROUND_EFFORT)
+            for frame in build_frames(protocol, has_rounds=self._effort.has_rounds)
             if has_history or all(fact.form is not Form.LED for fact in frame.facts)
         ]
-        prefers_messages = self._effort is ROUND_EFFORT and not tolerates_loss
+        prefers_messages = self._effort.has_rounds and not tolerates_loss
         self._indirect = {frame for frame in frames if prefers_messages and _relates_collected(frame)}
         # If contenders time a lease themselves, even the simplest clauses rest on those about two unrelated processes.
         is_watched = any(not list_grants(protocol, pair.first) for pair in list_timer_pairs(protocol))
@@ -302,7 +306,7 @@ def _generate_lemmas(
     if lemmas.has_paxos_acceptors(protocol):
         unchecked, mined = _generate_consensus_lemmas(protocol, build_tables(protocol, busy))
     else:
-        inclusions = list(find_inclusions(protocol, tables, keeps_modes=effort is ROUND_EFFORT))
+        inclusions = list(find_inclusions(protocol, tables, keeps_modes=effort.has_rounds))
         unchecked = [*(iter_backer_lemmas if list_timer_pairs(protocol) else iter_round_lemmas)(protocol)]
         unchecked += [
             *iter_succession_lemmas(protocol),
@@ -311,7 +315,7 @@ def _generate_lemmas(
             *iter_request_lemmas(protocol),
             *iter_constant_lemmas(protocol),
         ]
-        if effort is ROUND_EFFORT:
+        if effort.has_rounds:
             unchecked = [*iter_unique_leader_lemmas(protocol), *unchecked]
         mined = [inclusion.lemma for inclusion in inclusions]
     return [*(item for item in unchecked if all(evaluate(item.expression, sample.scope) for sample in checked)), *mined]
