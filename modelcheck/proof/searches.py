@@ -10,6 +10,7 @@ from __future__ import annotations
 import math
 from contextlib import suppress
 from dataclasses import replace
+from enum import Enum, auto
 from functools import lru_cache, partial
 
 from oneleader.modelcheck.base.run import RunContext
@@ -50,29 +51,39 @@ MAX_REPAIRS = 4
 """The most times that an invariant is repaired after it has failed at a larger size."""
 
 
+class SearchKind(Enum):
+    """The clauses from which a search builds an invariant."""
+
+    SHORT_TEMPLATES = auto()
+    LONG_TEMPLATES = auto()
+    """Templates with more literals and more variables."""
+    FRAMES = auto()
+    """Clauses that relate messages to the state of the nodes, and lemmas about quorums and timers."""
+
+
 @immutable
 class Search:
     """One run of the invariant search.
 
     Attributes:
+        kind: The source of its clauses.
         assumptions: The assumptions under which the invariant is proved.
         description: The words that follow "an invariant" in messages about this search, with a leading space.
-        effort: 0 for the short clauses of templates, 1 for their longer clauses, and None for frames.
         is_for_any_network: Whether to search on the weakest network, without clauses that assert that a message is in
             flight. Such an invariant holds on the assumed network too, and is easier to find.
         time_share: The fraction of the remaining time that the search may use.
     """
 
+    kind: SearchKind
     assumptions: Assumptions
     description: str = ""
-    effort: int | None = 0
     is_for_any_network: bool = False
     time_share: float = 1.0
 
     @property
     def is_slow(self) -> bool:
         """Whether it is worth looking for a counterexample with more processes first."""
-        return bool(self.effort)
+        return self.kind is SearchKind.LONG_TEMPLATES
 
     def attempt(self, attempts: Attempts, run: RunContext) -> Proof | Reason:
         """Return a proof that no other invariant could improve on. Any other proof is recorded in `attempts`."""
@@ -81,6 +92,12 @@ class Search:
         except UnprovableError as error:
             attempts.report_limit(f"the search for an invariant{self.description} does not support {error.reason}", run)
         return attempts.best if attempts.best is not None and attempts.is_finished else Reason.INCONCLUSIVE
+
+    def _choose_source(self) -> SourceFactory:
+        if self.kind is SearchKind.FRAMES:
+            return partial(FrameClauses, tolerates_loss=self.is_for_any_network)
+        has_long_clauses = self.kind is SearchKind.LONG_TEMPLATES
+        return partial(TemplateClauses, has_long_clauses=has_long_clauses, tolerates_loss=self.is_for_any_network)
 
     def _propose_invariants(self, attempts: Attempts, run: RunContext) -> None:
         """Propose invariants to `attempts`, and repair those that fail at larger sizes.
@@ -92,25 +109,21 @@ class Search:
         known = () if attempts.theorem is None else attempts.theorem.declarations
         protocol = _drop_delay(declare_majorities(append_clauses(attempts.protocol, known)))
         without = self.assumptions.without
-        if self.effort is not None and _relies_on_lease(protocol, attempts.assumptions):
+        if self.kind is not SearchKind.FRAMES and _relies_on_lease(protocol, attempts.assumptions):
             return
         seconds = run.seconds_left * self.time_share
         # Proving what the search has found may take the rest of the time.
         search_run = run.within(min(seconds, LONG_CLAUSE_SEARCH_SECONDS) if self.is_slow else seconds)
-        source: SourceFactory
-        if self.effort is None:
-            source = partial(FrameClauses, tolerates_loss=self.is_for_any_network)
-        else:
-            source = partial(TemplateClauses, effort=self.effort, tolerates_loss=self.is_for_any_network)
         settings = make_search_settings(protocol, self.assumptions)
         settings = with_weakest_network(settings) if self.is_for_any_network else settings
-        if self.effort is None:
+        if self.kind is SearchKind.FRAMES:
             # The messages have no age, but the `delay` still limits some timers of their senders.
             recorded = replace(add_backers(settings[FIRST_SIZE].protocol), timing=attempts.protocol.timing)
             settings = {size: replace(item, protocol=recorded) for size, item in settings.items()}
         if attempts.theorem is not None:
             settings = {size: _omit_unique_leader(item) for size, item in settings.items()}
-        search = InvariantSearch(self.description, source, settings, find_singleton_kinds(protocol), search_run)
+        singletons = find_singleton_kinds(protocol)
+        search = InvariantSearch(self.description, self._choose_source(), settings, singletons, search_run)
 
         def read_clauses() -> FoundClauses:
             phrased = phrase_invariant(protocol, search.list_inductive_parts(), without)
@@ -121,7 +134,7 @@ class Search:
         if invariant is None and search.violated is not None:
             limit = "the search compares timers only on a network that may delay, duplicate and reorder messages"
             attempts.report_limit(f"{limit}, and {search.violated} does not hold there", run)
-        if invariant is None and self == Search(attempts.assumptions):
+        if invariant is None and self == Search(SearchKind.SHORT_TEMPLATES, attempts.assumptions):
             attempts.explain_failure = lambda: replace(
                 phrase_invariant(protocol, search.find_partial_invariant(), without), needs=None
             )
@@ -156,30 +169,60 @@ def check_searchable(attempts: Attempts, run: RunContext) -> Reason:
 
 
 def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:
-    """Return the searches that apply to a spec, most promising first."""
-    network = assumptions.network
+    """Return the searches that apply to a spec, most promising first.
+
+    The examples are built-in specs, or else in `tests/modelcheck/proof/shapes`.
+    """
     may_weaken = holds_on_any_network(protocol, assumptions)
-    short = [Search(assumptions)]
-    if not network.is_growing_set:
-        short.insert(0, Search(assumptions, " that holds on any network", is_for_any_network=True))
-    longer = [replace(search, description=f"{search.description} with longer clauses", effort=1) for search in short]
-    if may_weaken and not network.reordering and not network.duplication:
-        unordered = replace(assumptions, network=replace(network, reordering=True))
-        short.append(Search(unordered, " on a network with reordering"))
-    weakest = replace(assumptions, network=WEAKEST_NETWORK)
-    frames = Search(weakest, " that relates messages to the state of the nodes", effort=None)
-    if not (network.is_growing_set or may_weaken):
-        frames = replace(frames, assumptions=assumptions, is_for_any_network=True)
+    short, longer = _plan_templates(assumptions, may_weaken=may_weaken)
+    frames = _plan_frames(assumptions, may_weaken=may_weaken)
+    preferred_frames = replace(frames, time_share=PREFERRED_TIME_SHARE)
+    # Templates do not support a limit on the delay of messages, which `kubernetes_lease` has.
     if protocol.timing is not None and protocol.timing.delay is not None:
         return [frames]
+    # Only frames compare the timers of a lease, as in `paxos_lease`. They search on the weakest network, so a lease
+    # that assumes a better one, as `ack_counter` does, also gets the short templates.
     if has_lease(protocol, assumptions):
-        return [frames] if network.is_growing_set else [replace(frames, time_share=PREFERRED_TIME_SHARE), *short]
+        return [frames] if assumptions.network.is_growing_set else [preferred_frames, *short]
+    # A spec such as `lock_service` must be proved on its own network, for example because a property mentions messages.
+    # Frames are then worth trying only for their clauses about clocks.
     if frames.is_for_any_network and not protocol.timed:
         return [*short, *longer]
+    # In `sql_lease`, a later group of properties excludes a timing fault. It inherits the network of this proof, and
+    # needs that of the frames to compare clocks.
     has_timed_groups = protocol.timed and may_weaken and bool(list_restricted_groups(protocol, assumptions))
+    # Frames are made for elections that count votes, such as `raft`, and for `paxos`.
     if has_timed_groups or is_relational(declare_majorities(protocol)):
-        return [replace(frames, time_share=PREFERRED_TIME_SHARE), *short, *longer]
+        return [preferred_frames, *short, *longer]
+    # Short templates usually suffice for the other specs, such as `ring`.
     return [*short, replace(frames, time_share=FALLBACK_TIME_SHARE), *longer]
+
+
+def _plan_templates(assumptions: Assumptions, *, may_weaken: bool) -> tuple[list[Search], list[Search]]:
+    """Return the searches for short clauses, and those for longer clauses."""
+    network = assumptions.network
+    short = [Search(SearchKind.SHORT_TEMPLATES, assumptions)]
+    # A spec such as `ring` assumes more of its network than it needs, and the search is easier on the weakest one.
+    if not network.is_growing_set:
+        short.insert(0, replace(short[0], description=" that holds on any network", is_for_any_network=True))
+    longer = [
+        replace(search, kind=SearchKind.LONG_TEMPLATES, description=f"{search.description} with longer clauses")
+        for search in short
+    ]
+    # A spec on FIFO links may rely only on the absence of duplicates. Without the order, clauses get more literals.
+    if may_weaken and not network.reordering and not network.duplication:
+        unordered = replace(assumptions, network=replace(network, reordering=True))
+        short.append(Search(SearchKind.SHORT_TEMPLATES, unordered, " on a network with reordering"))
+    return short, longer
+
+
+def _plan_frames(assumptions: Assumptions, *, may_weaken: bool) -> Search:
+    """Return the search with frames, which always runs on the weakest network."""
+    description = " that relates messages to the state of the nodes"
+    if assumptions.network.is_growing_set or may_weaken:
+        return Search(SearchKind.FRAMES, replace(assumptions, network=WEAKEST_NETWORK), description)
+    # A proof for the weakest network does not cover a spec such as `lease`, which has a property about messages.
+    return Search(SearchKind.FRAMES, assumptions, description, is_for_any_network=True)
 
 
 def _omit_unique_leader(setting: Setting) -> Setting:

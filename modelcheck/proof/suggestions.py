@@ -70,8 +70,8 @@ def suggest_clauses(failure: ProofFailure, options: ProofOptions, run: RunContex
 def _iter_sources(proof: Proof) -> Iterator[SourceFactory]:
     if proof.network.is_growing_set and not proof.original.timed:
         yield partial(FrameClauses, max_literals=MAX_LITERALS)
-    for effort in (0, 1):
-        yield partial(TemplateClauses, effort=effort, tolerates_loss=False)
+    for has_long_clauses in (False, True):
+        yield partial(TemplateClauses, has_long_clauses=has_long_clauses, tolerates_loss=False)
 
 
 def _suggest_from(create_source: SourceFactory, gap: InvariantGap, trace: Trace, run: RunContext) -> Suggestion | None:

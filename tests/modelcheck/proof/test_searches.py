@@ -12,7 +12,7 @@ from oneleader.modelcheck.proof.explanations import explain_failed_proof
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
-from oneleader.modelcheck.proof.searches import plan_searches
+from oneleader.modelcheck.proof.searches import SearchKind, plan_searches
 from tests.paths import ROOT
 
 ELECTIONS = ROOT / "bench" / "elections"
@@ -46,19 +46,19 @@ def plan(protocol):
 
 def test_election_on_a_reliable_network_starts_with_the_relational_search_on_the_weakest():
     first, *others = plan(api.load(ELECTIONS / "crdb_raft_leader.elect"))
-    assert first.effort is None
+    assert first.kind is SearchKind.FRAMES
     assert first.assumptions.network == WEAKEST_NETWORK
-    assert all(search.effort is not None for search in others)
+    assert all(search.kind is not SearchKind.FRAMES for search in others)
 
 
 def test_ring_gets_the_relational_search_between_short_and_long_clauses():
-    assert [search.effort for search in plan(api.load(ELECTIONS / "ring_ids.elect"))] == [
-        0,
-        0,
-        0,
-        None,
-        1,
-        1,
+    assert [search.kind for search in plan(api.load(ELECTIONS / "ring_ids.elect"))] == [
+        SearchKind.SHORT_TEMPLATES,
+        SearchKind.SHORT_TEMPLATES,
+        SearchKind.SHORT_TEMPLATES,
+        SearchKind.FRAMES,
+        SearchKind.LONG_TEMPLATES,
+        SearchKind.LONG_TEMPLATES,
     ]
 
 
@@ -66,13 +66,13 @@ def test_relational_search_is_skipped_if_the_network_cannot_be_weakened():
     text = (ELECTIONS / "crdb_raft_leader.elect").read_text(encoding="utf-8")
     text += "\nmessage note()\non note() from peer: pass\nsafety no_note: forall note() from a to b: false\n"
     protocol = api.parse(text)
-    assert all(search.effort is not None for search in plan(protocol))
+    assert all(search.kind is not SearchKind.FRAMES for search in plan(protocol))
     assert all(search.assumptions == resolve_assumptions(protocol) for search in plan(protocol))
 
 
 def test_timed_spec_that_mentions_messages_is_proved_on_its_own_network():
     protocol = api.load("lease")
-    assert [search.is_for_any_network for search in plan(protocol) if search.effort is None] == [True]
+    assert [search.is_for_any_network for search in plan(protocol) if search.kind is SearchKind.FRAMES] == [True]
     assert all(search.assumptions == resolve_assumptions(protocol) for search in plan(protocol))
 
 

@@ -23,7 +23,7 @@ from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, fo
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
-from oneleader.modelcheck.proof.searches import make_search_settings, plan_searches
+from oneleader.modelcheck.proof.searches import SearchKind, make_search_settings, plan_searches
 from oneleader.modelcheck.proof.size_problem import SizeProof
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.show import show
@@ -191,7 +191,7 @@ def test_bug_that_needs_a_second_round_explains_a_failed_proof(monkeypatch):
 
 def test_lease_gets_no_slow_search():
     protocol = load("paxos_lease")
-    assert [search.effort for search in plan_searches(protocol, resolve_assumptions(protocol))] == [None]
+    assert [search.kind for search in plan_searches(protocol, resolve_assumptions(protocol))] == [SearchKind.FRAMES]
 
 
 @pytest.mark.parametrize("name", BROKEN)

@@ -80,10 +80,12 @@ class Candidate:
         return hash(self._key)
 
 
-def build_shapes(protocol: Protocol, singletons: frozenset[str], effort: int) -> tuple[Shape, ...]:
+def build_shapes(
+    protocol: Protocol, singletons: frozenset[str], *, has_long_clauses: bool = False
+) -> tuple[Shape, ...]:
     """Return the clause templates to search, cheapest first.
 
-    An `effort` of 1 adds longer clauses and more variables. `singletons` are the kinds that have exactly one process.
+    `has_long_clauses` adds more literals and more variables. `singletons` are the kinds that have exactly one process.
     """
 
     def list_processes(count: int) -> tuple[Local, ...]:
@@ -99,21 +101,22 @@ def build_shapes(protocol: Protocol, singletons: frozenset[str], effort: int) ->
     one, two = ((first,), (first, second)) if has_numbers else ((), ())
     network = protocol.network
     is_fifo = not network.reordering and not network.is_growing_set  # Each extra literal is then expensive.
+    has_long_triples = (is_ring or has_long_clauses) and not is_fifo
     shapes = [
         Shape(single, (first,), self_message_atoms(protocol, single, first), 1),
         Shape(two_each, (), () if network.is_growing_set else tuple(duplicate_message_atoms(protocol, two_each)), 1),
         Shape(pair, one, build_atoms(protocol, pair, one), 2 if is_fifo else 3),
-        Shape(triple, one, build_atoms(protocol, triple, one), 3 if (is_ring or effort) and not is_fifo else 2),
+        Shape(triple, one, build_atoms(protocol, triple, one), 3 if has_long_triples else 2),
     ]
     if has_numbers and is_fifo:
         shapes.append(Shape(single, two, ordering_atoms(protocol, single, (first, second)), 2))
-    if effort and not network.duplication:
+    if has_long_clauses and not network.duplication:
         # A token is in only one place, so clauses relate two processes at a time and leave the other endpoints open.
         shapes.append(Shape(two_each, (), passing_atoms(protocol, two_each), 2))
-    if effort and is_fifo:
+    if has_long_clauses and is_fifo:
         atoms = (*build_atoms(protocol, pair, (first,)), *iter_definition_atoms(protocol, pair))
         shapes.append(Shape(pair, (first,), (*atoms, *message_order_atoms(protocol, pair, first)), 3))
-    if effort and not is_fifo:
+    if has_long_clauses and not is_fifo:
         shapes.append(Shape(pair, two, receiving_atoms(protocol, pair, two), 4))
         if is_ring:
             shapes.append(Shape(triple, one, receiving_atoms(protocol, triple, one), 4))

@@ -49,7 +49,7 @@ class TemplateClauses(ClauseSource):
         settings: The setting for each size.
         singletons: The kinds that have exactly one process.
         has_history: Whether clauses may mention past leaders.
-        effort: 0 for short clauses, and 1 for longer ones.
+        has_long_clauses: Add shapes with more literals and more variables.
         tolerates_loss: Omit clauses that assert that a message is in flight, so that the rest hold on any network.
 
     Raises:
@@ -65,7 +65,7 @@ class TemplateClauses(ClauseSource):
         has_history: bool,
         run: RunContext = DEFAULT_RUN,
         *,
-        effort: int,
+        has_long_clauses: bool,
         tolerates_loss: bool,
     ) -> None:
         first = settings[FIRST_SIZE]
@@ -76,7 +76,7 @@ class TemplateClauses(ClauseSource):
             replace(
                 shape, atoms=tuple(a for a in shape.atoms if has_history or not mentions_past_leaders(a.expression))
             )
-            for shape in build_shapes(protocol, singletons, effort)
+            for shape in build_shapes(protocol, singletons, has_long_clauses=has_long_clauses)
         ]
         self._trackers = {shape: _Tracker(shape, tolerates_loss) for shape in shapes if shape.atoms}
         self._encoded: dict[tuple[Shape, State], EncodedShape] = {}
@@ -95,7 +95,7 @@ class TemplateClauses(ClauseSource):
             lemma_holds = [all(evaluate(lemma.expression, sample.scope) for sample in checked) for lemma in lemmas]
             return len(samples), [list_sampled_rows(shape, sizes, samples) for shape in self._trackers], lemma_holds
 
-        cache_key = "sampled rows", settings, singletons, has_history, effort, tolerates_loss
+        cache_key = "sampled rows", settings, singletons, has_history, has_long_clauses, tolerates_loss
         results = map_distributed(sample_size, sorted(settings, reverse=True), run, cache_key)
         for _, rows, _ in results:
             self.restore(rows)

@@ -10,7 +10,7 @@ from oneleader.modelcheck.proof.scope import find_singleton_kinds, make_untimed_
 from tests.paths import ROOT
 
 ELECTION = (ROOT / "bench" / "elections" / "quorum_leader_election.elect").read_text(encoding="utf-8")
-SHORT_TEMPLATES = partial(TemplateClauses, effort=0, tolerates_loss=False)
+SHORT_TEMPLATES = partial(TemplateClauses, has_long_clauses=False, tolerates_loss=False)
 
 
 def make_search(protocol, source=FrameClauses, sizes=(1, 3), run=DEFAULT_RUN):

@@ -10,6 +10,6 @@ def templates_only(monkeypatch):
     attempt = searches.Search.attempt
 
     def skip_frames(search, *arguments):
-        return Reason.INCONCLUSIVE if search.effort is None else attempt(search, *arguments)
+        return Reason.INCONCLUSIVE if search.kind is searches.SearchKind.FRAMES else attempt(search, *arguments)
 
     monkeypatch.setattr(searches.Search, "attempt", skip_frames)

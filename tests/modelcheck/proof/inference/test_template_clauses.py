@@ -71,7 +71,7 @@ def test_sampled_states_refute_only_the_wrong_order_of_grants():
 
 
 def test_clauses_are_equal_up_to_renaming():
-    shape = next(item for item in build_shapes(api.load("raft"), frozenset(), 0) if len(item.processes) == 2)
+    shape = next(item for item in build_shapes(api.load("raft"), frozenset()) if len(item.processes) == 2)
     clause = make_clause(shape, ("p1.role == leader", False), ("p1.term < p2.term", True))
     assert clause == make_clause(shape, ("p2.role == leader", False), ("p2.term < p1.term", True))
     assert clause != make_clause(shape, ("p2.role == leader", False), ("p1.term < p2.term", True))

@@ -45,7 +45,7 @@ def loaded(name: str) -> Protocol:
 @cache
 def shapes(name: str) -> tuple[Shape, ...]:
     protocol = loaded(name)
-    return build_shapes(protocol, find_singleton_kinds(protocol), 0)
+    return build_shapes(protocol, find_singleton_kinds(protocol))
 
 
 def found(name: str) -> Iterator[Clause]:
@@ -138,7 +138,7 @@ ROLES = {
 @pytest.mark.parametrize("lines", ROLES)
 def test_clause_roles_are_assigned_for_unfamiliar_spec(lines: tuple[str, str]) -> None:
     protocol = check(Source("untuned.elect", UNTUNED))[0]
-    clause = read(build_shapes(protocol, frozenset(), 0), list(lines))
+    clause = read(build_shapes(protocol, frozenset()), list(lines))
     assert written(protocol, [clause])[0].role == ROLES[lines]
 
 
@@ -227,7 +227,8 @@ def test_printing_preserves_meaning_of_random_clauses(name: str, seed: int) -> N
 
 
 def test_printing_preserves_meaning_with_two_bound_numbers() -> None:
-    shape = next(one for one in build_shapes(loaded("raft"), frozenset(), 1) if len(one.numbers) == 2)
+    shapes = build_shapes(loaded("raft"), frozenset(), has_long_clauses=True)
+    shape = next(one for one in shapes if len(one.numbers) == 2)
     equations = {
         atom.expression.left: index
         for index, atom in enumerate(shape.atoms)
@@ -243,7 +244,8 @@ def test_printing_preserves_meaning_with_two_bound_numbers() -> None:
 def test_printing_preserves_meaning_on_random_specs(encoded: Encoded) -> None:
     setting = encoded.setting
     dice = random.Random(encoded.seed)
-    usable = tuple(shape for shape in build_shapes(setting.protocol, frozenset(), encoded.seed % 2) if shape.atoms)
+    shapes = build_shapes(setting.protocol, frozenset(), has_long_clauses=encoded.seed % 2 == 1)
+    usable = tuple(shape for shape in shapes if shape.atoms)
     if usable:
         means_the_same(setting, drawn_clauses(usable, dice, 8), states_of(encoded, 4))
 

@@ -58,7 +58,7 @@ def test_invariant_that_cannot_be_printed_leaves_the_proof_to_the_other_search(m
     monkeypatch.setattr(searches, "InvariantSearch", lambda *_: SimpleNamespace(find_invariant=lambda: invariant))
     assumptions = resolve_assumptions(protocol, None, None)
     attempts = Attempts(protocol, ProofOptions((3,)), assumptions)
-    searches.Search(assumptions, effort=None).attempt(attempts, DEFAULT_RUN)
+    searches.Search(searches.SearchKind.FRAMES, assumptions).attempt(attempts, DEFAULT_RUN)
     assert attempts.best is None
 
 
