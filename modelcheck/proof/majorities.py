@@ -182,10 +182,11 @@ def _match_smallest_majority(protocol: Protocol, test: ir.OneOf | ir.Logical) ->
     """Match `size(s) == size(node) / 2 + 1`, which is written `2 * size(s) in {size(node) + 1, size(node) + 2}`."""
     if isinstance(test, ir.OneOf):
         equations = [(test.value, alternative) for alternative in test.alternatives]
-    else:
+    elif test.connective is ir.Connective.OR:
         sides = (side for side in (test.left, test.right) if isinstance(side, ir.Compare))
         equations = [(side.left, side.right) for side in sides if side.comparison is ir.Comparison.EQUAL]
-        equations *= test.connective is ir.Connective.OR
+    else:
+        return None
     if len(equations) != 2 or not all(is_number(side.type) for equation in equations for side in equation):
         return None
     for (value, low), (same, high) in (equations, equations[::-1]):
