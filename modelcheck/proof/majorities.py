@@ -10,9 +10,9 @@ from collections.abc import Collection
 from dataclasses import replace
 from typing import TypeVar
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.named_counts import inline_counts
 from oneleader.modelcheck.proof.set_sizes import (
-    MEMBER_IDENTITY,
     linearize,
     match_majority_of,
     match_peers,
@@ -34,8 +34,6 @@ from oneleader.spec.traversal import (
 )
 from oneleader.spec.types import BOOL, SetType, is_number
 
-PARAMETER_IDENTITY = -4000
-"""The identity of the parameter of an added `quorum`. The type checker assigns only non-negative ones."""
 CodeT = TypeVar("CodeT")
 
 
@@ -90,7 +88,7 @@ def declare_majorities(protocol: Protocol) -> Protocol:
     names = {item.name for item in protocol.definitions}
     calls = {call.definition: call for test in _list_majority_tests(protocol) for call in _list_calls(test)}
     added = [
-        build_majority(name, ir.Local(PARAMETER_IDENTITY, "s", call.arguments[0].type))
+        build_majority(name, make_variable(Purpose.QUORUM_PARAMETER, "s", call.arguments[0].type))
         for name, call in calls.items()
         if name not in names and QUORUM not in declared
     ]
@@ -211,7 +209,8 @@ def _match_threshold(protocol: Protocol, test: ir.Compare, kind: str | None = No
         return None
     name = QUORUM if len(protocol.kinds) == 1 else f"{QUORUM}:{set_type.of.kind}"
     call: ir.Expression = ir.Apply(name, None, (members,), BOOL, test.span)
-    member = ir.Local(MEMBER_IDENTITY, "m", set_type.of)
+    # If `counted` contains another rewritten test, that test binds this variable itself, so nothing is captured.
+    member = make_variable(Purpose.MAJORITY_MEMBER, "m", set_type.of)
 
     def add(process: ir.Expression) -> ir.Expression:
         larger = ir.SetOperation(ir.SetOperator.UNION, counted, ir.SetOf((process,), set_type), set_type)

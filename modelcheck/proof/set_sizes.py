@@ -6,13 +6,12 @@ from collections import Counter
 from dataclasses import replace
 from typing import NamedTuple
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import contains_node, inline_definitions
 from oneleader.spec.types import BOOL, SetType, is_number
 
-MEMBER_IDENTITY = -4001
-"""The identity of the first variable that is added here. The type checker assigns only non-negative ones."""
 MAX_COUNTED = 3
 """The most members that a test may count by naming them one by one."""
 
@@ -128,7 +127,8 @@ def expand_small_count(protocol: Protocol, test: ir.Compare) -> ir.Expression | 
 def _has_at_least(members: ir.Expression, set_type: SetType, number: int) -> ir.Expression:
     if number <= 0:
         return ir.Constant(True, BOOL)
-    member = ir.Local(MEMBER_IDENTITY - number, "m", set_type.of)
+    # The nested quantifiers range over sets that mention this variable, so each level needs its own.
+    member = make_variable(Purpose.COUNTED_MEMBER, "m", set_type.of, number)
     rest = ir.SetOperation(ir.SetOperator.DIFFERENCE, members, ir.SetOf((member,), set_type), set_type)
     return ir.Quantification(ir.Quantifier.EXISTS, member, members, _has_at_least(rest, set_type, number - 1))
 

@@ -13,6 +13,7 @@ from typing import Any
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter, find_counters, increments
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import (
     Sample,
     conjoin_expressions,
@@ -104,15 +105,20 @@ class CountingClauses(ClauseSource):
 
 
 class _Pattern:
-    """A message between the counting process and a voter, whose fields are variables."""
+    """A message between the counting process and a voter, whose fields are variables.
 
-    def __init__(self, message: ir.Message, sender: ir.Local, receiver: ir.Local, first_identity: int) -> None:
+    Two patterns in one lemma need different values of `group`, which gives them separate variables.
+    """
+
+    def __init__(self, message: ir.Message, sender: ir.Local, receiver: ir.Local, group: int = 0) -> None:
         self.name = message.name
         self.sender = sender
         self.receiver = receiver
         parts = message.parts or (None,) * len(message.parameters)
         self.fields = tuple(
-            ir.Local(first_identity - at, name, type_, part_of=part.of if part else None)
+            make_variable(
+                Purpose.COUNTER_MESSAGE_FIELD, name, type_, at, group=group, part_of=part.of if part else None
+            )
             for at, ((name, type_), part) in enumerate(zip(message.parameters, parts, strict=True))
         )
         self.rounds = [field for field in self.fields if isinstance(field.type, NatType)]
@@ -147,8 +153,8 @@ class _Candidates:
         self._rewritten = rewritten
         self._protocol = protocol
         self._counter = counter
-        self._owner = ir.Local(-1, "c", ProcessType(counter.kind))
-        self._voter = ir.Local(-2, "v", ProcessType(counter.voters))
+        self._owner = make_variable(Purpose.COUNTER_OWNER, "c", ProcessType(counter.kind))
+        self._voter = make_variable(Purpose.COUNTER_VOTER, "v", ProcessType(counter.voters))
         self._counted = ir.Read(self._owner, counter.variable, SetType(ProcessType(counter.voters)))
         self._is_counted = ir.Member(self._voter, self._counted)
         self._apart = (_differ(self._voter, self._owner),) if counter.kind == counter.voters else ()
@@ -175,7 +181,7 @@ class _Candidates:
             yield from self._iter_unique(message, self._owner, self._voter)
         for message in self._replies:
             yield from self._iter_unique(message, self._voter, self._owner)
-            reply = _Pattern(message, self._voter, self._owner, -100)
+            reply = _Pattern(message, self._voter, self._owner)
             yield from self._iter_answered(reply)
             yield from self._iter_remembered(reply)
         yield from self._iter_counted()
@@ -209,7 +215,7 @@ class _Candidates:
 
     def _iter_unique(self, message: ir.Message, sender: ir.Local, receiver: ir.Local) -> Iterator[Lemma]:
         """Yield that a message is in flight at most once per round, and only while its voter is not counted."""
-        first, second = (_Pattern(message, sender, receiver, identity) for identity in (-100, -200))
+        first, second = (_Pattern(message, sender, receiver, group) for group in (0, 1))
         name, uncounted = message.name, ir.Not(self._is_counted)
         for conditions in first.list_filters():
             for apart in self._apart:
@@ -239,16 +245,17 @@ class _Candidates:
             premises = (*conditions, *phase, equality(outer, term))
             begun = message.quantify(premises, ir.Compare(ir.Comparison.LESS_EQUAL, inner, current))
             yield Lemma(begun, f"{name}_round_has_begun", f"no {name} message belongs to a future round")
-            if outer.identity > inner.identity:  # The other order gives the same lemma.
+            if message.fields.index(outer) < message.fields.index(inner):  # The other order gives the same lemma.
                 pending = message.quantify((*premises, equality(inner, current)), ir.Not(self._is_counted))
                 yield Lemma(pending, f"{name}_not_counted", f"a voter with {name} in flight is not counted yet")
 
     def _iter_answered(self, reply: _Pattern) -> Iterator[Lemma]:
         """Yield that a request is no longer in flight once its reply is."""
-        sender, receiver = ir.Local(-3, "p", self._owner.type), ir.Local(-4, "q", self._voter.type)
+        sender = make_variable(Purpose.COUNTER_MESSAGE_SENDER, "p", self._owner.type)
+        receiver = make_variable(Purpose.COUNTER_MESSAGE_RECEIVER, "q", self._voter.type)
         same_link = equality(sender, self._owner), equality(receiver, self._voter)
         for message, conditions in product(self._requests, reply.list_filters()):
-            request = _Pattern(message, sender, receiver, -200)
+            request = _Pattern(message, sender, receiver, group=1)
             for asked, kind in product(request.list_keys(), request.list_filters()):
                 for answered in permutations(reply.rounds, len(asked)):
                     is_gone = request.quantify((*same_link, *kind), _differ_somewhere(asked, answered))
@@ -318,8 +325,9 @@ def _iter_positive_fields(protocol: Protocol) -> Iterator[Lemma]:
         nodes = tuple(node for node in walk_with_callees(protocol, handler) if isinstance(node, ir.Arithmetic))
         if isinstance(handler.event, ir.OnMessage) and any(node.operator is ir.Operator.MINUS for node in nodes):
             message = protocol.message(handler.event.message)
-            sender = ir.Local(-1, "p", ProcessType(message.sender))
-            pattern = _Pattern(message, sender, ir.Local(-2, "q", ProcessType(message.receiver)), -100)
+            sender = make_variable(Purpose.COUNTER_MESSAGE_SENDER, "p", ProcessType(message.sender))
+            receiver = make_variable(Purpose.COUNTER_MESSAGE_RECEIVER, "q", ProcessType(message.receiver))
+            pattern = _Pattern(message, sender, receiver)
             for field in pattern.rounds:
                 is_positive = pattern.quantify((), _differ(field, ir.Constant(0, field.type)))
                 yield Lemma(is_positive, f"{message.name}_is_positive", f"`{field.name}` in {message.name} is never 0")

@@ -59,6 +59,7 @@ from oneleader.modelcheck.proof.encode.values import (
     encode_in_range,
     read_variable,
 )
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.semantics.initial_states import find_given_values
 from oneleader.modelcheck.semantics.properties import (
     LEADER_HOLDS_QUORUM,
@@ -69,7 +70,7 @@ from oneleader.modelcheck.semantics.properties import (
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import reads_of_step
 from oneleader.spec.own_quorum import find_local_quorum, is_own_quorum
-from oneleader.spec.protocol import Expression, GivenConstraint, Local, Property, PropertyKind
+from oneleader.spec.protocol import Expression, GivenConstraint, Property, PropertyKind
 from oneleader.spec.show import show
 from oneleader.spec.types import MapType, OptionType, ProcessType, Type, find_numeric_type
 
@@ -499,7 +500,10 @@ def _encode_well_formed(setting: Setting, value: Symbolic, type_: Type) -> Term:
 
 def _encode_message_types(setting: Setting, view: View, name: str) -> Term:
     message = setting.messages[name]
-    parameters = tuple(Local(-1 - i, parameter, type_) for i, (parameter, type_) in enumerate(message.parameters))
+    parameters = tuple(
+        make_variable(Purpose.TYPED_MESSAGE_FIELD, parameter, type_, at)
+        for at, (parameter, type_) in enumerate(message.parameters)
+    )
 
     def well_formed(_: tuple[Term, ...], scope: Scope) -> Term:
         return conjunction(_encode_well_formed(setting, scope.locals[p.identity], p.type) for p in parameters)

@@ -8,14 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.spec import protocol as ir
 from oneleader.spec.clock_limits import NOT_ARMED
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import FaultKind, Protocol, TimerClock
 from oneleader.spec.traversal import find_nodes, walk_with_callees
 from oneleader.spec.types import NAT, IntType, ProcessType
-
-FIRST_IDENTITY = -2500
 
 
 @immutable
@@ -90,7 +89,9 @@ def make_clock_bound(timed: TimedMessage, ticks: int, *, has_age: bool = False) 
     """Return the condition that the clock is at most `ticks` for each message or, with `has_age`, each of that age."""
     message = timed.message
     named = ("s", ProcessType(message.sender)), ("r", ProcessType(message.receiver)), *message.parameters
-    sender, receiver, *fields = (ir.Local(FIRST_IDENTITY - at, *item) for at, item in enumerate(named))
+    sender, receiver, *fields = (
+        make_variable(Purpose.TIMED_MESSAGE_PART, name, type_, at) for at, (name, type_) in enumerate(named)
+    )
     limit = ir.Constant(ticks, NAT)
     elapsed = ir.Read(sender, timed.clock.variable, IntType(NOT_ARMED, timed.clock.top))
     body: ir.Expression = ir.Compare(ir.Comparison.LESS_EQUAL, elapsed, limit)

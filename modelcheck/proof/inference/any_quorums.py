@@ -13,7 +13,7 @@ from itertools import combinations, product
 from oneleader.modelcheck.proof.encode.logic import BOOL, TRUE, Term, apply, conjunction, negation
 from oneleader.modelcheck.proof.encode.quorum_systems import QuorumSystem
 from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.majorities import PARAMETER_IDENTITY
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.set_sizes import match_majority_of
 from oneleader.spec import protocol as ir
 from oneleader.spec.definitions import build_majority
@@ -21,9 +21,6 @@ from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import BOOL as BOOL_TYPE
 from oneleader.spec.types import SetType
-
-OTHER_IDENTITY = -4100
-"""The identity of the variable that ranges over the processes that must agree on their members."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -67,10 +64,11 @@ def _abstract_founders(protocol: ir.Protocol) -> ir.Protocol:
     is_assigned = any(item.variable == members.variable for item in find_nodes(protocol.routines, ir.Assign))
     if is_assigned or members.process.type != members.type.of:
         return protocol
-    other = ir.Local(OTHER_IDENTITY, "o", members.type.of)
+    other = make_variable(Purpose.AGREEING_PROCESS, "o", members.type.of)
     agrees = ir.Compare(ir.Comparison.EQUAL, replace(members, process=other), members)
     is_shared = ir.Quantification(ir.Quantifier.FORALL, other, ir.Everyone(members.type), agrees)
-    system = build_majority(f"majority of {members.variable}", ir.Local(PARAMETER_IDENTITY, "s", members.type))
+    parameter = make_variable(Purpose.QUORUM_PARAMETER, "s", members.type)
+    system = build_majority(f"majority of {members.variable}", parameter)
     body = ir.Conditional(is_shared, ir.Apply(system.name, None, (majority.counted,), BOOL_TYPE), own.body, BOOL_TYPE)
     definitions = (replace(own, body=body) if item == own else item for item in protocol.definitions)
     return replace(protocol, definitions=(system, *definitions))

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import field
 from functools import cached_property, partial, reduce
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.semantics.evaluate import Scope, build_property_scope
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import get_leader_token
@@ -93,7 +94,10 @@ class Atom:
     @cached_property
     def key(self) -> str:
         """A key that is equal for atoms that differ only in the names of the `mentioned` variables."""
-        names = {local: ir.Local(-1 - at, "_", local.type) for at, local in enumerate(self.mentioned)}
+        names = {
+            local: make_variable(Purpose.ATOM_PLACEHOLDER, "_", local.type, at)
+            for at, local in enumerate(self.mentioned)
+        }
         return repr(substitute_locals(self.expression, names))
 
 

@@ -14,6 +14,7 @@ from oneleader.modelcheck.proof.encode.logic import POSITION, Term
 from oneleader.modelcheck.proof.encode.propositional import TRUE_LITERAL
 from oneleader.modelcheck.proof.encode.setting import View
 from oneleader.modelcheck.proof.encode.values import Symbolic, as_members, from_columns
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import equality
 from oneleader.modelcheck.proof.inference.relational.fact import (
     NONE,
@@ -35,8 +36,6 @@ from oneleader.spec.types import NAT, BoolType, EnumType, IntType, NatType, Numb
 Bindings = Mapping[int, Symbolic]
 """The values of variables, by identity."""
 NO_BINDINGS: Bindings = {}
-FURTHER = -2800
-"""The identity of a variable that no clause binds."""
 
 
 @immutable
@@ -70,7 +69,7 @@ class State:
         def exempt_further(part: ir.Expression) -> ir.Expression:
             match part:
                 case ir.Quantification(ir.Quantifier.FORALL, process, ir.Everyone(type_), body):
-                    spared = ir.Local(FURTHER - len(sets), "further", type_)
+                    spared = make_variable(Purpose.FURTHER_PROCESSES, "further", type_, len(sets))
                     sets[spared.identity] = self.world.further[type_.of.kind]
                     return replace(
                         part, body=ir.Logical(ir.Connective.OR, ir.Member(process, spared), exempt_further(body))
@@ -245,7 +244,7 @@ class State:
             yield NONE, ir.Constant(None, column.type), {}
         match column.type:
             case ProcessType(kind) | OptionType(ProcessType(kind)):
-                variable = ir.Local(-1, "", ProcessType(kind))
+                variable = make_variable(Purpose.COLUMN_VALUE, "", ProcessType(kind))
                 for at, process in enumerate(self.world.setting.processes[kind]):
                     yield at, variable, {variable.identity: process}
             case (BoolType() as flag) | OptionType(BoolType() as flag):
@@ -264,5 +263,5 @@ def quantify_over_self(expression: ir.Expression, kind: str | None) -> ir.Expres
     """Quantify a condition on `self` over all processes of `kind`, unless `kind` is None."""
     if kind is None:
         return expression
-    process = ir.Local(FURTHER + 1, "p", ProcessType(kind))
+    process = make_variable(Purpose.QUANTIFIED_SELF, "p", ProcessType(kind))
     return ir.Quantification(ir.Quantifier.FORALL, process, everyone(process), substitute_self(expression, process))

@@ -25,6 +25,7 @@ from oneleader.modelcheck.proof.encode.obligations import Goal, Obligation
 from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view
 from oneleader.modelcheck.proof.encode.units import Functions, IntermediateState, Unit, actor_term
 from oneleader.modelcheck.proof.encode.world import encode_environment_steps
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.layers.basis import Basis, find_roles, imply, list_local_clauses, select_clauses
 from oneleader.modelcheck.proof.layers.gaps import Gap, Query, UnmetError
 from oneleader.modelcheck.proof.layers.roles import ElectionRoles, find_token_parameter, list_answered, list_stored
@@ -62,7 +63,9 @@ def list_lemmas(protocol: Protocol, basis: Basis) -> dict[str, ir.Expression]:
     """
     assert protocol.leader is not None
     roles, node = find_roles(protocol, basis), ProcessType(protocol.leader.kind)
-    me, voter, receiver = ir.Self(node), ir.Local(-1, "sender", node), ir.Local(-2, "receiver", node)
+    me = ir.Self(node)
+    voter = make_variable(Purpose.LOSS_SENDER, "sender", node)
+    receiver = make_variable(Purpose.LOSS_RECEIVER, "receiver", node)
     voters = ir.Read(me, roles.voters, SetType(node))
 
     def has_reached(term: ir.Expression) -> ir.Expression:
@@ -75,7 +78,8 @@ def list_lemmas(protocol: Protocol, basis: Basis) -> dict[str, ir.Expression]:
     clauses += (imply(role, has_own_vote) for role in (roles.is_candidate, protocol.leader.condition))
 
     def bind(message: str) -> tuple[ir.Local, ...]:
-        return tuple(ir.Local(-3 - index, *item) for index, item in enumerate(protocol.message(message).parameters))
+        fields = enumerate(protocol.message(message).parameters)
+        return tuple(make_variable(Purpose.LOSS_MESSAGE_FIELD, name, type_, index) for index, (name, type_) in fields)
 
     def quantify(message: str, body: ir.Expression) -> ir.Expression:
         return ir.MessageQuantification(ir.Quantifier.FORALL, message, bind(message), voter, receiver, body)

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from itertools import zip_longest
+from itertools import count, zip_longest
 from typing import Any
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import Atom, Filling, conjoin_expressions, disjoin_expressions, equality
 from oneleader.modelcheck.proof.inference.printing.clause_order import ArrangedClause, arrange_clause, negate_condition
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
@@ -51,15 +52,14 @@ class ClauseWriter:
         self.protocol = protocol
         self.names = _NameGenerator(protocol)
         self.known: dict[ir.Local, ir.Expression] = {}
-        self.identity = -5000
+        self._indices = count()
         self.matches: list[ir.Expression] = []  # constraints on the quantified variables
         self.binders: list[
             ir.Quantification | ir.MessageQuantification | ir.LeaderQuantification
         ] = []  # each with `true` as a placeholder body
 
     def local(self, wanted: str, type_: Any) -> ir.Local:
-        self.identity -= 1
-        return ir.Local(self.identity, self.names.fresh(wanted), type_)
+        return make_variable(Purpose.PRINTED_VARIABLE, self.names.fresh(wanted), type_, next(self._indices))
 
     def whole(self, clause: ArrangedClause) -> ir.Expression:
         true = ir.Constant(True, BOOL)
@@ -155,9 +155,9 @@ class ClauseWriter:
                 continue
             if part.of not in wholes:
                 wholes[part.of] = self.names.fresh(part.of)
-            self.identity -= 1
             whole = wholes[part.of]
-            variables.append(ir.Local(self.identity, whole + parameter.removeprefix(part.of), type_, part_of=whole))
+            name = whole + parameter.removeprefix(part.of)
+            variables.append(make_variable(Purpose.PRINTED_VARIABLE, name, type_, next(self._indices), part_of=whole))
         return tuple(variables)
 
     def renamed(self, expression: ir.Expression) -> ir.Expression:

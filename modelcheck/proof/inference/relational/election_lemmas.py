@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from itertools import product
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types, list_collections
@@ -44,9 +45,6 @@ from oneleader.spec.traversal import (
 )
 from oneleader.spec.types import BOOL, NAT, OptionType, kind_of
 
-VOTER_IDENTITY = -2700
-"""The identity of the variable that ranges over the members of a quorum."""
-
 
 @immutable
 class _Tally:
@@ -73,7 +71,7 @@ def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> I
     for tally in dict.fromkeys(tally for inclusion in counted for tally in _iter_tallies(protocol, inclusion)):
         subject, vote = tally.subject, tally.vote
         owner = subject.bound[0]
-        voter = ir.Local(VOTER_IDENTITY, "v", vote.bound[0].type)
+        voter = make_variable(Purpose.QUORUM_VOTER, "v", vote.bound[0].type)
         has_voted = vote.quantified(
             ir.Quantifier.EXISTS, conjoin_expressions([equality(vote.bound[0], voter), *tally.conditions])
         )

@@ -16,6 +16,7 @@ from typing import assert_never
 import numpy as np
 from numpy.typing import NDArray
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import Sample, conjoin_expressions, equality, is_narrow
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_complemented_sets, list_state_conditions
 from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType, list_compared_clocks
@@ -276,7 +277,9 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     """Return the fact types of a protocol. Each value of `place` gives separate variables."""
 
     def bound(*named: tuple[str, Type]) -> tuple[ir.Local, ...]:
-        return tuple(ir.Local(-3000 - 100 * place - at, name, of) for at, (name, of) in enumerate(named))
+        return tuple(
+            make_variable(Purpose.FACT_VARIABLE, name, of, at, group=place) for at, (name, of) in enumerate(named)
+        )
 
     def iter_reads(process: ir.Local) -> Iterator[ir.Expression]:
         for _, name, type_ in _list_column_variables(protocol, kind_of(process.type)):

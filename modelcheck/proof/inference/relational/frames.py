@@ -14,6 +14,7 @@ from itertools import combinations, combinations_with_replacement, count, produc
 import numpy as np
 
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions
 from oneleader.modelcheck.proof.inference.relational.data_flow import is_ghost
 from oneleader.modelcheck.proof.inference.relational.derived_facts import (
@@ -61,8 +62,6 @@ COMPARISONS = {
 }
 """Comparisons by the bit mask of the orderings that they allow."""
 EQUALITY_MASKS = (EQUAL, LESS | GREATER)
-COMPARED_PROCESS_IDENTITY = -10_000
-"""The first identity of the variables that a comparison of optional processes quantifies over."""
 MAX_FACT_TYPES, MAX_CLAUSES = 64, 200_000_000
 """The limits of the search. Each pair of fact types has frames, and each possible clause takes a byte of memory."""
 
@@ -145,9 +144,13 @@ class Frame:
         elif literal.offset:
             right = ir.Arithmetic(ir.Operator.PLUS, right, ir.Constant(literal.offset, NAT), NumberType())
         if is_process(left):
-            identities = count(COMPARED_PROCESS_IDENTITY - 2 * at, -1)
+            indices = count()
             return compare_processes(
-                COMPARISONS[ways], left, right, NOWHERE, lambda word, of: ir.Local(next(identities), word.text, of)
+                COMPARISONS[ways],
+                left,
+                right,
+                NOWHERE,
+                lambda word, of: make_variable(Purpose.COMPARED_PROCESS, word.text, of, next(indices), group=at),
             )
         return ir.Compare(COMPARISONS[ways], left, right)
 

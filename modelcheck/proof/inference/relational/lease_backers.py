@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import count
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions
 from oneleader.modelcheck.proof.inference.relational.data_flow import GHOST_PREFIX, is_ghost, list_quorum_tests
 from oneleader.modelcheck.proof.inference.relational.fact import (
@@ -28,9 +29,6 @@ from oneleader.spec.protocol import Protocol, TimerClock
 from oneleader.spec.traversal import find_nodes, substitute_locals, transform_tree
 from oneleader.spec.types import SetType
 
-HOLDER_IDENTITY, MEMBER_IDENTITY, FIRST_TESTED_IDENTITY = -2600, -2601, -20_000
-"""The identities of the variables for a holder, for one of its backers, and for the tested sets."""
-
 
 def add_backers(protocol: Protocol) -> Protocol:
     """Add a ghost variable for each lease timer that is reset after a test for a quorum."""
@@ -44,7 +42,7 @@ class _BackerRecorder:
 
     def __init__(self, protocol: Protocol, clock: TimerClock) -> None:
         self._protocol, self._clock, self._name = protocol, clock, GHOST_PREFIX + clock.timer
-        self._identities = count(FIRST_TESTED_IDENTITY, -1)
+        self._indices = count()
         self._type: SetType | None = None
 
     def rewrite(self) -> Protocol:
@@ -77,7 +75,8 @@ class _BackerRecorder:
         for test in list_quorum_tests(self._protocol, condition)[:1]:
             members = test.arguments[0]
             if isinstance(members.type, SetType) and self._type in (None, members.type):
-                self._type, tested = members.type, ir.Local(next(self._identities), "tested", members.type)
+                self._type = members.type
+                tested = make_variable(Purpose.TESTED_BACKERS, "tested", members.type, next(self._indices))
                 statements.append(ir.Let(tested, members))
         for statement in body:
             if isinstance(statement, ir.If):
@@ -136,10 +135,11 @@ def merge_backer_clauses(lemma: Lemma, clauses: Sequence[ir.Expression]) -> Lemm
     """Replace the ghost variable of a lemma with the set of processes that satisfy the `clauses` about its members."""
     assert isinstance(lemma.expression, ir.Quantification)
     holder = lemma.expression.variable  # The clauses may bind the same variable.
-    expression = substitute_locals(lemma.expression, {holder: replace(holder, identity=HOLDER_IDENTITY)})
+    renamed = make_variable(Purpose.LEASE_HOLDER, holder.name, holder.type)
+    expression = substitute_locals(lemma.expression, {holder: renamed})
     backers = find_backers(expression)
     assert backers is not None and isinstance(backers.type, SetType)
-    member = ir.Local(MEMBER_IDENTITY, "m", backers.type.of)
+    member = make_variable(Purpose.LEASE_BACKER, "m", backers.type.of)
 
     def instantiate(node: object) -> object:
         match node:

@@ -10,6 +10,7 @@ from dataclasses import replace
 from itertools import product
 
 from oneleader.modelcheck.proof.encode.message_ages import list_timed_messages, make_clock_bound
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects, list_quorum_tests
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types, list_collecting_sets
@@ -28,7 +29,7 @@ from oneleader.modelcheck.proof.inference.relational.lease_transfer import (
     list_superseded_conditions,
     list_transfer_messages,
 )
-from oneleader.modelcheck.proof.inference.relational.lemmas import UNBOUND_IDENTITY, Lemma, make_universal_implication
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.spec import protocol as ir
 from oneleader.spec.clock_limits import NOT_ARMED
 from oneleader.spec.protocol import Protocol, TimerClock
@@ -85,7 +86,7 @@ class _Succession:
         self._holder, self._successor = (
             next(fact for fact in list_fact_types(protocol, place) if fact.name == name) for place in (0, 2)
         )
-        self._member = ir.Local(UNBOUND_IDENTITY, "m", self._holder.bound[0].type)
+        self._member = make_variable(Purpose.LEMMA_MEMBER, "m", self._holder.bound[0].type)
         self._waits = [
             pair
             for pair in list_timer_pairs(protocol)

@@ -9,14 +9,13 @@ from __future__ import annotations
 
 from functools import lru_cache
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects, list_quorum_tests
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import substitute_self, walk_nodes
 from oneleader.spec.types import NAT, ProcessType
-
-SUCCESSOR_IDENTITY, TOKEN_IDENTITY = -2650, -2651
 
 
 @lru_cache(maxsize=16)
@@ -42,6 +41,7 @@ def list_superseded_conditions(protocol: Protocol, process: ir.Local) -> list[ir
     leader = protocol.leader
     if leader is None or process.type != ProcessType(leader.kind) or not list_transfer_messages(protocol):
         return []
-    successor, token = ir.Local(SUCCESSOR_IDENTITY, "n", process.type), ir.Local(TOKEN_IDENTITY, "token", NAT)
+    successor = make_variable(Purpose.SUCCESSOR, "n", process.type)
+    token = make_variable(Purpose.TRANSFER_TOKEN, "token", NAT)
     is_later = ir.Compare(ir.Comparison.GREATER, token, substitute_self(leader.token, process))
     return [ir.LeaderQuantification(ir.Quantifier.EXISTS, successor, token, is_later)]

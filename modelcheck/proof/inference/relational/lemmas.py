@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from functools import reduce
 from itertools import permutations, product
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, disjoin_expressions, equality, is_narrow
 from oneleader.modelcheck.proof.inference.relational.data_flow import is_set_predicate
 from oneleader.modelcheck.proof.inference.relational.fact import (
@@ -49,8 +50,6 @@ from oneleader.spec.types import (
 )
 
 ZERO = ir.Constant(0, NAT)
-UNBOUND_IDENTITY = -2900
-"""The identity of a variable that no fact binds."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -247,7 +246,7 @@ def _require_second_process(protocol: Protocol, fact: Fact, other: Fact, exists:
     sent = walk_nodes(protocol.routines)
     if not any(isinstance(node, ir.Broadcast) and node.message == other.declared_name for node in sent):
         return exists
-    another = ir.Local(UNBOUND_IDENTITY - 1, "o", who.type)
+    another = make_variable(Purpose.BROADCAST_RECEIVER, "o", who.type)
     body = ir.Logical(ir.Connective.IMPLIES, _make_inequality(another, who), exists)
     return ir.Quantification(ir.Quantifier.FORALL, another, everyone(who), body)
 
@@ -329,7 +328,7 @@ def iter_superseded_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[L
         _make_inequality(value, newer.columns[origin.value]),
     ]
     for count in find_quorum_sets(protocol):
-        member = ir.Local(UNBOUND_IDENTITY, "m", count.set_type.of)
+        member = make_variable(Purpose.LEMMA_MEMBER, "m", count.set_type.of)
         for answered, held in product(
             _iter_answer_conditions(protocol, count, member, older, number), _find_guard_variables(protocol, count)
         ):
@@ -374,7 +373,7 @@ def iter_chosen_value_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator
     for count, fact in product(find_quorum_sets(protocol), list_fact_types(protocol)):
         if source.form is not Form.MESSAGE or fact.form is not Form.PROCESS:
             continue
-        member = ir.Local(UNBOUND_IDENTITY, "m", count.set_type.of)
+        member = make_variable(Purpose.LEMMA_MEMBER, "m", count.set_type.of)
         for answered, column in product(
             _iter_answer_conditions(protocol, count, member, source, number), fact.columns[1:]
         ):
@@ -401,7 +400,7 @@ def iter_support_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[Lemm
     """
     source = list_fact_types(protocol)[origin.fact]
     for count in find_quorum_sets(protocol) if source.form is Form.MESSAGE else ():
-        member = ir.Local(UNBOUND_IDENTITY, "m", count.set_type.of)
+        member = make_variable(Purpose.LEMMA_MEMBER, "m", count.set_type.of)
         number = source.columns[origin.number]
         for held in _find_guard_variables(protocol, count):
             enough = _make_quorum_condition(

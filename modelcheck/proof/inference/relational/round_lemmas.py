@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import product
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
 from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects, list_quorum_tests
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages, list_collections
@@ -22,7 +23,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     list_fact_types,
     list_mode_values,
 )
-from oneleader.modelcheck.proof.inference.relational.lemmas import UNBOUND_IDENTITY, Lemma, make_universal_implication
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.modelcheck.proof.inference.relational.number_families import are_related
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
@@ -102,7 +103,7 @@ class _Round:
         self._owner = next(
             fact for fact in facts if fact.form is Form.PROCESS and fact.bound[0].type == term.process.type
         )
-        self._member = ir.Local(UNBOUND_IDENTITY, "m", term.process.type)
+        self._member = make_variable(Purpose.LEMMA_MEMBER, "m", term.process.type)
 
     def iter_lemmas(self) -> Iterator[Lemma]:
         owner, name = self._owner, self._term.variable

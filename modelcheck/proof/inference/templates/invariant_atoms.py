@@ -12,6 +12,7 @@ from itertools import permutations, product
 from operator import eq, lt
 from typing import assert_never
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import Atom, Sample, between, conjoin_expressions, equality, is_narrow
 from oneleader.modelcheck.proof.inference.templates.message_atoms import (
     incoming_message_atoms,
@@ -180,8 +181,8 @@ def _history_atoms(
         if kind_of(process.type) != leader.kind:
             continue
         for number in numbers[:1]:
-            who = ir.Local(-1200, "who", process.type)
-            token = ir.Local(-1201, "token", types.NAT)
+            who = make_variable(Purpose.ATOM_LEADER, "who", process.type)
+            token = make_variable(Purpose.ATOM_TOKEN, "token", types.NAT)
             matches = conjoin_expressions([equality(who, process), equality(token, number)])
             yield Atom(
                 ir.LeaderQuantification(ir.Quantifier.EXISTS, who, token, matches),

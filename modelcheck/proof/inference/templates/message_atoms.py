@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from itertools import product
 from typing import assert_never
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import (
     Atom,
     Filling,
@@ -181,13 +182,21 @@ def open_ended_message_atoms(protocol: Protocol, processes: tuple[Local, ...]) -
                 yield _make_in_flight_atom(message, None, process, pattern)
 
 
+def _make_field_variables(message: Message, *, group: int = 0, suffix: str = "") -> tuple[Local, ...]:
+    """Return a variable for each field of a message. A second message in the same atom needs another `group`."""
+    return tuple(
+        make_variable(Purpose.ATOM_MESSAGE_FIELD, name + suffix, type_, index, group=group)
+        for index, (name, type_) in enumerate(message.parameters)
+    )
+
+
 def _make_in_flight_atom(
     message: Message, sender: Local | None, receiver: Local | None, pattern: tuple[Filling, ...]
 ) -> Atom:
     """Build the atom stating that a message matching the pattern is in flight."""
-    arguments = tuple(Local(-1000 - i, name, type_) for i, (name, type_) in enumerate(message.parameters))
-    origin = Local(-1100, "sender", types.ProcessType(message.sender))
-    target = Local(-1101, "receiver", types.ProcessType(message.receiver))
+    arguments = _make_field_variables(message)
+    origin = make_variable(Purpose.ATOM_SENDER, "sender", types.ProcessType(message.sender))
+    target = make_variable(Purpose.ATOM_RECEIVER, "receiver", types.ProcessType(message.receiver))
     conditions = [equality(origin, sender)] if sender is not None else []
     if receiver is not None:
         conditions.append(equality(target, receiver))
@@ -217,12 +226,9 @@ def _make_in_flight_atom(
 def _make_duplicate_atom(
     message: Message, sender: Local, receiver: Local, naming: tuple[int, Local] | None = None
 ) -> Atom:
-    arguments, others = (
-        tuple(Local(first - i, name, type_) for i, (name, type_) in enumerate(message.parameters))
-        for first in (-1000, -1050)
-    )
-    origin = Local(-1100, "sender", types.ProcessType(message.sender))
-    target = Local(-1101, "receiver", types.ProcessType(message.receiver))
+    arguments, others = _make_field_variables(message), _make_field_variables(message, group=1)
+    origin = make_variable(Purpose.ATOM_SENDER, "sender", types.ProcessType(message.sender))
+    target = make_variable(Purpose.ATOM_RECEIVER, "receiver", types.ProcessType(message.receiver))
     conditions = [equality(origin, sender), equality(target, receiver)]
     pattern: list[Filling] = [None] * len(arguments)
     if naming is not None:
@@ -277,10 +283,10 @@ def _make_order_atom(
     second_number: Local | None,
 ) -> Atom:
     """Build the atom stating that `first`, carrying `first_number`, is ahead of `second`, carrying `second_number`."""
-    arguments = tuple(Local(-1000 - i, name, type_) for i, (name, type_) in enumerate(first.parameters))
-    later = tuple(Local(-1050 - i, f"{name}_later", type_) for i, (name, type_) in enumerate(second.parameters))
-    origin = Local(-1100, "sender", types.ProcessType(first.sender))
-    target = Local(-1101, "receiver", types.ProcessType(first.receiver))
+    arguments = _make_field_variables(first)
+    later = _make_field_variables(second, group=1, suffix="_later")
+    origin = make_variable(Purpose.ATOM_SENDER, "sender", types.ProcessType(first.sender))
+    target = make_variable(Purpose.ATOM_RECEIVER, "receiver", types.ProcessType(first.receiver))
     conditions = [equality(origin, sender), equality(target, receiver)]
     places = [0, 1]
     filled: list[tuple[Filling, ...]] = []

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import equality
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.templates.invariant_atoms import build_atoms
@@ -12,16 +13,14 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import substitute_part, substitute_self
 from oneleader.spec.types import BOOL, NAT, ProcessType, SetType
 
-WHO, TOKEN, MEMBER = -20, -21, -22
-"""The variable identities of the supported process, of its fencing token, and of a quorum member."""
-
 
 def iter_quorum_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     """Yield candidates stating that each past leader has a quorum whose members all satisfy some atom."""
     leader = protocol.leader
     if leader is None:
         return
-    who, token = ir.Local(WHO, "n", ProcessType(leader.kind)), ir.Local(TOKEN, "t", NAT)
+    who = make_variable(Purpose.SUPPORTED_LEADER, "n", ProcessType(leader.kind))
+    token = make_variable(Purpose.SUPPORTED_TOKEN, "t", NAT)
     for definition in protocol.definitions:
         if definition.kind is None and definition.name.partition(":")[0] == "quorum":
             type_ = definition.parameters[0].type
@@ -39,7 +38,7 @@ def iter_quorum_lemmas(protocol: Protocol) -> Iterator[Lemma]:
 
 def _iter_voter_sets(protocol: Protocol, type_: SetType, who: ir.Local, token: ir.Local) -> Iterator[ir.Expression]:
     """Yield, for each atom, the set of processes that satisfy it, with and without `who`."""
-    member = ir.Local(MEMBER, "m", type_.of)
+    member = make_variable(Purpose.SUPPORTER, "m", type_.of)
     for atom in build_atoms(protocol, (who, member), (token,)):
         if member in atom.variables:
             yield ir.Comprehension(member, ir.Everyone(type_), atom.expression, type_)

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from itertools import permutations
 
+from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import Atom
 from oneleader.modelcheck.proof.inference.templates.defined_atoms import iter_definition_atoms
 from oneleader.modelcheck.proof.inference.templates.invariant_atoms import (
@@ -90,14 +91,17 @@ def build_shapes(
 
     def list_processes(count: int) -> tuple[Local, ...]:
         kinds = [kind.name for kind in protocol.kinds for _ in range(1 if kind.name in singletons else count)]
-        return tuple(Local(-10 - at, f"p{at + 1}", ProcessType(kind)) for at, kind in enumerate(kinds))
+        return tuple(
+            make_variable(Purpose.SHAPE_PROCESS, f"p{at + 1}", ProcessType(kind), at) for at, kind in enumerate(kinds)
+        )
 
     several = len(protocol.kinds) - len(singletons)
     single, two_each = list_processes(1), list_processes(2)
     pair, triple = list_processes(2 if several < 3 else 1), list_processes(3 if several < 2 else 2)
     is_ring = contains_node(protocol.routines, Neighbour)
     has_numbers = protocol.leader is not None or contains_node((protocol.kinds, protocol.messages), NatType | IntType)
-    first, second = Local(-1, "t", NAT), Local(-2, "u", NAT)
+    first = make_variable(Purpose.SHAPE_NUMBER, "t", NAT, 0)
+    second = make_variable(Purpose.SHAPE_NUMBER, "u", NAT, 1)
     one, two = ((first,), (first, second)) if has_numbers else ((), ())
     network = protocol.network
     is_fifo = not network.reordering and not network.is_growing_set  # Each extra literal is then expensive.
