@@ -8,6 +8,9 @@ until it is complete, and leadership does not begin or grow longer before that e
 
 If a step fails, its messages cannot be encoded, or its state cannot be stored, it has no effect outside the process. No
 message is sent, and the process stops permanently.
+
+A replica delegates the work within that order: `Mailbox` handles messages, `DurableVariables` the stored state,
+`LeadershipExpiry` the end of leadership, and `CampaignPolicy` and `FastFailover` the timing of elections.
 """
 
 from __future__ import annotations
@@ -20,22 +23,23 @@ from typing import Any, assert_never
 import msgspec
 
 from oneleader.runtime.actions import ActionRunner, is_enabled
-from oneleader.runtime.clock import CLOCK_TOLERANCE_SECONDS
-from oneleader.runtime.confirmation import NEVER, AcknowledgementLog
+from oneleader.runtime.campaign import CampaignPolicy
+from oneleader.runtime.confirmation import NEVER
 from oneleader.runtime.counters import Counts
+from oneleader.runtime.durable_variables import DurableVariables
 from oneleader.runtime.durations import find_fastest_renewal
 from oneleader.runtime.environment import Took as Took
 from oneleader.runtime.environment import World as World
-from oneleader.runtime.fast_failover import STAGGER_FRACTION, FastFailover
+from oneleader.runtime.expiry import LeadershipExpiry
+from oneleader.runtime.fast_failover import FastFailover
 from oneleader.runtime.input_arguments import accepts_arguments
-from oneleader.runtime.leadership_limit import LeadershipLimit
 from oneleader.runtime.lease.layer import LeaseLayer, LeaseOwner
+from oneleader.runtime.mailbox import Mailbox, get_message_name
 from oneleader.runtime.process import Everyone, Name, Process
-from oneleader.runtime.slow_writes import SLOW_WRITE_FRACTION
 from oneleader.runtime.steps import Impossible, Reset, Send, Step, Stop
 from oneleader.runtime.storage import StorageError
 from oneleader.runtime.timers import Timers
-from oneleader.runtime.wire import Letter, MessageDecodeError, NumberTooLargeError, codec_of, fields_of, name_in
+from oneleader.runtime.wire import Letter, MessageDecodeError, NumberTooLargeError
 
 log = logging.getLogger("oneleader")
 
@@ -50,16 +54,16 @@ class Replica:
         self.counts = Counts()
         self.failure: Exception | None = None
         self._world = world
-        self._codec = codec_of(process)
-        self._fields = fields_of(process)
+        self._durable = DurableVariables(process)
         self._timers = Timers(process.timers, world.loop, world.random, self._on_timeout, world.late)
         self._failover = FastFailover(process, me, everyone, self._timers, self._timeout_writes_disk)
+        self._campaign = CampaignPolicy(process, me, self._timers, world, self.is_quorum, self._timeout_writes_disk)
         self._actions = ActionRunner(
             world.actions, process, world.loop, world.random, self.is_enabled, self._run_action
         )
         self.requested: set[str] = set(world.actions)
         """The inputs and actions that something has asked for since the process started, or that it runs by itself."""
-        self._next_number = world.random.getrandbits(62)
+        self._mailbox = Mailbox(process, me, world, self.counts)
         self._token: int | None = None
         self.turned: tuple[str, str, Name | None] = ("start", "", None)
         """The event, name and sender (as in `Took`) of the step that last changed leadership."""
@@ -67,35 +71,30 @@ class Replica:
         """Whether incoming messages are currently dropped."""
         self.withdrawn = False
         """Whether the process stays out of leadership. It still votes."""
-        self._was_muted = self._must_campaign = False
         self.is_suspended = False
         """Whether the process takes no steps until `resume` is called."""
-        self._lacked_quorum = False
-        """Whether no quorum was reachable when the last election began."""
         self._step_count = 0
         self.store_count = 0
         """The number of steps that have changed durable state."""
-        self._limit = LeadershipLimit(world.writes, lambda: self._find_lease_end() + self._suspended, self._on_renewal)
-        self.state: Any = self._restore_state(world.store.load())
-        confirmation = process.confirmation
-        self._suspended = world.suspended()
-        self._confirmed: AcknowledgementLog | None = None
+        self.state: Any = self._durable.restore_state(everyone, world.store.load())
+        self._expiry = LeadershipExpiry(
+            process, me, self._timers, world, self.is_quorum, lambda: self.lease, self._on_renewal
+        )
+        self._confirmed = self._expiry.acknowledgements
         self.lease: LeaseLayer | None = None
-        if confirmation is not None:
-            self._confirmed = AcknowledgementLog(me, process.timers[confirmation.within].shortest, self.is_quorum)
-            if world.lease is not None:
-                owner = LeaseOwner(
-                    me=me,
-                    loop=world.loop,
-                    random=world.random,
-                    read_clock=lambda: self._now() + self._suspended,
-                    list_nodes=lambda: everyone[process.kind],
-                    is_quorum=self.is_quorum,
-                    renewed=self._on_renewal,
-                    stop=self.stop,
-                    writes=world.writes,
-                )
-                self.lease = LeaseLayer(world.lease, owner)
+        if process.confirmation is not None and world.lease is not None:
+            owner = LeaseOwner(
+                me=me,
+                loop=world.loop,
+                random=world.random,
+                read_clock=self._expiry.read_lease_clock,
+                list_nodes=lambda: everyone[process.kind],
+                is_quorum=self.is_quorum,
+                renewed=self._on_renewal,
+                stop=self.stop,
+                writes=world.writes,
+            )
+            self.lease = LeaseLayer(world.lease, owner)
 
     # Leadership queries
 
@@ -124,18 +123,7 @@ class Replica:
         """
         if self.token is None or self.withdrawn:
             return NEVER
-        # The limit is read last, because a step in another thread lowers it before it lengthens the lease.
-        return min(self._find_lease_end(), self._limit.until - self._suspended) - self._measure_new_suspend()
-
-    def _find_lease_end(self) -> float:
-        """Return the loop time until which the acknowledgements, grants and timers would let a leader act."""
-        confirmed = float("inf") if self._confirmed is None else self._confirmed.until
-        if self.lease is not None and self.is_exclusive:
-            confirmed = min(confirmed, self.lease.until - self._suspended)
-        if self.process.until is None:
-            return confirmed
-        deadline = self._timers.deadline(self.process.until)
-        return NEVER if deadline is None else min(deadline, confirmed)
+        return self._expiry.find_end()
 
     def heard_since(self, at: float) -> bool:
         """Return whether a quorum has acknowledged, in this term, a message sent at loop time `at` or later.
@@ -150,55 +138,27 @@ class Replica:
         """Read the clock, and return the fencing token if leadership is confirmed right now, otherwise None."""
         return self.token if self._world.loop.time() < self.leads_until() else None
 
-    def _measure_new_suspend(self) -> float:
-        """Return the seconds of system suspend that have not been accounted for yet."""
-        missed = self._world.suspended() - self._suspended
-        return missed if missed > CLOCK_TOLERANCE_SECONDS else 0.0
-
-    def _now(self) -> float:
-        """Read the clock, and account for any system suspend, during which a leader may have been deposed."""
-        now = self._world.loop.time()
-        missed = self._measure_new_suspend()
-        if missed:
-            if self._confirmed is not None:
-                self._confirmed.shift_back(missed)
-            if self.process.timed or self.process.until is not None:
-                self._timers.shift_back(missed)
-            self._suspended += missed  # last, so that other threads can only underestimate the lease
-            self._world.loop.call_at(now, self._world.changed)
-        return now
-
     # Events
 
     def start(self) -> None:
         """Take the initial step. Failures are reported through `World.failed`, not raised."""
         if self.lease is not None and self.failure is None:
             self.lease.start()
-        now = self._now()
+        now = self._expiry.read_clock()
         self._take_step("start", "", now, lambda: self.process.start(self.me, self.everyone, self.state))
 
     def received(self, sender: Name, payload: bytes) -> bool:
         """Handle an incoming message. Return False if it is not a valid message of the protocol."""
         if self.failure is not None or self.away or self.is_suspended:
             return True
-        now = self._now()
+        now = self._expiry.read_clock()
         try:
-            letter = self._codec.decode(payload)
+            letter = self._mailbox.decode(sender, payload)
         except MessageDecodeError:
-            predecessor = self.process.predecessor
-            if (
-                predecessor is not None
-                and name_in(payload) in set(predecessor.messages) - self.process.message_types.keys()
-            ):
-                return True  # only the predecessor spec has this message, so ignore it
-            self.counts.unreadable += 1
             return False
-        message = letter.message
-        name = type(message).__struct_config__.tag
-        if self.process.receives[name] != sender.kind:  # only another process type sends this message
-            self.counts.unreadable += 1
-            return False
-        self.counts.received[name] += 1
+        if letter is None:
+            return True
+        name, message = get_message_name(letter), letter.message
         self._take_step(
             "receive",
             name,
@@ -241,7 +201,7 @@ class Replica:
             return False
         if step is None or not self._may_change_members(step.state):
             return False
-        self._take_step(name, "", self._now(), lambda: step, arguments=arguments)
+        self._take_step(name, "", self._expiry.read_clock(), lambda: step, arguments=arguments)
         return self.failure is None
 
     def is_enabled(self, name: str) -> bool:
@@ -275,7 +235,7 @@ class Replica:
     def died(self, peer: Name) -> None:
         """Handle a hint that `peer` has died, by expiring early the timers that wait only for that peer."""
         if self._token is None and self.failure is None:
-            self.counts.shortened_timers += self._failover.handle_death(peer, self._now())
+            self.counts.shortened_timers += self._failover.handle_death(peer, self._expiry.read_clock())
 
     def _timeout_writes_disk(self, timer: str) -> bool:
         """Return whether firing `timer` now would change durable state, as when a candidate votes for itself."""
@@ -311,7 +271,9 @@ class Replica:
     def _start_from(self, state: Any) -> None:
         self._step_count = 0
         restarted_state = self.process.restarted(self.everyone, state)
-        self._take_step("start", "", self._now(), lambda: self.process.start(self.me, self.everyone, restarted_state))
+        self._take_step(
+            "start", "", self._expiry.read_clock(), lambda: self.process.start(self.me, self.everyone, restarted_state)
+        )
 
     @property
     def is_writing(self) -> bool:
@@ -325,14 +287,14 @@ class Replica:
         timing, whose timers are therefore left alone.
         """
         if not self.process.timed:
-            self._timers.put_off(self._now() + seconds)
+            self._timers.put_off(self._expiry.read_clock() + seconds)
 
     def hasten_heartbeat(self) -> None:
         """Let the timer that renews the leader's lease expire now. This is sound for the same reason as `rest`."""
-        if (election := self._find_election_timer()) is None:
+        if (election := self._campaign.election_timer) is None:
             return
         if (timer := find_fastest_renewal(self.process, self.process.timers, election)) is not None:
-            self._timers.hasten(timer.name, self._now())
+            self._timers.hasten(timer.name, self._expiry.read_clock())
 
     def close(self) -> None:
         """Stop permanently, so that no further step is taken. The store and the lease layer stay open."""
@@ -346,20 +308,10 @@ class Replica:
 
     def _on_timeout(self, timer: str) -> None:
         self._failover.forget(timer)
-        now = self._now()
+        now = self._expiry.read_clock()
         if self._token is None:
             self._world.ran_out(self.process.timers[timer])
-            if (
-                (self._world.writes.is_writing and timer == self._find_election_timer())
-                or self._is_election_hopeless(timer)
-                or (self.withdrawn and self._may_postpone_campaign(timer))
-            ):
-                self._timers.rearm(
-                    timer,
-                    now
-                    + self.process.timers[timer].shortest
-                    * self._world.random.uniform(STAGGER_FRACTION, 2 * STAGGER_FRACTION),
-                )
+            if self._campaign.postpone_timeout(timer, now, is_withdrawn=self.withdrawn):
                 return
         self.counts.timeouts[timer] += 1
         confirmation = self.process.confirmation
@@ -367,43 +319,9 @@ class Replica:
             self.counts.elections.record_timeout(now)
         self._take_step("timeout", timer, now, lambda: self.process.timeout(self.me, self.everyone, self.state, timer))
 
-    def _find_election_timer(self) -> str | None:
-        """Return the timer that starts elections, if the spec names one and lets it expire at any moment."""
-        confirmation = self.process.confirmation
-        return None if confirmation is None or self.process.timed else confirmation.within
-
     def _restart_timer_after_slow_write(self, step_at: float) -> None:
-        """Time an election from now, if the disk has held back the messages of the step at `step_at` for long.
-
-        A candidate would otherwise give up before its voters had written their votes.
-        """
-        timer, now = self._find_election_timer(), self._world.loop.time()
-        if timer is None or self._token is not None or self._timers.deadline(timer) is None:
-            return
-        if now - step_at >= SLOW_WRITE_FRACTION * self.process.timers[timer].shortest:
-            self._timers.restart(timer, now)
-
-    def _may_postpone_campaign(self, timer: str) -> bool:
-        """Return whether `timer` would start a term, and may be postponed.
-
-        A pre-vote has to take place even on a withdrawn process, which would otherwise refuse those of its peers.
-        """
-        return not self.process.timed and self._timeout_writes_disk(timer)
-
-    def _is_election_hopeless(self, timer: str) -> bool:
-        """Return whether the election that `timer` would start cannot be won.
-
-        That is the case if no quorum is reachable and the previous election's messages are still waiting for one. The
-        timer is then postponed until a quorum is reachable, which is sound because the model lets it expire at any
-        moment. Each election costs a disk write, and hundreds of nodes in one OS process cannot sustain that while the
-        other hosts are down.
-        """
-        confirmation, reached = self.process.confirmation, self._world.reached
-        if reached is None or confirmation is None or timer != confirmation.within or self.process.timed:
-            return False
-        before = self._lacked_quorum
-        self._lacked_quorum = not self.is_quorum(reached() | {self.me})
-        return before and self._lacked_quorum
+        if self._token is None:
+            self._campaign.restart_timer_after_slow_write(step_at)
 
     def _take_step(
         self,
@@ -421,7 +339,7 @@ class Replica:
         before, store_count = self.state, self.store_count
         try:
             after, effects = step()
-            letters = self._encode_messages(effects, letter.number if letter is not None else 0)
+            letters = self._mailbox.encode(effects, letter.number if letter is not None else 0)
             self._store(before, after)
         except (Impossible, StorageError, NumberTooLargeError) as error:
             self.stop(error)
@@ -431,22 +349,22 @@ class Replica:
         token = self.process.leader(self.me, self.everyone, after)
         became_leader = token is not None and token != self._token
         is_unwritten = (became_leader or self.store_count != store_count) and self._world.writes.is_writing
-        is_limited = is_unwritten and (became_leader or not self._is_lease_renewed_by_peers())
+        is_limited = is_unwritten and (became_leader or not self._expiry.is_renewed_only_by_peers())
         if is_limited:
-            self._limit.freeze(becomes_leader=became_leader)
+            self._expiry.limit.freeze(becomes_leader=became_leader)
         if became_leader:
             self.counts.elections.record_win()
             if self._confirmed is not None:
                 self._confirmed.begin()
             if self.lease is not None and token is not None:
                 self.lease.begin_session(token)
-        first = self._next_number
-        is_muted = token is None and self._is_muted(event)
+        first = self._mailbox.next_number
+        is_muted = token is None and self.withdrawn and self._campaign.should_mute(event)
         self._apply_effects(effects, now, sender, letters, is_leader=token is not None, is_muted=is_muted)
         if sender is not None and not effects and after == before:
             self._handle_ignored_message(sender, now)
         else:
-            self._was_muted, self._must_campaign = is_muted, False
+            self._campaign.record_step(is_muted=is_muted)
         sent = [(receiver, outgoing) for receiver, outgoing, _ in letters]
         if token is None and self.counts.elections.since is not None:
             self._count_failed_election(sent)
@@ -468,7 +386,7 @@ class Replica:
             if sent or is_own_quorum:
                 self.lease.ask_self()
         if is_limited:
-            self._limit.raise_after_writes()
+            self._expiry.limit.raise_after_writes()
         if is_unwritten:
             self._world.writes.run_after_writes(partial(self._restart_timer_after_slow_write, now))
         if token != self._token:
@@ -477,20 +395,9 @@ class Replica:
         if is_own_quorum or has_new_members:
             self._on_renewal()
 
-    def _is_lease_renewed_by_peers(self) -> bool:
-        """Return whether only replies can lengthen leadership. The messages that they answer waited for the disk."""
-        confirmation = self.process.confirmation
-        has_fixed_quorums = confirmation is not None and confirmation.own_quorum is None
-        return has_fixed_quorums and self.process.until is None and not self.is_quorum(frozenset({self.me}))
-
-    def _is_muted(self, event: str) -> bool:
-        """Return whether to lose the messages of a step, because they would start a withdrawn process's campaign."""
-        return self.withdrawn and event == "timeout" and self._confirmed is not None and not self._must_campaign
-
     def _handle_ignored_message(self, sender: Name, now: float) -> None:
         """Take a message that the spec ignored as a sign that its sender is campaigning without success."""
-        if self._was_muted:  # The sender may be behind, and learn of the current term only from an election.
-            self._must_campaign = True
+        self._campaign.record_ignored_message()
         if self._token is None and self.is_exclusive and self.process.confirmation is not None:
             self._failover.handle_ignored_message(self.process.confirmation.within, sender, now)
 
@@ -515,35 +422,14 @@ class Replica:
         confirmation = self.process.confirmation
         if self._token is not None:
             self.counts.elections.record_resignation()
-        elif confirmation is not None and any(
-            type(letter.message).__struct_config__.tag == confirmation.message for _, letter in sent
-        ):
+        elif confirmation is not None and any(get_message_name(letter) == confirmation.message for _, letter in sent):
             self.counts.elections.record_loss()
 
     def _store(self, before: Any, after: Any) -> None:
         """Write the durable variables that changed. May raise `StorageError` or `NumberTooLargeError`."""
-        changed: dict[str, bytes] = {}
-        for name in self.process.durable:
-            value = getattr(after, name)
-            if value is not (old := getattr(before, name)) and value != old:
-                changed[name] = self._fields.encode(value)
-        if changed:
+        if changed := self._durable.encode_changes(before, after):
             self._world.store.store(changed)
             self.store_count += 1
-
-    def _encode_messages(
-        self, effects: tuple[Send[Any] | Reset | Stop, ...], answers: int
-    ) -> list[tuple[Name, Letter, bytes]]:
-        """Return the receiver, envelope and bytes of each message of a step, in order.
-
-        May raise `NumberTooLargeError`.
-        """
-        encoded: list[tuple[Name, Letter, bytes]] = []
-        for effect in effects:
-            if isinstance(effect, Send):
-                letter = Letter(self._next_number + len(encoded), answers, effect.message)
-                encoded.append((Name(effect.kind, effect.to), letter, self._codec.encode(letter)))
-        return encoded
 
     def _apply_effects(
         self,
@@ -560,10 +446,14 @@ class Replica:
         for effect in effects:
             match effect:
                 case Send():
-                    self._next_number += 1
                     receiver, letter, payload = next(waiting)
-                    if not is_muted:
-                        self._send(receiver, letter, payload, is_leader=is_leader, is_reply=receiver == sender)
+                    if is_muted:
+                        self._mailbox.drop()
+                    else:
+                        is_reply = receiver == sender
+                        self._mailbox.send(
+                            receiver, letter, payload, self.lease, self.state, is_leader=is_leader, is_reply=is_reply
+                        )
                 case Reset(timer, since):
                     self._timers.reset(timer, now, since)
                     self._failover.record_reset(timer, sender, effects)
@@ -572,21 +462,6 @@ class Replica:
                     self._failover.forget(timer)
                 case _:
                     assert_never(effect)
-
-    def _send(self, to: Name, letter: Letter, payload: bytes, *, is_leader: bool, is_reply: bool) -> None:
-        """Send a message, with a grant if it is an acknowledgement, or with an ask if it comes from a leader."""
-        name = type(letter.message).__struct_config__.tag
-        self.counts.sent[name] += 1
-        lease, confirmation = self.lease, self.process.confirmation
-        if lease is not None and confirmation is not None and to.kind == self.process.kind and to.number != self.me:
-            if name == confirmation.message and is_reply:
-                if lease.send_with_grant(
-                    to.number, letter.answers, payload, confirmation.read_lowest_token(self.state)
-                ):
-                    return
-            elif is_leader and lease.send_with_ask(to.number, letter.number, payload):
-                return
-        self._world.send(to, payload)
 
     def stop(self, problem: Exception) -> None:
         """Stop permanently because of `problem`."""
@@ -600,15 +475,6 @@ class Replica:
             self._set_token(None)
         finally:  # even if the application's callback raises
             self._world.failed(problem)
-
-    def _restore_state(self, stored: Mapping[str, bytes]) -> Any:
-        """Return the state to start in, with the durable variables restored from `stored`."""
-        state = self.process.initial(self.everyone)
-        durable_values = {name: self._fields.decoders[name](value) for name, value in stored.items()}
-        if not durable_values:
-            return state
-        initial_values = {field: getattr(state, field) for field in state.__struct_fields__}
-        return self.process.restarted(self.everyone, type(state)(**{**initial_values, **durable_values}))
 
 
 class ClosedError(Exception):

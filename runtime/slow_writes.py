@@ -6,6 +6,7 @@ import logging
 import time
 from typing import Any, Final
 
+from oneleader.runtime.campaign import SLOW_WRITE_FRACTION
 from oneleader.runtime.counters import STORE_BOUNDS, Durations
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.stall_warning import LONGER_STALL_FACTOR, WARNING_INTERVAL_SECONDS, find_leader_timeout
@@ -13,8 +14,6 @@ from oneleader.runtime.time_format import format_duration
 
 log = logging.getLogger("oneleader")
 
-SLOW_WRITE_FRACTION: Final = 1 / 3
-"""The fraction of the shortest election timeout from which a write is slow. An election waits for two in a row."""
 ALWAYS_SLOW_SECONDS: Final = 1.0
 
 

@@ -20,9 +20,9 @@ CODEC = codec_of(PROCESS)
 
 
 class Scene:
-    """A replica whose world writes down what is asked of it."""
+    """A replica whose world writes down what is asked of it. `callbacks` are further fields of that world."""
 
-    def __init__(self, stored: Mapping[str, bytes] | None = None, me: int = 0, seed: int = 1) -> None:
+    def __init__(self, stored: Mapping[str, bytes] | None = None, me: int = 0, seed: int = 1, **callbacks: Any) -> None:
         self.happened: list[Any] = []
         self.loop = VirtualLoop()
         self.fields = dict(stored or {})
@@ -35,6 +35,7 @@ class Scene:
             self._send,
             lambda: self.happened.append(("changed", self.replica.token)),
             self.failures.append,
+            **callbacks,
         )
         self.replica = Replica(PROCESS, me, EVERYONE, world)
 

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from oneleader.runtime.durable_variables import DurableVariables
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.storage import Storage, StorageError
 from oneleader.runtime.timers import Timers
@@ -17,7 +18,7 @@ Patch = Callable[[pytest.MonkeyPatch], None]
 
 def forget_on_restart(patch: pytest.MonkeyPatch) -> None:
     """Make a node start from its initial state after a crash."""
-    patch.setattr(Replica, "_restore_state", lambda self, stored: self.process.initial(self.everyone))
+    patch.setattr(DurableVariables, "restore_state", lambda self, everyone, stored: self._process.initial(everyone))
 
 
 def forget_the_vote(patch: pytest.MonkeyPatch) -> None:

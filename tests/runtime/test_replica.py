@@ -196,9 +196,8 @@ def test_message_numbers_differ_between_runs() -> None:
 
 def test_system_suspend_shortens_leader_lease() -> None:
     """Its clock stood still meanwhile."""
-    scene = Scene()
     left_out = 0.0
-    scene.replica._world = replace(scene.replica._world, suspended=lambda: left_out)
+    scene = Scene(suspended=lambda: left_out)
     scene.elect()
     scene.give(TWO, HeartbeatAck(1), answers=scene.letters()[-1].number, number=2)
     until = scene.replica.leads_until()
@@ -214,9 +213,8 @@ def test_system_suspend_shortens_leader_lease() -> None:
 
 
 def test_acks_for_messages_sent_before_suspend_do_not_confirm_leader() -> None:
-    scene = Scene()
     left_out = 0.0
-    scene.replica._world = replace(scene.replica._world, suspended=lambda: left_out)
+    scene = Scene(suspended=lambda: left_out)
     scene.elect()
     early = scene.letters()[-1].number
     left_out = 3600.0
@@ -229,9 +227,8 @@ def test_acks_for_messages_sent_before_suspend_do_not_confirm_leader() -> None:
 
 
 def test_node_without_quorum_stops_campaigning_until_reconnected() -> None:
-    scene = Scene()
     reached: frozenset[int] = frozenset()
-    scene.replica._world = replace(scene.replica._world, reached=lambda: reached)
+    scene = Scene(reached=lambda: reached)
     scene.replica.start()
     scene.loop.run(60.0)
     assert scene.sent() == [(TWO, RequestVote(1)), (THREE, RequestVote(1))]

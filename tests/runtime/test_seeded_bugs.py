@@ -75,7 +75,7 @@ def same_numbers_after_a_restart(patch: pytest.MonkeyPatch) -> None:
 
     def init(self: Replica, *rest: Any) -> None:
         kept(self, *rest)
-        self._next_number = 1
+        self._mailbox.next_number = 1
 
     patch.setattr(Replica, "__init__", init)
 

@@ -397,7 +397,7 @@ static void handle_ignored_message(Cluster *c, Member *m, int sender) {
     hasten(c, m, m->within, later(c->now, timer->reset_at + shortest) + shortest * c->world.stagger * rank);
 }
 
-/* Steps (runtime/replica.py and runtime/confirmation.py) ---------------------------------------------------------- */
+/* Steps (runtime/replica.py and the modules that it uses) --------------------------------------------------------- */
 
 static void record_leader(Cluster *c, Member *m, int64_t token) {
     Leadership new = {token, m - c->members};
