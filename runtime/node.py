@@ -18,23 +18,26 @@ import logging
 import time
 import warnings
 from collections.abc import AsyncIterator, Callable
-from pathlib import Path
 from typing import Any
 
 from oneleader.runtime.admission import Admission
 from oneleader.runtime.blocks import RunningBlocks, find_first_cleanup
+from oneleader.runtime.change_notifier import Changed, ChangeNotifier
 from oneleader.runtime.config import Settings
 from oneleader.runtime.confirmation import NEVER
 from oneleader.runtime.connecting import tls_files as tls_files
 from oneleader.runtime.coordination.service import LockService
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.counters import LeadershipTime
-from oneleader.runtime.disk_watch import HANG_SECONDS, TEST_INTERVAL_SECONDS, watch_disk
+from oneleader.runtime.disk_failure import handle_disk_hang, supervise_disk
+from oneleader.runtime.disk_watch import HANG_SECONDS
 from oneleader.runtime.given import bind_given
+from oneleader.runtime.handover import Handover
 from oneleader.runtime.leader_announcer import LeaderAnnouncer
 from oneleader.runtime.lease.mode import ExclusiveMode, Exclusivity
 from oneleader.runtime.membership import MembershipManager, lets_members_change, restore_addresses
 from oneleader.runtime.node_disk import NodeDisk, open_disk
+from oneleader.runtime.open_terms import OpenTerms
 from oneleader.runtime.peer_registry import StateReplacedError
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.readiness import Readiness, assess_readiness
@@ -44,9 +47,7 @@ from oneleader.runtime.shutdown import leave_cluster
 from oneleader.runtime.stall_warning import StallWarning
 from oneleader.runtime.state_display import display_state
 from oneleader.runtime.status import Status as Status
-from oneleader.runtime.step_down import CannotStepDownError, can_choose_successor, hand_over_soon, resign
-from oneleader.runtime.storage import StorageError
-from oneleader.runtime.term import OVERDUE_SECONDS
+from oneleader.runtime.step_down import CannotStepDownError, can_choose_successor
 from oneleader.runtime.term import Term as Term
 from oneleader.runtime.transport.tcp import TcpTransport
 from oneleader.runtime.wiring import Wiring
@@ -54,17 +55,9 @@ from oneleader.runtime.withdrawal import Withdrawal
 
 log = logging.getLogger("oneleader")
 
-Changed = Callable[[int | None], None]
-"""A callback that receives the fencing token when leadership is confirmed, and None when it is lost."""
 
 MAX_CHECK_INTERVAL_SECONDS = 1.0
 """Maximum seconds between two leadership checks on a leader. The monotonic clock may miss a system suspend."""
-CAMPAIGN_DELAY_FACTOR = 2
-"""After stepping down, a node waits this multiple of its longest timer before it campaigns again.
-
-A lock service client waits this multiple of its shortest timer, because the other clients are either notified at once
-or retry within that time.
-"""
 
 
 class NodeFailedError(Exception):
@@ -88,6 +81,8 @@ class Node:
         self.replica = replica
         self.transport = transport
         self.blocks = RunningBlocks(settings.me, replica)
+        self.terms = OpenTerms(settings.me, self.blocks)
+        self.handover = Handover(settings, replica, transport, lambda: self.likely())
         self.stalls = StallWarning(settings.me, replica.process)
         self.mode: ExclusiveMode | None = None
         """Whether the node leads only with grants. None if it has no lease layer."""
@@ -98,26 +93,18 @@ class Node:
         self._loop = asyncio.get_running_loop()
         self.withdrawal = Withdrawal(settings.me, replica, self.blocks, lambda: self._loop.call_soon(self.look))
         self._started_at = time.monotonic()
-        self._reported_token: int | None = None
         self._led = LeadershipTime()
         self._check_handle: asyncio.TimerHandle | None = None
-        self._changed = asyncio.Event()
         self._leads_until = NEVER
         """The end of confirmed leadership at the last check."""
-        self._terms: list[Term] = []
-        """The terms whose blocks are running and have not been cancelled."""
-        self._tracking: dict[Term, contextlib.ExitStack] = {}
         self._kept_token: int | None = None
         """The token of the term in which the node stays leader even though no leadership block is running."""
         self._warned_immediate_return = False
-        self._overdue: list[Term] = []
-        self.ignored = 0
-        """The number of leadership blocks that kept running long after they were cancelled."""
-        self._callbacks: list[Changed] = []
         self.on_renewal: Callable[[int, float], None] = lambda _, __: None
         """Receives the token and the end of confirmed leadership, whenever that may have moved."""
         self._failed = failed
         self.announcer = LeaderAnnouncer(settings, replica, transport, self._loop, self._describe_slow_writes)
+        self._notifier = ChangeNotifier(settings.me, self.announcer.announce_change)
         self.electorate: MembershipManager | None = None
         """Manages membership changes. None if membership is fixed."""
 
@@ -159,7 +146,7 @@ class Node:
         Args:
             callback: Called in the event loop with the new fencing token, or with None if leadership was lost.
         """
-        self._callbacks.append(callback)
+        self._notifier.callbacks.append(callback)
 
     def ask(self, name: str, *arguments: Any) -> bool:
         """Invoke one of the protocol's inputs or actions.
@@ -197,11 +184,7 @@ class Node:
         Raises:
             CannotStepDownError: The spec has no step with which a leader can step down.
         """
-        if not resign(self.replica, self.likely()):
-            return False
-        log.info("%s gave up leadership", self.settings.me)
-        self._delay_campaign()
-        return True
+        return self.handover.resign()
 
     async def transfer(self, to: str | None = None) -> bool:
         """Hand leadership to another node, retrying for up to one election timeout until the spec allows it.
@@ -216,18 +199,7 @@ class Node:
             ValueError: `to` is not a peer of this node.
             CannotStepDownError: The spec has no `transfer(to: ...)` input.
         """
-        process = self.replica.process
-        if not can_choose_successor(process):
-            raise CannotStepDownError(f"the spec of {process.protocol} has no input `transfer(to: {process.kind})`")
-        peers = {str(name): name for name in self.settings.peers if name.kind == process.kind}
-        if to is not None and to not in peers:
-            raise ValueError(f"cannot transfer leadership to {to}: the peers are {', '.join(peers) or 'none'}")
-        list_successors = self.likely if to is None else lambda: [peers[to]]
-        if (successor := await hand_over_soon(self.replica, list_successors, self._longest_timeout())) is None:
-            return False
-        log.info("%s asked %s to take over leadership", self.settings.me, successor)
-        self._delay_campaign()
-        return True
+        return await self.handover.transfer(to)
 
     def likely(self) -> list[Name]:
         """Return the possible successors, best first.
@@ -241,20 +213,6 @@ class Node:
 
     def _describe_slow_writes(self) -> str | None:
         return self.disk.monitor.describe_slowness()
-
-    def _longest_timeout(self) -> float:
-        """Return the longest duration of the timers that may time an election."""
-        return max(self._list_timeouts(), default=0.0)
-
-    def _list_timeouts(self) -> list[float]:
-        process = self.replica.process
-        return [timer.longest for name, timer in process.timers.items() if name not in process.other_timers]
-
-    def _delay_campaign(self, min_seconds: float = 0.0) -> None:
-        """Delay this node's next campaign by at least `min_seconds`, so that other nodes go first."""
-        self.replica.rest(max(min_seconds, CAMPAIGN_DELAY_FACTOR * self._longest_timeout()))
-        if isinstance(self.transport, CoordinationTransport):
-            self.transport.rest(max(min_seconds, CAMPAIGN_DELAY_FACTOR * min(self._list_timeouts(), default=0.0)))
 
     def status(self) -> Status:
         """Return a snapshot of this node's state, connections and message counts."""
@@ -274,7 +232,7 @@ class Node:
             process.spec[0],
             self.announcer.leader(),
             self.announcer.leaders.change,
-            len(self._overdue),
+            len(self.terms.overdue),
             self.transport.certificate,
             exclusive=self.describe_exclusivity(),
             rejoining=self.describe_rejoining(),
@@ -302,6 +260,11 @@ class Node:
         peers = (member for member in members if member.kind == me.kind and member != me)
         return None if self.mode is None else self.mode.describe(peers)
 
+    @property
+    def ignored(self) -> int:
+        """The number of leadership blocks that kept running long after they were cancelled."""
+        return self.terms.overdue_total
+
     def led_seconds(self) -> float:
         """Return the total time for which this node has had confirmed leadership, in seconds."""
         self._led.update(self._loop.time(), self.replica.leads_until())
@@ -321,35 +284,8 @@ class Node:
         await asyncio.shield(self._failed)
 
     def disk_hangs(self, hangs: bool) -> None:
-        """Record that the state file's disk has stopped responding, or has recovered.
-
-        While the disk hangs, the node does not participate, because its writes would only pile up. In a timed
-        spec, or one without `confirmed by`, a follower only logs the problem, because it may not drop messages.
-        """
-        process = self.replica.process
-        if not self.replica.away and self.replica.token is None and (process.timed or process.confirmation is None):
-            if hangs:
-                log.error("%s: the disk of %s is not responding", self.settings.me, self.settings.config.state)
-            return
-        if hangs and not self.replica.away:
-            log.error(
-                "%s has stopped participating: the disk of %s is not responding",
-                self.settings.me,
-                self.settings.config.state,
-            )
-        elif not hangs:
-            log.warning(
-                "%s is participating again: the disk of %s has recovered", self.settings.me, self.settings.config.state
-            )
-        self.replica.away = hangs
-        if hangs:
-            try:
-                self.resign()
-            except CannotStepDownError as error:
-                self.replica.stop(
-                    StorageError(f"the disk of {self.settings.config.state} is not responding, and {error}")
-                )
-            self._delay_campaign(2 * TEST_INTERVAL_SECONDS)  # long enough to last until the next call
+        """Record that the state file's disk has stopped responding, or has recovered."""
+        handle_disk_hang(self.settings, self.replica, self.handover, hangs=hangs)
 
     # Internal API used by `Term`
 
@@ -360,7 +296,7 @@ class Node:
         """
         if self._failed.done():
             self._failed.result()
-        waiting: asyncio.Future[Any] = asyncio.ensure_future(self._changed.wait())
+        waiting: asyncio.Future[Any] = asyncio.ensure_future(self._notifier.next_change.wait())
         futures: set[asyncio.Future[Any]] = {waiting, self._failed}
         try:
             with self.withdrawal.record_waiting():
@@ -376,33 +312,17 @@ class Node:
 
     def watch(self, term: Term) -> None:
         """Track `term`, so that its block is cancelled when leadership is lost."""
-        self._terms.append(term)
-        self._tracking.setdefault(term, contextlib.ExitStack()).enter_context(self.blocks.track(term.token))
+        self.terms.add(term)
         self.look()
 
     def unwatch(self, term: Term) -> None:
         """Stop tracking `term`, whose block has ended."""
-        if term in self._terms:
-            self._terms.remove(term)
         self._start_cleanup()  # A blocked loop may not have noticed the loss of leadership yet.
-        if (tracking := self._tracking.pop(term, None)) is not None:
-            tracking.close()
-        if term in self._overdue:
-            self._overdue.remove(term)
-            log.warning("%s: the overdue leadership block has ended", self.settings.me)
+        self.terms.remove(term)
 
     def overdue(self, term: Term) -> None:
         """Report that the block of `term` is still running `OVERDUE_SECONDS` seconds after it was cancelled."""
-        self.ignored += 1
-        self._overdue.append(term)
-        log.error(
-            "%s lost leadership (token %d), but a leadership block is still running %g s after it was "
-            "cancelled, and may overlap with the next leader. Let CancelledError propagate and await "
-            "long-running operations, or in a thread, check `leading.leads()` more often",
-            self.settings.me,
-            term.token,
-            OVERDUE_SECONDS,
-        )
+        self.terms.report_overdue(term)
 
     def leads_with(self, token: int) -> bool:
         """Return whether this node has confirmed leadership with `token`. Safe to call from any thread."""
@@ -415,7 +335,7 @@ class Node:
         """
         if term.kept:
             self._kept_token = term.token
-        if self._terms or self._kept_token == term.token or self.replica.token != term.token:
+        if self.terms.active or self._kept_token == term.token or self.replica.token != term.token:
             return False
         try:
             if can_choose_successor(self.replica.process):
@@ -466,34 +386,11 @@ class Node:
             self._check_handle = self._loop.call_at(
                 min(until, self._loop.time() + MAX_CHECK_INTERVAL_SECONDS), self.look
             )
-        self._terms = [term for term in self._terms if term.still(token)]
-        if token != self._reported_token:
-            self._reported_token = token
-            log.info(
-                "%s %s",
-                self.settings.me,
-                f"became the leader (token {token})" if token is not None else "is no longer the leader",
-            )
-            self.announcer.announce_change(token)
-            self._changed.set()
-            self._changed = asyncio.Event()
-            self._notify_callbacks(token)
+        self.terms.cancel_lost(token)
+        self._notifier.report(token)
 
     def _start_cleanup(self) -> None:
         self.blocks.start_cleanup(self.token(), min(self._loop.time(), self._leads_until))
-
-    def _notify_callbacks(self, token: int | None) -> None:
-        """Call every change callback, and then re-raise the first exception that any of them raised."""
-        errors: list[Exception] = []
-        for callback in tuple(self._callbacks):
-            if token != self._reported_token:  # a callback changed leadership again, and all saw that change
-                break
-            try:
-                callback(token)
-            except Exception as error:
-                errors.append(error)
-        if errors:
-            raise errors[0]
 
 
 @contextlib.asynccontextmanager
@@ -559,7 +456,7 @@ async def open_node(
         wiring.ages.begin()
         await disk.flush()  # The time in which peers may recognize a lost or old state must not be spent on this write.
         await transport.start()
-        disk_watcher = loop.create_task(_watch_disk(node))
+        disk_watcher = loop.create_task(supervise_disk(settings, replica, disk, node.disk_hangs))
         try:
             if isinstance(transport, TcpTransport):
                 await wiring.registry.wait_for_recognition(transport)
@@ -571,7 +468,7 @@ async def open_node(
         finally:
             disk_watcher.cancel()
             try:
-                await leave_cluster(node, node._longest_timeout())
+                await leave_cluster(replica, node.handover, node.blocks, node.look)
                 if not replica.away:
                     wiring.ages.remember()
                     await disk.flush()
@@ -593,21 +490,6 @@ def _hand_over(node: Node) -> None:
     """Step down in favour of another member, if the spec allows it."""
     with contextlib.suppress(CannotStepDownError):
         node.resign()
-
-
-async def _watch_disk(node: Node) -> None:
-    replica, disk = node.replica, node.disk
-    try:
-        await watch_disk(
-            disk.storage,
-            Path(node.settings.config.state),
-            lambda: replica.token is not None,
-            node.disk_hangs,
-            is_writing=lambda: disk.writes.is_writing,
-            record_write=disk.monitor.record_write,
-        )
-    except StorageError as error:
-        replica.stop(error)
 
 
 # This name is from version 0.1.0.

@@ -84,7 +84,7 @@ def test_leaderless_node_is_healthy_but_not_ready(tmp_path: Path) -> None:
             assert (await ask(where, "/healthz"))[0] == "HTTP/1.1 200 OK"
             assert await ask(where, "/readyz") == ("HTTP/1.1 503 Service Unavailable", "the disk is not responding\n")
             node.replica.away = False
-            node._overdue.append(Term(node))
+            node.terms.overdue.append(Term(node))
             assert await ask(where, "/healthz") == (
                 "HTTP/1.1 200 OK",
                 "ok, but a leadership block is still running after leadership was lost\n",
