@@ -241,7 +241,7 @@ class Node:
 
     def assess_readiness(self) -> Readiness:
         """Return whether this node can vote and grant and knows of a leader, and if not, why and for how long."""
-        return assess_readiness(self)
+        return assess_readiness(self, self.disk.measure_current_write())
 
     def describe_rejoining(self) -> RejoinStatus | None:
         """Return what this node needs in order to rejoin or to found the cluster, or None if it waits for neither."""

@@ -138,6 +138,11 @@ class PeerRegistry:
         )
 
     @property
+    def is_empty(self) -> bool:
+        """Whether the node has never stored a promise."""
+        return not self.promises.is_stored
+
+    @property
     def accepts_rejoining(self) -> bool:
         """Whether a peer with an unknown birth may connect, so that it can rejoin."""
         return self._rejoin is not None

@@ -4,14 +4,27 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import Protocol
 
+from oneleader.runtime.config import Settings
+from oneleader.runtime.coordination.transport import CoordinationTransport
+from oneleader.runtime.leader_announcer import LeaderAnnouncer
+from oneleader.runtime.rejoin.rejoiner import RejoinStatus
+from oneleader.runtime.replica import Replica
 from oneleader.runtime.slow_writes import ALWAYS_SLOW_SECONDS
 from oneleader.runtime.time_format import format_duration
 from oneleader.runtime.transport.tcp import TcpTransport
 
-if TYPE_CHECKING:
-    from oneleader.runtime.node import Node
+
+class AssessedNode(Protocol):
+    """The part of `Node` on which readiness depends."""
+
+    settings: Settings
+    replica: Replica
+    transport: TcpTransport | CoordinationTransport
+    announcer: LeaderAnnouncer
+
+    def describe_rejoining(self) -> RejoinStatus | None: ...
 
 
 @dataclass(frozen=True)
@@ -24,16 +37,16 @@ class Readiness:
     """For how long at most the reason keeps the node from being ready. None if it is ready, or if that is unknown."""
 
 
-def assess_readiness(node: Node) -> Readiness:
+def assess_readiness(node: AssessedNode, write_seconds: float) -> Readiness:
     """Return whether a node can vote and grant, and knows of a leader.
 
     A node that has no way of knowing the leader is ready too. Otherwise a rolling upgrade from a version that does not
-    announce its leader would wait forever.
+    announce its leader would wait forever. `write_seconds` is how long the disk write in progress has lasted.
     """
     replica, announcer = node.replica, node.announcer
     if replica.failure is not None:
         return Readiness(False, str(replica.failure))
-    if replica.away or node.disk.measure_current_write() >= ALWAYS_SLOW_SECONDS:
+    if replica.away or write_seconds >= ALWAYS_SLOW_SECONDS:
         return Readiness(False, "the disk is not responding")
     if (rejoining := node.describe_rejoining()) is not None:
         return Readiness(False, rejoining.reason)
@@ -55,7 +68,7 @@ def assess_readiness(node: Node) -> Readiness:
     return Readiness(False, "no known leader")
 
 
-def _explain_isolation(node: Node, leader: str) -> str | None:
+def _explain_isolation(node: AssessedNode, leader: str) -> str | None:
     """Return why the node can send neither grants to the leader nor votes to a quorum, or None if it can.
 
     The node hears of the leader on incoming connections, which can work although its own do not.

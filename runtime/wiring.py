@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 from random import Random, SystemRandom
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from oneleader.runtime.admission import Admission
 from oneleader.runtime.clock import get_suspended_seconds
@@ -19,14 +19,17 @@ from oneleader.runtime.connecting import create_tcp_transport, tls_files, to_pee
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.service import LockService
 from oneleader.runtime.coordination.transport import CoordinationTransport
+from oneleader.runtime.leader_announcer import LeaderAnnouncer
 from oneleader.runtime.lease.layer import LeaseWorld
 from oneleader.runtime.lease.mode import ExclusiveMode
+from oneleader.runtime.membership import MembershipManager
 from oneleader.runtime.peer_registry import PeerRegistry
 from oneleader.runtime.probe import is_dead
 from oneleader.runtime.process import Everyone, Name, Process
 from oneleader.runtime.rejoin.rejoiner import Rejoiner, Surroundings
 from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.rollback_detection import Ages
+from oneleader.runtime.stall_warning import StallWarning
 from oneleader.runtime.state_file import can_rejoin
 from oneleader.runtime.state_location import record_location
 from oneleader.runtime.step_down import CannotStepDownError
@@ -34,13 +37,23 @@ from oneleader.runtime.storage import StorageError
 from oneleader.runtime.transport import MalformedPayloadError
 from oneleader.runtime.transport.handshake import Refusal
 from oneleader.runtime.transport.tcp import TcpTransport
-from oneleader.runtime.withdrawal import Cause
+from oneleader.runtime.withdrawal import Cause, Withdrawal
 from oneleader.runtime.write_queue import WriteQueue
 
-if TYPE_CHECKING:
-    from oneleader.runtime.node import Node
-
 log = logging.getLogger("oneleader")
+
+
+class WiredNode(Protocol):
+    """The part of `Node` that the callbacks of its parts use."""
+
+    announcer: LeaderAnnouncer
+    electorate: MembershipManager | None
+    stalls: StallWarning
+    withdrawal: Withdrawal
+
+    def look(self) -> None: ...
+
+    def resign(self) -> bool: ...
 
 
 class Wiring:
@@ -49,7 +62,7 @@ class Wiring:
     Set `node` before the transport or the replica is started.
     """
 
-    node: Node
+    node: WiredNode
 
     def __init__(
         self,

@@ -7,8 +7,9 @@ else crosses the simulated network, and counts only on the connection on which i
 from __future__ import annotations
 
 import struct
+from collections.abc import Mapping
 from random import Random
-from typing import TYPE_CHECKING
+from typing import Any, Literal, Protocol
 
 import msgspec
 
@@ -16,24 +17,45 @@ from oneleader.runtime import admission, peer_registry
 from oneleader.runtime.admission import Admission
 from oneleader.runtime.config import Config, Settings
 from oneleader.runtime.peer_registry import PeerRegistry, States, is_promise
-from oneleader.runtime.process import Name
+from oneleader.runtime.process import Name, Process
 from oneleader.runtime.rejoin.rejoiner import Surroundings
 from oneleader.runtime.replica import Replica, Took
 from oneleader.runtime.rollback_detection import Ages
-from oneleader.runtime.simulation.world import Disk
+from oneleader.runtime.simulation.loop import VirtualLoop
+from oneleader.runtime.simulation.world import Disk, Network, ProcessLoop
 from oneleader.runtime.state_file import can_rejoin
 from oneleader.runtime.transport import Received
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.handshake import Handshake, Refusal, Terms, advance_handshake, opening
 from oneleader.runtime.transport.stats import Reason
 
-if TYPE_CHECKING:
-    from oneleader.runtime.simulation.cluster import Cluster, Member
-
 HEADER = struct.Struct("!III?")
 """The runs of the sender and the receiver, the packet's number, and whether it is a note of the guard."""
 DIAL_INTERVAL_SECONDS = 0.05
 FIRST_DIAL_SECONDS = 0.001
+
+
+class GuardedMember(Protocol):
+    """The part of `Member` that a guard uses."""
+
+    name: Name
+    process: Process[Any, Any]
+    disk: Disk
+    loop: ProcessLoop
+    starts: int
+    guard: Guard | None
+
+
+class GuardedCluster(Protocol):
+    """The part of `Cluster` that a guard uses."""
+
+    seed: int
+    loop: VirtualLoop
+    network: Network
+    bootstrap: Literal["quorum", "all"] | None
+
+    @property
+    def members(self) -> Mapping[Name, GuardedMember]: ...
 
 
 def has_state(disk: Disk) -> bool:
@@ -44,7 +66,7 @@ def has_state(disk: Disk) -> bool:
 class Guard:
     """One run of a process that lists `size` members. Call `attach`, and then `start`."""
 
-    def __init__(self, cluster: Cluster, member: Member, size: int) -> None:
+    def __init__(self, cluster: GuardedCluster, member: GuardedMember, size: int) -> None:
         assert cluster.bootstrap is not None
         self._cluster, self._member, self._run = cluster, member, member.starts
         me, nowhere = member.name, Address("simulated", 0)

@@ -3,24 +3,46 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import Any, Protocol
 
 from oneleader.runtime.membership import ADD, MIN_MEMBERS, REMOVE, RETRY_SECONDS
 from oneleader.runtime.process import Name
-
-if TYPE_CHECKING:
-    from oneleader.runtime.simulation.cluster import Cluster
+from oneleader.runtime.replica import Replica
+from oneleader.runtime.simulation.loop import VirtualLoop
 
 CHANGE_TIMEOUT_SECONDS = 2.0
 """Seconds after which a change is abandoned, unless it replaces a member that lost its disk."""
+
+
+class OperatedMember(Protocol):
+    """The part of `Member` that an operator uses."""
+
+    replica: Replica | None
+    is_gone: bool
+
+
+class OperatedCluster(Protocol):
+    """The part of `Cluster` that an operator uses."""
+
+    loop: VirtualLoop
+
+    @property
+    def members(self) -> Mapping[Name, OperatedMember]: ...
+
+    def confirmed_leaders(self) -> Mapping[Name, int]: ...
+
+    def ask(self, name: Name, what: str, *arguments: Any) -> None: ...
+
+    def kill(self, name: Name) -> None: ...
 
 
 @dataclass
 class Operator:
     """The pending membership changes. Each of `wishes` has a process, whether to add it, and a deadline."""
 
-    cluster: Cluster
+    cluster: OperatedCluster
     wishes: deque[tuple[Name, bool, float]] = field(default_factory=deque)
 
     def change(self, name: Name) -> None:

@@ -18,9 +18,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
 from random import Random
-from typing import Any
+from typing import Any, Protocol
 
-from oneleader.runtime.peer_registry import PeerRegistry
 from oneleader.runtime.process import Name
 from oneleader.runtime.transport import NOTE, Broken, MalformedPayloadError, Noted, Received
 from oneleader.runtime.transport.accepting import Acceptor
@@ -39,6 +38,21 @@ from oneleader.runtime.transport.tls import Contexts, TlsFiles, certificate_name
 from oneleader.runtime.write_queue import NO_PENDING_WRITES, WriteBarrier
 
 logger = logging.getLogger(__name__)
+
+
+class StateRegistry(Protocol):
+    """The part of `PeerRegistry` that handshakes use to compare the identities of state files."""
+
+    birth: int | None
+    known: dict[Name, int]
+
+    @property
+    def is_empty(self) -> bool: ...
+
+    @property
+    def accepts_rejoining(self) -> bool: ...
+
+    def handle_refusal(self, peer: Name, met: int | None) -> None: ...
 
 
 class TcpTransport:
@@ -62,7 +76,7 @@ class TcpTransport:
         insecure: bool = False,
         limits: Limits | None = None,
         noted: Noted = lambda _, __: None,
-        registry: PeerRegistry | None = None,
+        registry: StateRegistry | None = None,
         greetings: Callable[[], tuple[bytes, ...]] = tuple,
         established: Callable[[Name, bool], None] = lambda _, __: None,
         refused: Callable[[Name | None, Refusal], None] = lambda _, __: None,
@@ -344,7 +358,7 @@ class TcpTransport:
     def _start_handshake(self, dialled: Name | None, certificate: Mapping[str, Any] | None) -> Handshake:
         strangers = self.cluster.strangers()
         birth = None if self._registry is None else self._registry.birth
-        is_empty = self._registry is not None and not self._registry.promises.is_stored
+        is_empty = self._registry is not None and self._registry.is_empty
         terms = replace(self._terms, peers=self._terms.peers | strangers, birth=birth, is_empty=is_empty)
         names = None
         if self.own is not None:
