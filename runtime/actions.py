@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from random import Random
 from typing import Any, assert_never
 
 from oneleader.runtime.clock import Call, Clock
-from oneleader.runtime.config_error import ConfigError
 from oneleader.runtime.process import Accepted, Everyone, Process
 from oneleader.runtime.steps import Impossible
 
@@ -72,22 +71,6 @@ class ActionRunner:
         self._run(name)
         if name in self._names:  # The process may have declined the step, for example while it rejoins.
             self._schedule(name)
-
-
-def select_actions(wanted: Sequence[str], kind: str, processes: Collection[Process[Any, Any]]) -> tuple[str, ...]:
-    """Return the actions in the setting `actions` that a process type has. All nodes may share one list.
-
-    Raises:
-        ConfigError: No process type has one of the actions.
-    """
-    known = dict.fromkeys(name for process in processes for name in process.actions)
-    for name in wanted:
-        if any(name in process.inputs for process in processes) and name not in known:
-            raise ConfigError(f"actions: `{name}` is an input, which only the application can request, with `ask`")
-        if name not in known:
-            raise ConfigError(f"actions: unknown action {name!r}; the spec has {', '.join(known) or 'none'}")
-    own = next(process for process in processes if process.kind == kind)
-    return tuple(name for name in dict.fromkeys(wanted) if name in own.actions)
 
 
 def is_enabled(process: Process[Any, Any], me: int, everyone: Everyone, state: Any, name: str) -> bool:

@@ -14,7 +14,7 @@ from typing import Final
 import msgspec
 
 from oneleader.runtime.clock import Call
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.disputes import Disputes
 from oneleader.runtime.peer_registry import PeerRegistry, States
 from oneleader.runtime.process import Name

@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.coordination.hosting import hosting
 from oneleader.runtime.durations import LEASE, format_duration_range, format_timers
 from oneleader.runtime.http import serving

@@ -12,7 +12,7 @@ from dataclasses import replace
 
 import msgspec
 
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.lease.terms import check_lease_terms
 from oneleader.runtime.node import Node
 from oneleader.runtime.process_tree import (

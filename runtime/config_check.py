@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.coordination.addresses import CoordinationUrlError, service_at
 from oneleader.runtime.coordination.urls import redact
 from oneleader.runtime.node import tls_files

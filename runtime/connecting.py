@@ -9,7 +9,7 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.peer_registry import PeerRegistry
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.state_migration import find_concurrent_predecessor

@@ -6,7 +6,7 @@ import logging
 from collections.abc import Callable
 from pathlib import Path
 
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.disk_watch import TEST_INTERVAL_SECONDS, watch_disk
 from oneleader.runtime.handover import Handover
 from oneleader.runtime.node_disk import NodeDisk

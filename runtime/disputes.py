@@ -20,7 +20,7 @@ from typing import Final
 
 import msgspec
 
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.peer_registry import UNRECORDED_BIRTH, PeerRegistry, States
 from oneleader.runtime.process import Name
 from oneleader.runtime.storage import DurableStore

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.process import Name
 from oneleader.runtime.replica import Replica

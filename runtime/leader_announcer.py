@@ -11,7 +11,7 @@ from dataclasses import replace
 import msgspec
 
 from oneleader.runtime.actions import advise_on_actions, describe_requests
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.leaders import Leader, Leaders
 from oneleader.runtime.process import Name

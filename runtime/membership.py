@@ -18,7 +18,7 @@ from typing import Any, Final, Protocol
 
 import msgspec
 
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.storage import DurableStore, StorageError

@@ -23,7 +23,7 @@ from typing import Any
 from oneleader.runtime.admission import Admission
 from oneleader.runtime.blocks import RunningBlocks, find_first_cleanup
 from oneleader.runtime.change_notifier import Changed, ChangeNotifier
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.confirmation import NEVER
 from oneleader.runtime.connecting import tls_files as tls_files
 from oneleader.runtime.coordination.service import LockService

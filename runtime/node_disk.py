@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.process import Process
 from oneleader.runtime.slow_writes import WriteMonitor
 from oneleader.runtime.state_file import open_state

@@ -6,7 +6,7 @@ import math
 from dataclasses import dataclass
 from typing import Protocol
 
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.leader_announcer import LeaderAnnouncer
 from oneleader.runtime.rejoin.rejoiner import RejoinStatus

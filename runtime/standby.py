@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from oneleader.runtime.at_work import run_node
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.process import Process
 from oneleader.runtime.storage import StorageError, StorageInUseError

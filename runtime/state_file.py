@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime import membership, peer_registry, rollback_detection
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.lease import layer, mode
 from oneleader.runtime.old_constants import bind_old_constants
 from oneleader.runtime.process import Process

@@ -8,7 +8,7 @@ from typing import Any
 
 import msgspec
 
-from oneleader.runtime.config import FOUNDERS
+from oneleader.runtime.config_settings import FOUNDERS
 from oneleader.runtime.process import Everyone, Name, Predecessor, Process
 from oneleader.runtime.state_identity import FOUNDED_BY, Identity, PredecessorState
 from oneleader.runtime.storage_errors import ForeignStateError

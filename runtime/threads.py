@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterator
 from concurrent import futures
 from typing import Any, Self, TypeVar
 
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.http import metrics_answer
 from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.process import Process

@@ -10,7 +10,8 @@ import asyncio
 import logging
 from collections.abc import Callable, Mapping
 
-from oneleader.runtime.config import ConfigError, Settings
+from oneleader.runtime.config_error import ConfigError
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.membership import MembershipChangeError, MembershipManager
 from oneleader.runtime.process import Name
 from oneleader.runtime.transport.addresses import Address

@@ -13,8 +13,8 @@ from typing import Any, Protocol
 
 from oneleader.runtime.admission import Admission
 from oneleader.runtime.clock import get_suspended_seconds
-from oneleader.runtime.config import Settings
 from oneleader.runtime.config_consistency import ConsistencyChecker
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.connecting import create_tcp_transport, tls_files, to_peers
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.service import LockService

@@ -12,7 +12,7 @@ from typing import Any, Final, Protocol
 import msgspec
 
 from oneleader.runtime.clock import Call, Clock
-from oneleader.runtime.config import Settings
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.peer_registry import PEER_WAIT_SECONDS, PeerRegistry
 from oneleader.runtime.process import Name, Rejoining
 from oneleader.runtime.rejoin import machine

@@ -8,7 +8,7 @@ from functools import cached_property, partial
 from random import Random
 from typing import Any, Literal
 
-from oneleader.runtime.config import FOUNDERS
+from oneleader.runtime.config_settings import FOUNDERS
 from oneleader.runtime.given import GivenValues, bind_given
 from oneleader.runtime.lease.layer import LeaseWorld
 from oneleader.runtime.lease.terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms

@@ -15,7 +15,8 @@ import msgspec
 
 from oneleader.runtime import admission, peer_registry
 from oneleader.runtime.admission import Admission
-from oneleader.runtime.config import Config, Settings
+from oneleader.runtime.config_schema import Config
+from oneleader.runtime.config_settings import Settings
 from oneleader.runtime.peer_registry import PeerRegistry, States, is_promise
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.rejoin.rejoiner import Surroundings
