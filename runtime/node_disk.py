@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import threading
 import time
 from collections.abc import AsyncIterator, Callable, Mapping
 from concurrent.futures import Future
@@ -13,6 +12,7 @@ from pathlib import Path
 from typing import Any, Final, TypeVar
 
 from oneleader.runtime.config_settings import Settings
+from oneleader.runtime.daemon_thread import start_in_thread
 from oneleader.runtime.process import Process
 from oneleader.runtime.slow_writes import WriteMonitor
 from oneleader.runtime.state_file import open_state
@@ -61,7 +61,7 @@ class NodeDisk:
                 self._write_started_at = None
             self._call_in_loop(self.monitor.record_write, time.monotonic() - started_at)
 
-        writing = start_in_thread(write)
+        writing = _start_disk_thread(write)
         writing.add_done_callback(lambda _: self._call_in_loop(self._advance))
         return writing
 
@@ -87,14 +87,14 @@ async def open_disk(settings: Settings, process: Process[Any, Any], *, merges: b
         opening.exception()  # The node may have been cancelled while the file was being opened.
         opened.close()
 
-    opening = start_in_thread(open_file)
+    opening = _start_disk_thread(open_file)
     try:
         monitor = WriteMonitor(settings.me, path, replace(process, timers=settings.timers))
         disk = NodeDisk(*await asyncio.wrap_future(opening), monitor, merges=merges)
         with contextlib.closing(disk.writes):
             yield disk
     finally:
-        await _wait_for_close(start_in_thread(close_file))
+        await _wait_for_close(_start_disk_thread(close_file))
 
 
 async def _wait_for_close(closing: Future[None]) -> None:
@@ -109,19 +109,6 @@ async def _wait_for_close(closing: Future[None]) -> None:
                 raise
 
 
-def start_in_thread(work: Callable[[], Result]) -> Future[Result]:
-    """Start `work` in a daemon thread, which does not keep the process from exiting if the disk hangs."""
-    future: Future[Result] = Future()
-    future.set_running_or_notify_cancel()
-
-    def run() -> None:
-        try:
-            future.set_result(work())
-        except Exception as error:
-            future.set_exception(error)
-
-    try:
-        threading.Thread(target=run, name="oneleader disk", daemon=True).start()
-    except RuntimeError:  # The interpreter is exiting, or the process has too many threads.
-        run()
-    return future
+def _start_disk_thread(work: Callable[[], Result]) -> Future[Result]:
+    """Start `work` in a thread. A node that closes while the interpreter exits can start none, but must still write."""
+    return start_in_thread(work, "oneleader disk", may_run_inline=True)

@@ -30,7 +30,7 @@ class IdleClockSelector(selectors.DefaultSelector):
 
 
 def run_at_once(work: Callable[[], T]) -> Future[T]:
-    """Stand in for `start_in_thread`, so that the event loop is not idle while it waits for the disk."""
+    """Stand in for a disk thread, so that the event loop is not idle while it waits for the disk."""
     future: Future[T] = Future()
     try:
         future.set_result(work())
@@ -49,6 +49,6 @@ def run_on_idle_clock(main: Coroutine[Any, Any, T]) -> T:
         patch.setattr(time, "monotonic", lambda: selector.now)
         # A node would take the time that this clock omits for a system suspend.
         patch.setattr("oneleader.runtime.wiring.get_suspended_seconds", lambda: 0.0)
-        patch.setattr("oneleader.runtime.node_disk.start_in_thread", run_at_once)
+        patch.setattr("oneleader.runtime.node_disk._start_disk_thread", run_at_once)
         with asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(selector)) as runner:
             return runner.run(main)
