@@ -14,7 +14,7 @@ from typing import Any, Generic, TypeVar
 
 from oneleader.locks.forks import ProcessLocal, will_fork_without_hooks
 from oneleader.runtime.coordination.sharing import Registry, share_resources
-from oneleader.runtime.coordination.threads import BackgroundLoop, Outcome, create_mutex, start_daemon_thread
+from oneleader.runtime.coordination.threads import BackgroundLoop, PortableFuture, create_mutex, start_daemon_thread
 
 LINGER_SECONDS = 1.0
 """How long an unused connection stays open. PostgreSQL waits 5 s for a connection before `DROP DATABASE` fails."""
@@ -37,7 +37,7 @@ class _Worker:
         """Keepers that have no task yet. Whoever removes one from here is responsible for it."""
         self._is_due = False
         self.loop: asyncio.AbstractEventLoop
-        self._finished: Outcome[None] = Outcome()
+        self._finished: PortableFuture[None] = PortableFuture()
         self._started = create_mutex()
         self._failure: Exception | None = None
         self._is_exiting = False
@@ -132,8 +132,8 @@ class Keeper(Generic[ValueT]):
     """
 
     def __init__(self) -> None:
-        self.obtained: Outcome[ValueT] = Outcome()
-        self.finished: Outcome[None] = Outcome()
+        self.obtained: PortableFuture[ValueT] = PortableFuture()
+        self.finished: PortableFuture[None] = PortableFuture()
         self.is_used = False
         """Whether the caller has taken what was obtained."""
         self.is_stopped = False
@@ -206,19 +206,19 @@ class Keeper(Generic[ValueT]):
         if cancellation is not None:
             raise cancellation
 
-    def submit(self, function: Callable[[], Coroutine[Any, Any, ResultT]]) -> Outcome[ResultT]:
+    def submit(self, function: Callable[[], Coroutine[Any, Any, ResultT]]) -> PortableFuture[ResultT]:
         """Run `function` in the background, before `_give_back`."""
         assert self._worker is not None
-        outcome: Outcome[ResultT] = Outcome()
+        future: PortableFuture[ResultT] = PortableFuture()
 
         async def run() -> None:
             try:
-                outcome.set(await function())
+                future.set(await function())
             except Exception as error:
-                outcome.set(error)
+                future.set(error)
 
         self._worker.call_soon(lambda: self._tasks.append(asyncio.create_task(run())))
-        return outcome
+        return future
 
     def _prepare_for_fork(self) -> None:
         """End an idle thread that could hold the GIL during a fork, after which nothing would release it."""

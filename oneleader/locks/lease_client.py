@@ -24,7 +24,7 @@ from oneleader.locks.background import Keeper
 from oneleader.runtime.clock import get_suspended_seconds
 from oneleader.runtime.coordination.redis import MAX_RENEWAL_INTERVAL_SECONDS, RedisLock
 from oneleader.runtime.coordination.service import Grant, LockService, RejectedError
-from oneleader.runtime.coordination.threads import Outcome, has_greenlets
+from oneleader.runtime.coordination.threads import PortableFuture, has_greenlets
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.coordination.urls import LockUrl
 from oneleader.runtime.process import Name, Process, Timer
@@ -104,7 +104,7 @@ class LeaseClient(Keeper[int]):
 
     def __init__(self, service: LockService, url: LockUrl, name: str, ttl: float, timeout: float | None) -> None:
         super().__init__()
-        self.ended: Outcome[None] = Outcome()
+        self.ended: PortableFuture[None] = PortableFuture()
         """Set when the holder must stop working."""
         self.on_loss: Callable[[], None] = lambda: None
         """Called in the background thread when the lease is lost."""

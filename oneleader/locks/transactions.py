@@ -23,7 +23,7 @@ from oneleader.locks.postgresql_claims import UPDATE, PostgresRecord
 from oneleader.runtime.coordination.postgresql_connection import Row
 from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, convert_to_milliseconds
 from oneleader.runtime.coordination.records import Snapshot
-from oneleader.runtime.coordination.threads import Outcome
+from oneleader.runtime.coordination.threads import PortableFuture
 
 # isort: split
 import psycopg  # after `postgresql_connection`, which explains how to install it
@@ -161,7 +161,7 @@ class _ClaimRow:
             raise ClaimLostError(f"lost the claim of {self.client.request}, so its transaction was rolled back")
         return {"name": self.name, "old": stored, "new": completed.encode()}
 
-    def bind(self, transaction: int, witness: int) -> Outcome[None]:
+    def bind(self, transaction: int, witness: int) -> PortableFuture[None]:
         return self.client.submit(lambda: self.client.bind_to_transaction(transaction, witness))
 
 

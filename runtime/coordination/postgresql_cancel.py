@@ -13,7 +13,7 @@ from typing import Any
 import psycopg
 
 from oneleader.runtime.coordination.postgresql_library import load_function
-from oneleader.runtime.coordination.threads import Outcome, start_daemon_thread
+from oneleader.runtime.coordination.threads import PortableFuture, start_daemon_thread
 
 MESSAGE_BYTES = 256
 
@@ -34,12 +34,12 @@ class AsyncCancellableConnection(psycopg.AsyncConnection[Any]):
             await _start_cancelling(self.pgconn).wait_async(timeout)
 
 
-def _start_cancelling(pgconn: psycopg.pq.abc.PGconn) -> Outcome[None]:
+def _start_cancelling(pgconn: psycopg.pq.abc.PGconn) -> PortableFuture[None]:
     """Ask the server to cancel the current query, in a daemon thread. The connection may be closed meanwhile."""
     create = load_function("PQgetCancel", ctypes.c_void_p, ctypes.c_void_p)
     send = load_function("PQcancel", ctypes.c_int, ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int)
     free = load_function("PQfreeCancel", None, ctypes.c_void_p)
-    finished: Outcome[None] = Outcome()
+    finished: PortableFuture[None] = PortableFuture()
     if create is None or send is None or free is None or not (request := create(pgconn.pgconn_ptr)):
         finished.set(None)
         return finished

@@ -60,19 +60,19 @@ class BackgroundLoop(asyncio.SelectorEventLoop):
         self, host: Any, port: Any, *, family: int = 0, type: int = 0, proto: int = 0, flags: int = 0
     ) -> Any:
         resolve = _socket.getaddrinfo if has_greenlets() else socket.getaddrinfo
-        outcome: Outcome[Any] = Outcome()
+        future: PortableFuture[Any] = PortableFuture()
 
         def run() -> None:
             try:
-                outcome.set(resolve(host, port, family, type, proto, flags))
+                future.set(resolve(host, port, family, type, proto, flags))
             except Exception as error:
-                outcome.set(error)
+                future.set(error)
 
         start_daemon_thread(run, "oneleader lookup")
-        return await outcome.get_async()
+        return await future.get_async()
 
 
-class Outcome(Generic[ValueT]):
+class PortableFuture(Generic[ValueT]):
     """A result that one thread sets once, and that threads, greenlets and tasks can wait for."""
 
     def __init__(self) -> None:
