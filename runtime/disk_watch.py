@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Protocol
 
 from oneleader.runtime.daemon_thread import run_in_daemon_thread
-from oneleader.runtime.storage import StorageError
+from oneleader.runtime.storage_errors import StorageError
 
 TEST_INTERVAL_SECONDS = 5.0
 """Seconds between two test writes."""
