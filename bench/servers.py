@@ -13,7 +13,7 @@ import sys
 import time
 from pathlib import Path
 
-from oneleader.runtime.coordination.tls import context_for
+from oneleader.runtime.coordination.common.tls import context_for
 from oneleader.runtime.transport.tls import TlsFiles
 from tests.support.ports import free_ports
 
@@ -253,7 +253,7 @@ class KubernetesStandIn(Server):
         return True
 
     def command(self) -> list[str]:
-        return [sys.executable, "-m", "tests.runtime.coordination.standin", self.name, str(self.port)]
+        return [sys.executable, "-m", "tests.runtime.coordination.standins.serve", self.name, str(self.port)]
 
     def ready(self) -> bool:
         return send_request(self.port, f"GET {self.path} HTTP/1.0\r\n\r\n".encode()) != b""

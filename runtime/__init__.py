@@ -1,1 +1,7 @@
-"""The runtime library of generated nodes. It does not depend on the model checker."""
+"""The runtime library of generated nodes. It does not depend on the model checker.
+
+The modules at this level are the ones that applications and generated code import, so their paths must not change. A
+generated package carries its own copy of the runtime, in which an old path cannot be redirected. That also applies to
+the clients in `coordination`, to `addresses`, `tcp` and `tls` in `transport`, and to `cluster`, `record` and `world` in
+`simulation`. Everything else is internal, and belongs in the package whose docstring describes it.
+"""

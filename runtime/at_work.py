@@ -8,13 +8,13 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
-from oneleader.runtime.config_settings import Settings
-from oneleader.runtime.coordination.hosting import hosting
-from oneleader.runtime.durations import LEASE, format_duration_range, format_timers
+from oneleader.runtime.configuration.durations import LEASE, format_duration_range, format_timers
+from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.http import serving
-from oneleader.runtime.members import serve_members_command
 from oneleader.runtime.node import Node, open_node, tls_files
 from oneleader.runtime.process import Process
+from oneleader.runtime.services.lock_hosting import hosting
+from oneleader.runtime.services.members import serve_members_command
 from oneleader.runtime.trace import record_trace
 from oneleader.runtime.transport.addresses import parse_address
 

@@ -8,15 +8,15 @@ from typing import Any
 
 import msgspec
 
-from oneleader.runtime.config_error import ConfigError as ConfigError
-from oneleader.runtime.config_schema import KEYS, convert_document
-from oneleader.runtime.config_schema import Config as Config
-from oneleader.runtime.config_schema import TlsConfig as TlsConfig
-from oneleader.runtime.config_settings import Settings as Settings
-from oneleader.runtime.config_sources import ConfigSource, copy_mapping, read_environment, read_toml
-from oneleader.runtime.config_validation import settings_of as settings_of
+from oneleader.runtime.configuration.errors import ConfigError as ConfigError
+from oneleader.runtime.configuration.schema import KEYS, convert_document
+from oneleader.runtime.configuration.schema import Config as Config
+from oneleader.runtime.configuration.schema import TlsConfig as TlsConfig
+from oneleader.runtime.configuration.settings import Settings as Settings
+from oneleader.runtime.configuration.sources import ConfigSource, copy_mapping, read_environment, read_toml
+from oneleader.runtime.configuration.state_location import Origin, locate_state
+from oneleader.runtime.configuration.validation import settings_of as settings_of
 from oneleader.runtime.process import Name, Process
-from oneleader.runtime.state_location import Origin, locate_state
 
 
 def load_settings(source: ConfigSource, kinds: Mapping[str, Process[Any, Any]], node: str | None = None) -> Settings:

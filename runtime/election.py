@@ -8,13 +8,13 @@ from collections.abc import AsyncIterator, Mapping
 from typing import Any, ClassVar, Self
 
 from oneleader.runtime.config import load_settings
-from oneleader.runtime.config_sources import ConfigSource
+from oneleader.runtime.configuration.sources import ConfigSource
 from oneleader.runtime.node import Node
 from oneleader.runtime.process import Process
-from oneleader.runtime.standby import NodeRunner
+from oneleader.runtime.supervision.standby import NodeRunner
+from oneleader.runtime.supervision.work_backoff import WorkBackoff
 from oneleader.runtime.term import Term
 from oneleader.runtime.threads import Election, check_not_forked
-from oneleader.runtime.work_backoff import WorkBackoff
 
 
 class BaseAsyncElection:

@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, Protocol
 
-from oneleader.runtime.sqlite_version import require_supported_sqlite
+from oneleader.runtime.persistence.sqlite_version import require_supported_sqlite
 
 log = logging.getLogger("oneleader")
 

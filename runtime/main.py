@@ -19,8 +19,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from oneleader.runtime.actions import describe_requests
-from oneleader.runtime.arguments import (
+from oneleader.runtime.at_work import run_node
+from oneleader.runtime.cli.arguments import (
     asks_for_certificates,
     asks_for_members,
     asks_to_run,
@@ -28,23 +28,23 @@ from oneleader.runtime.arguments import (
     parse_node,
     parse_run,
 )
-from oneleader.runtime.at_work import run_node
-from oneleader.runtime.command import Command, allow_for_grace, run_while_leading
+from oneleader.runtime.cli.check import BAD_CONFIG, FAILED, report_checks
+from oneleader.runtime.cluster.membership import lets_members_change
+from oneleader.runtime.cluster.wanted_members import WantedMembersReconciler
 from oneleader.runtime.config import ConfigError, Settings, load_settings, read_settings, whom
-from oneleader.runtime.config_check import BAD_CONFIG, FAILED, report_checks
 from oneleader.runtime.coordination.addresses import CoordinationUrlError
 from oneleader.runtime.coordination.transport import NotAClientError
+from oneleader.runtime.execution.actions import describe_requests
 from oneleader.runtime.http import metrics_answer
-from oneleader.runtime.members import ask, parse_members
-from oneleader.runtime.membership import lets_members_change
 from oneleader.runtime.node import Node, NodeFailedError
+from oneleader.runtime.persistence.sqlite_version import UnsupportedSQLiteError
 from oneleader.runtime.process import Process
-from oneleader.runtime.process_tree import FORWARDED_SIGNALS, STOP_SIGNALS
-from oneleader.runtime.sqlite_version import UnsupportedSQLiteError
+from oneleader.runtime.services.members import ask, parse_members
 from oneleader.runtime.storage import ForeignStateError, StorageError
+from oneleader.runtime.supervision.command import Command, allow_for_grace, run_while_leading
+from oneleader.runtime.supervision.process_tree import FORWARDED_SIGNALS, STOP_SIGNALS
 from oneleader.runtime.transport.sockets import InsecureAddressError
 from oneleader.runtime.transport.tls import TlsFilesError
-from oneleader.runtime.wanted_members import WantedMembersReconciler
 
 NO_COMMAND = 127
 
@@ -156,7 +156,7 @@ def _run_certificates_command(
         print(f"{name}: {problem}", file=sys.stderr)
 
     try:
-        from oneleader.runtime.certificates import CertificateRequest, make_and_report
+        from oneleader.runtime.cli.certificates import CertificateRequest, make_and_report
     except ModuleNotFoundError as missing:
         if missing.name is None or missing.name.partition(".")[0] != "cryptography":
             raise

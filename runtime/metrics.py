@@ -14,7 +14,7 @@ from prometheus_client.exposition import generate_latest
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector, CollectorRegistry
 
-from oneleader.runtime.counters import Durations
+from oneleader.runtime.execution.counters import Durations
 from oneleader.runtime.node import Node
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"

@@ -20,38 +20,38 @@ import warnings
 from collections.abc import AsyncIterator, Callable
 from typing import Any
 
-from oneleader.runtime.admission import Admission
-from oneleader.runtime.blocks import RunningBlocks, find_first_cleanup
-from oneleader.runtime.change_notifier import Changed, ChangeNotifier
-from oneleader.runtime.config_settings import Settings
-from oneleader.runtime.confirmation import NEVER
-from oneleader.runtime.connecting import tls_files as tls_files
+from oneleader.runtime.cluster.admission import Admission
+from oneleader.runtime.cluster.membership import MembershipManager, lets_members_change, restore_addresses
+from oneleader.runtime.configuration.given import bind_given
+from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.coordination.service import LockService
 from oneleader.runtime.coordination.transport import CoordinationTransport
-from oneleader.runtime.counters import LeadershipTime
-from oneleader.runtime.disk_failure import handle_disk_hang, supervise_disk
-from oneleader.runtime.disk_watch import HANG_SECONDS
-from oneleader.runtime.given import bind_given
-from oneleader.runtime.handover import Handover
-from oneleader.runtime.leader_announcer import LeaderAnnouncer
+from oneleader.runtime.execution.counters import LeadershipTime
+from oneleader.runtime.leadership.blocks import RunningBlocks, find_first_cleanup
+from oneleader.runtime.leadership.change_notifier import Changed, ChangeNotifier
+from oneleader.runtime.leadership.handover import Handover
+from oneleader.runtime.leadership.open_terms import OpenTerms
+from oneleader.runtime.leadership.withdrawal import Withdrawal
+from oneleader.runtime.lease.confirmation import NEVER
 from oneleader.runtime.lease.mode import ExclusiveMode, Exclusivity
-from oneleader.runtime.membership import MembershipManager, lets_members_change, restore_addresses
-from oneleader.runtime.node_disk import NodeDisk, open_disk
-from oneleader.runtime.open_terms import OpenTerms
-from oneleader.runtime.peer_registry import StateReplacedError
+from oneleader.runtime.lifecycle.connecting import tls_files as tls_files
+from oneleader.runtime.lifecycle.disk_failure import handle_disk_hang, supervise_disk
+from oneleader.runtime.lifecycle.node_disk import NodeDisk, open_disk
+from oneleader.runtime.lifecycle.shutdown import leave_cluster
+from oneleader.runtime.lifecycle.wiring import Wiring
+from oneleader.runtime.observability.leader_announcer import LeaderAnnouncer
+from oneleader.runtime.observability.readiness import Readiness, assess_readiness
+from oneleader.runtime.observability.stall_warning import StallWarning
+from oneleader.runtime.observability.state_display import display_state
+from oneleader.runtime.observability.status import Status as Status
+from oneleader.runtime.persistence.disk_watch import HANG_SECONDS
 from oneleader.runtime.process import Name, Process
-from oneleader.runtime.readiness import Readiness, assess_readiness
+from oneleader.runtime.rejoin.peer_registry import StateReplacedError
 from oneleader.runtime.rejoin.rejoiner import Rejoiner, RejoinStatus
 from oneleader.runtime.replica import Replica, Took
-from oneleader.runtime.shutdown import leave_cluster
-from oneleader.runtime.stall_warning import StallWarning
-from oneleader.runtime.state_display import display_state
-from oneleader.runtime.status import Status as Status
 from oneleader.runtime.step_down import CannotStepDownError, can_choose_successor
 from oneleader.runtime.term import Term as Term
 from oneleader.runtime.transport.tcp import TcpTransport
-from oneleader.runtime.wiring import Wiring
-from oneleader.runtime.withdrawal import Withdrawal
 
 log = logging.getLogger("oneleader")
 

@@ -3,8 +3,8 @@
 The order is: receive, read the clock once, compute the step, write to disk, set timers and send, record the step, and
 notify the application.
 
-The write may go on in the background (see `runtime.write_queue`). The world then holds back the messages and the record
-until it is complete, and leadership does not begin or grow longer before that either.
+The write may go on in the background (see `runtime.persistence.write_queue`). The world then holds back the messages
+and the record until it is complete, and leadership does not begin or grow longer before that either.
 
 If a step fails, its messages cannot be encoded, or its state cannot be stored, it has no effect outside the process. No
 message is sent, and the process stops permanently.
@@ -22,23 +22,23 @@ from typing import Any, assert_never
 
 import msgspec
 
-from oneleader.runtime.actions import ActionRunner, is_enabled
-from oneleader.runtime.campaign import CampaignPolicy
-from oneleader.runtime.confirmation import NEVER
-from oneleader.runtime.counters import Counts
-from oneleader.runtime.durable_variables import DurableVariables
-from oneleader.runtime.durations import find_fastest_renewal
-from oneleader.runtime.environment import Took as Took
-from oneleader.runtime.environment import World as World
-from oneleader.runtime.expiry import LeadershipExpiry
-from oneleader.runtime.fast_failover import FastFailover
-from oneleader.runtime.input_arguments import accepts_arguments
+from oneleader.runtime.configuration.durations import find_fastest_renewal
+from oneleader.runtime.execution.actions import ActionRunner, is_enabled
+from oneleader.runtime.execution.campaign import CampaignPolicy
+from oneleader.runtime.execution.counters import Counts
+from oneleader.runtime.execution.durable_variables import DurableVariables
+from oneleader.runtime.execution.environment import Took as Took
+from oneleader.runtime.execution.environment import World as World
+from oneleader.runtime.execution.expiry import LeadershipExpiry
+from oneleader.runtime.execution.fast_failover import FastFailover
+from oneleader.runtime.execution.input_arguments import accepts_arguments
+from oneleader.runtime.execution.mailbox import Mailbox, get_message_name
+from oneleader.runtime.execution.timers import Timers
+from oneleader.runtime.lease.confirmation import NEVER
 from oneleader.runtime.lease.layer import LeaseLayer, LeaseOwner
-from oneleader.runtime.mailbox import Mailbox, get_message_name
 from oneleader.runtime.process import Everyone, Name, Process
 from oneleader.runtime.steps import Impossible, Reset, Send, Step, Stop
 from oneleader.runtime.storage import StorageError
-from oneleader.runtime.timers import Timers
 from oneleader.runtime.wire import Letter, MessageDecodeError, NumberTooLargeError
 
 log = logging.getLogger("oneleader")

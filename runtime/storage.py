@@ -17,9 +17,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Final, Protocol, Self
 
-from oneleader.runtime.file_lock import FileLock, lock_database
-from oneleader.runtime.sqlite_version import require_supported_sqlite
-from oneleader.runtime.state_database import (
+from oneleader.runtime.persistence.database import (
     FieldWriter,
     build_field_rows,
     connect,
@@ -29,18 +27,20 @@ from oneleader.runtime.state_database import (
     refuse_wal_mode,
     sync_to_disk,
 )
-from oneleader.runtime.state_identity import CONFIGURED_WITH as CONFIGURED_WITH
-from oneleader.runtime.state_identity import FOUNDED_BY as FOUNDED_BY
-from oneleader.runtime.state_identity import Identity as Identity
-from oneleader.runtime.state_identity import PredecessorState, adopt_state, check_identity, identity_rows
-from oneleader.runtime.storage_errors import ForeignStateError as ForeignStateError
-from oneleader.runtime.storage_errors import StorageError as StorageError
-from oneleader.runtime.storage_errors import StorageInUseError as StorageInUseError
-from oneleader.runtime.storage_errors import (
+from oneleader.runtime.persistence.errors import ForeignStateError as ForeignStateError
+from oneleader.runtime.persistence.errors import StorageError as StorageError
+from oneleader.runtime.persistence.errors import StorageInUseError as StorageInUseError
+from oneleader.runtime.persistence.errors import (
     describe_in_use,
     describe_unusable,
     describe_write_failure,
 )
+from oneleader.runtime.persistence.file_lock import FileLock, lock_database
+from oneleader.runtime.persistence.identity import CONFIGURED_WITH as CONFIGURED_WITH
+from oneleader.runtime.persistence.identity import FOUNDED_BY as FOUNDED_BY
+from oneleader.runtime.persistence.identity import Identity as Identity
+from oneleader.runtime.persistence.identity import PredecessorState, adopt_state, check_identity, identity_rows
+from oneleader.runtime.persistence.sqlite_version import require_supported_sqlite
 
 log = logging.getLogger("oneleader")
 

@@ -8,7 +8,7 @@ import time
 from types import TracebackType
 from typing import Any, Protocol
 
-from oneleader.runtime.watchdog import enforce_exit_deadline
+from oneleader.runtime.base.watchdog import enforce_exit_deadline
 
 OVERDUE_SECONDS = 5.0
 """Seconds that a leadership block has to finish after cancellation before it is reported as overdue."""

@@ -21,13 +21,13 @@ from collections.abc import Callable, Iterator
 from concurrent import futures
 from typing import Any, Self, TypeVar
 
-from oneleader.runtime.config_settings import Settings
+from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.http import metrics_answer
 from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.process import Process
-from oneleader.runtime.standby import NodeRunner
+from oneleader.runtime.supervision.standby import NodeRunner
+from oneleader.runtime.supervision.work_backoff import WorkBackoff
 from oneleader.runtime.term import Term
-from oneleader.runtime.work_backoff import WorkBackoff
 
 Result = TypeVar("Result")
 

@@ -11,7 +11,7 @@ from typing import Any
 
 import msgspec
 
-from oneleader.runtime.config_settings import Settings
+from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.replica import Took
 

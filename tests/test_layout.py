@@ -16,7 +16,7 @@ from tests.paths import ROOT
 from tests.released.places import DEBF372C
 
 COPIES = {
-    "runtime/text_file.py": "spec/text_file.py",
+    "runtime/base/text_file.py": "spec/text_file.py",
     "editors/vscode/LICENSE": "LICENSE",
     "editors/vscode/elect.tmLanguage.json": "spec/elect.tmLanguage.json",
 }

@@ -10,8 +10,8 @@ from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
 from oneleader.runtime.config import ConfigError
-from oneleader.runtime.config_timing import check_defaults
-from oneleader.runtime.durations import TimerConflictError
+from oneleader.runtime.configuration.durations import TimerConflictError
+from oneleader.runtime.configuration.timing import check_defaults
 from oneleader.runtime.process import Process
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import SpecChange

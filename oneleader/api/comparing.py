@@ -22,7 +22,7 @@ from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import Beginning
-from oneleader.runtime.durations import DurationError, parse_duration, parse_duration_range
+from oneleader.runtime.configuration.durations import DurationError, parse_duration, parse_duration_range
 from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare.as_json import comparison_to_json

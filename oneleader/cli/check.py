@@ -189,7 +189,7 @@ def _parse_extra_seconds(text: str | None) -> float:
     """Parse the value of `--for`, and return 0 if the option was not given."""
     if text is None:
         return 0.0
-    from oneleader.runtime.durations import DurationError, parse_duration  # loads part of the runtime
+    from oneleader.runtime.configuration.durations import DurationError, parse_duration  # loads part of the runtime
 
     try:
         seconds = parse_duration(text)

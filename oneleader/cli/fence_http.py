@@ -15,9 +15,9 @@ import uvicorn
 from oneleader.cli.console import exit_on_error, fail
 from oneleader.cli.fence_addresses import open_listener, parse_service_url
 from oneleader.cli.options.fences import HTTP_LISTENS, FenceOptions
-from oneleader.runtime.durations import DurationError, parse_duration_range
+from oneleader.runtime.configuration.durations import DurationError, parse_duration_range
 from oneleader.runtime.fencing import TABLE, SQLiteTokens
-from oneleader.runtime.sqlite_version import require_supported_sqlite
+from oneleader.runtime.persistence.sqlite_version import require_supported_sqlite
 from oneleader.tools.fence.http_proxy import Service, create_fencing_proxy
 
 HOST_HEADER = re.compile(r"([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:(?P<port>[0-9]{1,5}))?")

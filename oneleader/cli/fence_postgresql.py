@@ -13,7 +13,7 @@ from pathlib import Path
 from oneleader.cli.console import fail
 from oneleader.cli.fence_addresses import open_listener, parse_service_url
 from oneleader.cli.options.fences import POSTGRES_LISTENS, FenceOptions
-from oneleader.runtime.coordination.tls import context_for
+from oneleader.runtime.coordination.common.tls import context_for
 from oneleader.runtime.transport.addresses import AddressError, is_loopback, parse_address
 from oneleader.runtime.transport.tls import TlsFiles, TlsFilesError
 from oneleader.tools.fence.postgresql_proxy import Server, open_token_proxy

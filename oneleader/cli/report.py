@@ -16,7 +16,7 @@ from oneleader.cli.report_build import EXIT_UNKNOWN, build_report
 from oneleader.cli.report_inputs import read_author_inputs, read_without_directory
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.runtime.config_error import ConfigError
+from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.build import COMPARISON, REFUTATIONS
 from oneleader.tools.report.certificates import build_certificate

@@ -20,7 +20,7 @@ from oneleader.cli.report_sections import (
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.search.engines import EngineUnavailableError
-from oneleader.runtime.config_error import ConfigError
+from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.build import CHECKS, report_of
 from oneleader.tools.report.collect import Certify, collect_inputs

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from oneleader.cli.console import exit_on_error, fail, read
 from oneleader.cli.options.reporting import ReportOptions
-from oneleader.runtime.config_error import ConfigError
+from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source

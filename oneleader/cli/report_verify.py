@@ -19,7 +19,7 @@ from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.layers.claims import TITLES
 from oneleader.modelcheck.proof.solvers import MissingSolverError
-from oneleader.runtime.config_error import ConfigError
+from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.render import sanitize_line
 from oneleader.spec.source import Source

@@ -19,7 +19,7 @@ from oneleader.cli.options.nodes import RunOptions
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.vendored import vendor_runtime
-from oneleader.runtime.process_inheritance import read_environment
+from oneleader.runtime.supervision.process_inheritance import read_environment
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.cache import list_oldest, writable_cache
 from oneleader.spec.protocol import Protocol

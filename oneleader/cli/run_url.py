@@ -21,11 +21,11 @@ from oneleader.locks.durations import convert_to_seconds
 from oneleader.locks.jobs import Once
 from oneleader.locks.lock import DEFAULT_TTL_SECONDS, MIN_TTL_SECONDS, Lock
 from oneleader.locks.schedules import choose_tolerance, parse_schedule
-from oneleader.runtime.config_check import BAD_CONFIG, FAILED
+from oneleader.runtime.cli.check import BAD_CONFIG, FAILED
 from oneleader.runtime.coordination.service import RejectedError, UnavailableError
-from oneleader.runtime.guardian import CANNOT_EXECUTE
 from oneleader.runtime.main import NO_COMMAND
-from oneleader.runtime.process_tree import Command
+from oneleader.runtime.supervision.guardian import CANNOT_EXECUTE
+from oneleader.runtime.supervision.process_tree import Command
 
 GRACE_FRACTION = 0.2
 """The longest grace period as a fraction of the lease, which the client gives up when 0.3 of it is left."""

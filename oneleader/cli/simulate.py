@@ -20,7 +20,7 @@ from oneleader.cli.simulation_options import parse_cluster_row, parse_given_valu
 from oneleader.cli.validate_trace import show_refusal, with_other
 from oneleader.modelcheck.render.labels import list_property_names
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
-from oneleader.runtime.durations import DurationError, parse_duration_range
+from oneleader.runtime.configuration.durations import DurationError, parse_duration_range
 from oneleader.runtime.simulation.world import Link
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import compare_for_upgrade

@@ -20,7 +20,7 @@ from oneleader.cli.options.fault_injection import TryOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.try_specs import make_model_factory
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.runtime.durations import DurationError, parse_duration
+from oneleader.runtime.configuration.durations import DurationError, parse_duration
 from oneleader.tools.fault_injection.as_json import trials_to_json
 from oneleader.tools.fault_injection.as_text import describe_trial, list_scenarios, summarize_trials
 from oneleader.tools.fault_injection.faults import FaultKind, InvalidScenarioError, Reason, Schedule, SkipReason, read

@@ -19,8 +19,8 @@ from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer, collect_needs
-from oneleader.runtime.actions import advise_on_actions, describe_requests
-from oneleader.runtime.membership import ADD, REMOVE
+from oneleader.runtime.cluster.membership import ADD, REMOVE
+from oneleader.runtime.execution.actions import advise_on_actions, describe_requests
 from oneleader.runtime.step_down import GIVE_UP, TRANSFER
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, OnAction, OnInput, Property, PropertyKind, Protocol

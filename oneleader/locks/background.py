@@ -13,8 +13,8 @@ from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
 from oneleader.locks.forks import ProcessLocal, will_fork_without_hooks
-from oneleader.runtime.coordination.sharing import Registry, share_resources
-from oneleader.runtime.coordination.threads import BackgroundLoop, PortableFuture, create_mutex, start_daemon_thread
+from oneleader.runtime.base.portable_threads import BackgroundLoop, PortableFuture, create_mutex, start_daemon_thread
+from oneleader.runtime.coordination.common.sharing import Registry, share_resources
 
 LINGER_SECONDS = 1.0
 """How long an unused connection stays open. PostgreSQL waits 5 s for a connection before `DROP DATABASE` fails."""

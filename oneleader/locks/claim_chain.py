@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from oneleader.locks.claim_client import ClaimClient, ClaimRequest
 from oneleader.locks.claims import SlotStatus
 from oneleader.locks.reentry import record_hold, would_wait_for_itself
-from oneleader.runtime.coordination.records import Record
+from oneleader.runtime.coordination.common.records import Record
 
 
 class ClaimChain:

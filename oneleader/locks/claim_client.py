@@ -14,8 +14,8 @@ from oneleader.locks.background import Keeper
 from oneleader.locks.claims import JobClaims, SlotStatus, create_owner
 from oneleader.locks.lease_client import compute_call_timeout
 from oneleader.locks.schedules import EPOCH, MILLISECOND, ZoneSlack
-from oneleader.runtime.coordination.client import Backoff, Calls
-from oneleader.runtime.coordination.records import Record, Snapshot
+from oneleader.runtime.coordination.common.client import Backoff, Calls
+from oneleader.runtime.coordination.common.records import Record, Snapshot
 from oneleader.runtime.coordination.service import RejectedError, UnavailableError
 
 log = logging.getLogger("oneleader")

@@ -17,9 +17,9 @@ from collections.abc import Callable, Iterator, Mapping
 
 from oneleader.locks.jobs import Once
 from oneleader.locks.lock import Lock, LockLostError
-from oneleader.runtime.guardian import has_terminal
-from oneleader.runtime.process_inheritance import IGNORED_BY_PYTHON
-from oneleader.runtime.process_tree import (
+from oneleader.runtime.supervision.guardian import has_terminal
+from oneleader.runtime.supervision.process_inheritance import IGNORED_BY_PYTHON
+from oneleader.runtime.supervision.process_tree import (
     FORWARDED_SIGNALS,
     STOP_SIGNALS,
     Command,

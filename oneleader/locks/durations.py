@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from oneleader.runtime.durations import DurationError, parse_duration
+from oneleader.runtime.configuration.durations import DurationError, parse_duration
 
 Duration = float | str | timedelta
 """A number of seconds, a text such as `90 s` or `1h`, or a `timedelta`."""

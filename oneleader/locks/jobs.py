@@ -26,8 +26,8 @@ from oneleader.locks.redis_claims import RedisRecord
 from oneleader.locks.reentry import identify_store
 from oneleader.locks.schedules import choose_tolerance, parse_schedule
 from oneleader.runtime.coordination.addresses import ClientSettings
+from oneleader.runtime.coordination.common.records import Record
 from oneleader.runtime.coordination.file import FileRecord
-from oneleader.runtime.coordination.records import Record
 from oneleader.runtime.coordination.urls import POSTGRESQL, CoordinationUrlError, parse_lock_url
 from oneleader.runtime.transport.tls import TlsFiles
 

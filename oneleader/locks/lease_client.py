@@ -21,10 +21,10 @@ from typing import Any
 
 from oneleader.generated.lease.client import PROCESS
 from oneleader.locks.background import Keeper
-from oneleader.runtime.clock import get_suspended_seconds
+from oneleader.runtime.base.clock import get_suspended_seconds
+from oneleader.runtime.base.portable_threads import PortableFuture, has_greenlets
 from oneleader.runtime.coordination.redis import MAX_RENEWAL_INTERVAL_SECONDS, RedisLock
 from oneleader.runtime.coordination.service import Grant, LockService, RejectedError
-from oneleader.runtime.coordination.threads import PortableFuture, has_greenlets
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.coordination.urls import LockUrl
 from oneleader.runtime.process import Name, Process, Timer

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, Session, Table
-from oneleader.runtime.coordination.records import Snapshot
+from oneleader.runtime.coordination.common.records import Snapshot
+from oneleader.runtime.coordination.drivers.postgresql_session import COMMIT_DURABLY, Session, Table
 
 TABLE = Table("oneleader_jobs", "name text PRIMARY KEY, claims text NOT NULL")
 READ = "SELECT (SELECT claims FROM oneleader_jobs WHERE name = %(name)s), extract(epoch FROM now())::float8"

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from oneleader.runtime.coordination.records import Snapshot
-from oneleader.runtime.coordination.redis_server import MICROSECONDS_PER_SECOND, Endpoint, Server
+from oneleader.runtime.coordination.common.records import Snapshot
+from oneleader.runtime.coordination.drivers.redis_server import MICROSECONDS_PER_SECOND, Endpoint, Server
 from oneleader.runtime.coordination.service import UnavailableError
 
 KEY_PREFIX = "oneleader:job:"

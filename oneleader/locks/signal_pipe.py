@@ -9,7 +9,7 @@ import struct
 import sys
 
 from oneleader.locks.forks import keep_forever
-from oneleader.runtime.coordination.threads import create_mutex
+from oneleader.runtime.base.portable_threads import create_mutex
 
 CREDENTIALS = struct.Struct("iII")
 READ_BYTES = 4096

@@ -21,7 +21,7 @@ from typing import NoReturn
 
 from oneleader.locks.forks import ProcessLocal
 from oneleader.locks.signal_pipe import SignalPipe
-from oneleader.runtime.coordination.threads import create_mutex
+from oneleader.runtime.base.portable_threads import create_mutex
 
 GRACE_SECONDS = 5.0
 """Seconds after which the process terminates even if a block is still running. That lock then expires."""

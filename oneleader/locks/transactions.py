@@ -20,16 +20,16 @@ from oneleader.locks.claim_client import ClaimClient, ClaimLostError
 from oneleader.locks.claims import JobClaims
 from oneleader.locks.forks import keep_forever
 from oneleader.locks.postgresql_claims import UPDATE, PostgresRecord
-from oneleader.runtime.coordination.postgresql_connection import Row
-from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, convert_to_milliseconds
-from oneleader.runtime.coordination.records import Snapshot
-from oneleader.runtime.coordination.threads import PortableFuture
+from oneleader.runtime.base.portable_threads import PortableFuture
+from oneleader.runtime.coordination.common.records import Snapshot
+from oneleader.runtime.coordination.drivers.postgresql_connection import Row
+from oneleader.runtime.coordination.drivers.postgresql_session import COMMIT_DURABLY, convert_to_milliseconds
 
 # isort: split
 import psycopg  # after `postgresql_connection`, which explains how to install it
 from psycopg.rows import tuple_row
 
-from oneleader.runtime.coordination.postgresql_cancel import AsyncCancellableConnection, CancellableConnection
+from oneleader.runtime.coordination.drivers.postgresql_cancel import AsyncCancellableConnection, CancellableConnection
 
 FIND_TABLE = "SELECT to_regclass('oneleader_jobs')::oid"
 BEGIN = "SHOW transaction_isolation"

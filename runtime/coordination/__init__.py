@@ -1,4 +1,8 @@
-"""Leader election through an existing lock service: one interface for expiring locks, and a back end per service."""
+"""Leader election through an existing lock service: one interface for expiring locks, and a back end per service.
+
+`service` is the interface, and each back end is the module that is named after its service. Their helpers are in
+`common` and `drivers`. `urls` and `addresses` turn a URL into a client, and `transport` connects one to a replica.
+"""
 
 from __future__ import annotations
 

@@ -11,12 +11,12 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Self
 
-from oneleader.runtime.coordination.redis_server import Endpoint
+from oneleader.runtime.base.text_file import TextDecodeError, read_text
+from oneleader.runtime.coordination.common.tls import context_for, get_redis_context
+from oneleader.runtime.coordination.drivers.redis_server import Endpoint
 from oneleader.runtime.coordination.service import LockService, UnavailableError
-from oneleader.runtime.coordination.tls import context_for, get_redis_context
 from oneleader.runtime.coordination.url_dialects import REDIS_TLS_OPTIONS
 from oneleader.runtime.coordination.urls import CoordinationUrlError, LockUrl, parse_lock_url
-from oneleader.runtime.text_file import TextDecodeError, read_text
 from oneleader.runtime.transport.addresses import is_loopback, parse_address
 from oneleader.runtime.transport.tls import TlsFiles, TlsFilesError
 
@@ -288,8 +288,8 @@ def _create_postgresql(settings: ClientSettings) -> LockService:
 
 
 def _create_file(settings: ClientSettings) -> LockService:
+    from oneleader.runtime.coordination.common.records import RecordLock
     from oneleader.runtime.coordination.file import FileRecord
-    from oneleader.runtime.coordination.records import RecordLock
 
     return RecordLock(FileRecord(settings.directory(), settings.key, "lock"), timeout=settings.timeout)
 

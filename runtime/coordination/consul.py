@@ -56,14 +56,14 @@ from urllib.parse import quote
 
 import msgspec
 
-from oneleader.runtime.coordination.client import (
+from oneleader.runtime.coordination.common.client import (
     MIN_WATCH_SECONDS,
     WATCH_RESTART_SECONDS,
     Backoff,
     Calls,
     validate_time_to_live,
 )
-from oneleader.runtime.coordination.http import Endpoints, Reply, is_busy, with_repeat
+from oneleader.runtime.coordination.common.http import Endpoints, Reply, is_busy, with_repeat
 from oneleader.runtime.coordination.service import Grant, UnavailableError
 
 MAX_TTL_SECONDS = 86400

@@ -47,8 +47,8 @@ from contextlib import suppress
 
 import msgspec
 
-from oneleader.runtime.coordination.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
-from oneleader.runtime.coordination.http import Endpoints, Reply, is_busy, read_json, with_repeat
+from oneleader.runtime.coordination.common.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
+from oneleader.runtime.coordination.common.http import Endpoints, Reply, is_busy, read_json, with_repeat
 from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError
 from oneleader.runtime.coordination.urls import suggest_leading_slash
 

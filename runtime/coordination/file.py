@@ -30,10 +30,10 @@ from pathlib import Path
 from typing import TypeVar
 from urllib.parse import quote
 
-from oneleader.runtime.coordination.records import Snapshot
+from oneleader.runtime.base.daemon_thread import run_in_daemon_thread
+from oneleader.runtime.coordination.common.records import Snapshot
+from oneleader.runtime.coordination.common.sharing import POOL_SIZE, Handle
 from oneleader.runtime.coordination.service import RejectedError, UnavailableError
-from oneleader.runtime.coordination.sharing import POOL_SIZE, Handle
-from oneleader.runtime.daemon_thread import run_in_daemon_thread
 
 MAX_NAME_CHARACTERS = 160
 READ_ATTEMPTS = 100

@@ -1,4 +1,4 @@
-"""The client of a lock that is hosted by the leader of a group of Oneleader nodes (`runtime.coordination.hosting`).
+"""The client of a lock that is hosted by the leader of a group of Oneleader nodes (`runtime.services.lock_hosting`).
 
 **Requests.** The client sends acquire, renew, release and watch to one node at a time, until one replies as a host
 whose leadership a quorum has confirmed since the request arrived.
@@ -21,8 +21,8 @@ from collections.abc import AsyncIterator, Callable, Sequence
 
 import msgspec
 
-from oneleader.runtime.coordination.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
-from oneleader.runtime.coordination.hosted_wire import MAX_LINE_BYTES, Answer, Request
+from oneleader.runtime.coordination.common.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
+from oneleader.runtime.coordination.drivers.hosted_wire import MAX_LINE_BYTES, Answer, Request
 from oneleader.runtime.coordination.service import Grant, UnavailableError
 from oneleader.runtime.transport.addresses import Address
 

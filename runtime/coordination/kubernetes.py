@@ -49,11 +49,16 @@ from contextlib import suppress
 from pathlib import Path
 from urllib.parse import quote
 
-from oneleader.runtime.coordination.client import LONGEST_PAUSE, WATCH_RESTART_SECONDS, Calls, validate_time_to_live
-from oneleader.runtime.coordination.http import Endpoints, read_json, with_repeat
-from oneleader.runtime.coordination.kubernetes_lease import Event, Lease, ObservedRecord, Spec, now
+from oneleader.runtime.coordination.common.client import (
+    LONGEST_PAUSE,
+    WATCH_RESTART_SECONDS,
+    Calls,
+    validate_time_to_live,
+)
+from oneleader.runtime.coordination.common.http import Endpoints, read_json, with_repeat
+from oneleader.runtime.coordination.common.tls import context_for
+from oneleader.runtime.coordination.drivers.kubernetes_lease import Event, Lease, ObservedRecord, Spec, now
 from oneleader.runtime.coordination.service import Grant, UnavailableError
-from oneleader.runtime.coordination.tls import context_for
 from oneleader.runtime.transport.tls import TlsFiles
 
 ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")

@@ -19,11 +19,11 @@ import secrets
 from collections.abc import AsyncGenerator, Callable
 from contextlib import suppress
 
-from oneleader.runtime.coordination.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
-from oneleader.runtime.coordination.postgresql_connection import Row
-from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, Session, Table
+from oneleader.runtime.coordination.common.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
+from oneleader.runtime.coordination.common.sharing import wait_for_event
+from oneleader.runtime.coordination.drivers.postgresql_connection import Row
+from oneleader.runtime.coordination.drivers.postgresql_session import COMMIT_DURABLY, Session, Table
 from oneleader.runtime.coordination.service import Grant, UnavailableError
-from oneleader.runtime.coordination.sharing import wait_for_event
 
 POLL_INTERVAL_SECONDS = 0.25
 """Seconds between two reads of the lock by a waiter that cannot receive notifications."""

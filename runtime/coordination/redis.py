@@ -37,11 +37,11 @@ from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import suppress
 from pathlib import Path
 
-from oneleader.runtime.coordination.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
-from oneleader.runtime.coordination.redis_server import MICROSECONDS_PER_SECOND, Endpoint, Server
-from oneleader.runtime.coordination.redis_wire import Reply, run_blocking
+from oneleader.runtime.coordination.common.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
+from oneleader.runtime.coordination.common.sharing import wait_for_event
+from oneleader.runtime.coordination.drivers.redis_server import MICROSECONDS_PER_SECOND, Endpoint, Server
+from oneleader.runtime.coordination.drivers.redis_wire import Reply, run_blocking
 from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError
-from oneleader.runtime.coordination.sharing import wait_for_event
 from oneleader.runtime.transport.addresses import Address
 
 MAX_RENEWAL_INTERVAL_SECONDS = 1.0

@@ -53,10 +53,10 @@ from collections.abc import AsyncGenerator, Callable, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from oneleader.runtime.coordination.client import Calls, import_optional, validate_time_to_live
+from oneleader.runtime.coordination.common.client import Calls, import_optional, validate_time_to_live
+from oneleader.runtime.coordination.common.tls import context_for
+from oneleader.runtime.coordination.drivers.zookeeper_session import Session, create_tls_handler, in_loop
 from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError
-from oneleader.runtime.coordination.tls import context_for
-from oneleader.runtime.coordination.zookeeper_session import Session, create_tls_handler, in_loop
 from oneleader.runtime.transport.tls import TlsFiles
 
 PREFIX = "lock-"

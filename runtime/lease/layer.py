@@ -15,13 +15,13 @@ from typing import Final, assert_never
 import msgspec
 from msgspec.structs import replace
 
-from oneleader.runtime.clock import Call, Clock
-from oneleader.runtime.confirmation import NEVER
+from oneleader.runtime.base.clock import Call, Clock
+from oneleader.runtime.configuration.lease_terms import MAX_PROMISE_SECONDS, LeaseTerms
 from oneleader.runtime.lease import machine
+from oneleader.runtime.lease.confirmation import NEVER
 from oneleader.runtime.lease.machine import Ask, Grant, Grantor, Session, SessionId
-from oneleader.runtime.lease.terms import MAX_PROMISE_SECONDS, LeaseTerms
+from oneleader.runtime.persistence.write_queue import NO_PENDING_WRITES, WriteBarrier
 from oneleader.runtime.storage import DurableStore, StorageError
-from oneleader.runtime.write_queue import NO_PENDING_WRITES, WriteBarrier
 
 ROW: Final = "lease promise"
 """The name of the stored field. It cannot clash with a protocol field, because those contain no spaces."""

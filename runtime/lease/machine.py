@@ -17,8 +17,8 @@ from typing import NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from oneleader.runtime.confirmation import NEVER
-from oneleader.runtime.lease.terms import LeaseTerms
+from oneleader.runtime.configuration.lease_terms import LeaseTerms
+from oneleader.runtime.lease.confirmation import NEVER
 
 
 class SessionId(NamedTuple):

@@ -13,7 +13,7 @@ from typing import Final
 
 import msgspec
 
-from oneleader.runtime.lease.terms import LeaseTerms
+from oneleader.runtime.configuration.lease_terms import LeaseTerms
 from oneleader.runtime.process import Name
 from oneleader.runtime.storage import DurableStore
 

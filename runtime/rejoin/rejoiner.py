@@ -11,16 +11,16 @@ from typing import Any, Final, Protocol
 
 import msgspec
 
-from oneleader.runtime.clock import Call, Clock
-from oneleader.runtime.config_settings import Settings
-from oneleader.runtime.peer_registry import PEER_WAIT_SECONDS, PeerRegistry
+from oneleader.runtime.base.clock import Call, Clock
+from oneleader.runtime.base.time_format import format_duration
+from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.process import Name, Rejoining
 from oneleader.runtime.rejoin import machine
 from oneleader.runtime.rejoin.machine import Answer, Peer, Progress, Question
+from oneleader.runtime.rejoin.peer_registry import PEER_WAIT_SECONDS, PeerRegistry
+from oneleader.runtime.rejoin.rollback_detection import Ages
 from oneleader.runtime.replica import Replica, Took
-from oneleader.runtime.rollback_detection import Ages
 from oneleader.runtime.storage import StorageError
-from oneleader.runtime.time_format import format_duration
 from oneleader.runtime.transport.handshake import Refusal
 
 log = logging.getLogger("oneleader")

@@ -8,13 +8,14 @@ from functools import cached_property, partial
 from random import Random
 from typing import Any, Literal
 
-from oneleader.runtime.config_settings import FOUNDERS
-from oneleader.runtime.given import GivenValues, bind_given
+from oneleader.runtime.cluster.state_migration import make_migration
+from oneleader.runtime.configuration.given import GivenValues, bind_given
+from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
+from oneleader.runtime.configuration.old_constants import bind_old_constants
+from oneleader.runtime.configuration.settings import FOUNDERS
 from oneleader.runtime.lease.layer import LeaseWorld
-from oneleader.runtime.lease.terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
-from oneleader.runtime.old_constants import bind_old_constants
-from oneleader.runtime.peer_registry import Promises
 from oneleader.runtime.process import ConfiguredEveryone, Everyone, Name, Process, Timer
+from oneleader.runtime.rejoin.peer_registry import Promises
 from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.simulation.application import Application, BlockLog
 from oneleader.runtime.simulation.application import TwoLeadersError as TwoLeadersError
@@ -22,7 +23,6 @@ from oneleader.runtime.simulation.guard import Guard, has_state
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.operator import Operator
 from oneleader.runtime.simulation.world import Disk, Link, Network, ProcessLoop
-from oneleader.runtime.state_migration import make_migration
 from oneleader.runtime.steps import Impossible
 from oneleader.runtime.transport import NOTE
 

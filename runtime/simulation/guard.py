@@ -13,18 +13,19 @@ from typing import Any, Literal, Protocol
 
 import msgspec
 
-from oneleader.runtime import admission, peer_registry
-from oneleader.runtime.admission import Admission
-from oneleader.runtime.config_schema import Config
-from oneleader.runtime.config_settings import Settings
-from oneleader.runtime.peer_registry import PeerRegistry, States, is_promise
+from oneleader.runtime.cluster import admission
+from oneleader.runtime.cluster.admission import Admission
+from oneleader.runtime.configuration.schema import Config
+from oneleader.runtime.configuration.settings import Settings
+from oneleader.runtime.lifecycle.state_file import can_rejoin
 from oneleader.runtime.process import Name, Process
+from oneleader.runtime.rejoin import peer_registry
+from oneleader.runtime.rejoin.peer_registry import PeerRegistry, States, is_promise
 from oneleader.runtime.rejoin.rejoiner import Surroundings
+from oneleader.runtime.rejoin.rollback_detection import Ages
 from oneleader.runtime.replica import Replica, Took
-from oneleader.runtime.rollback_detection import Ages
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.world import Disk, Network, ProcessLoop
-from oneleader.runtime.state_file import can_rejoin
 from oneleader.runtime.transport import Received
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.handshake import Handshake, Refusal, Terms, advance_handshake, opening

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-from oneleader.runtime.membership import ADD, MIN_MEMBERS, REMOVE, RETRY_SECONDS
+from oneleader.runtime.cluster.membership import ADD, MIN_MEMBERS, REMOVE, RETRY_SECONDS
 from oneleader.runtime.process import Name
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.simulation.loop import VirtualLoop

@@ -55,7 +55,7 @@ class _Hello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
     notes: bool = False
     """Whether the sender reads and sends notes. The earliest nodes do not."""
     birth: int | None = None
-    """The birth of the sender's state (see `runtime.peer_registry`). The earliest nodes do not send it."""
+    """The birth of the sender's state (see `runtime.rejoin.peer_registry`). The earliest nodes do not send it."""
     met: int | None = None
     """The birth by which the sender knows the receiver's state."""
     runs: tuple[str, ...] = ()

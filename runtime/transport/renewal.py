@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from logging import Logger
 from typing import Any
 
-from oneleader.runtime.daemon_thread import run_in_daemon_thread
-from oneleader.runtime.time_format import format_timestamp
+from oneleader.runtime.base.daemon_thread import run_in_daemon_thread
+from oneleader.runtime.base.time_format import format_timestamp
 from oneleader.runtime.transport.notices import quote_value
 from oneleader.runtime.transport.reloading import ReloadingContext, digest_files
 from oneleader.runtime.transport.tls import (

@@ -20,6 +20,7 @@ from functools import partial
 from random import Random
 from typing import Any, Protocol
 
+from oneleader.runtime.persistence.write_queue import NO_PENDING_WRITES, WriteBarrier
 from oneleader.runtime.process import Name
 from oneleader.runtime.transport import NOTE, Broken, MalformedPayloadError, Noted, Received
 from oneleader.runtime.transport.accepting import Acceptor
@@ -35,7 +36,6 @@ from oneleader.runtime.transport.renewal import Certificate, OwnCertificate
 from oneleader.runtime.transport.sockets import listen
 from oneleader.runtime.transport.stats import DropReason, Reason, Stats
 from oneleader.runtime.transport.tls import Contexts, TlsFiles, certificate_names, find_certified_nodes
-from oneleader.runtime.write_queue import NO_PENDING_WRITES, WriteBarrier
 
 logger = logging.getLogger(__name__)
 

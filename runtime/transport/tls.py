@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from oneleader.runtime.base.time_format import format_timestamp
 from oneleader.runtime.process import Name
-from oneleader.runtime.time_format import format_timestamp
 from oneleader.runtime.transport.validity import end_of
 
 

@@ -8,7 +8,7 @@ import re
 import time
 from dataclasses import dataclass, field
 
-from oneleader.runtime.durations import parse_duration
+from oneleader.runtime.configuration.durations import parse_duration
 from oneleader.runtime.storage import journal_path
 from tests.chaos.faults import Fault
 from tests.chaos.world import SETTLING_SECONDS, World

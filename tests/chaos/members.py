@@ -10,8 +10,8 @@ import sys
 from importlib import import_module
 from pathlib import Path
 
-from oneleader.runtime.members import serve_members_command
 from oneleader.runtime.node import Node
+from oneleader.runtime.services.members import serve_members_command
 from tests.chaos.application import end_with_parent, main
 
 

@@ -4,7 +4,7 @@ import click
 import pytest
 
 from oneleader.cli.main import app
-from oneleader.runtime.durations import parse_duration_range
+from oneleader.runtime.configuration.durations import parse_duration_range
 from oneleader.tools.demo.script import Wait, parse_script
 from oneleader.tools.tune.distributions import Constant, Uniform, parse_distribution
 from tests.released.today import answer

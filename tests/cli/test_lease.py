@@ -11,7 +11,7 @@ import pytest
 
 from bench.lease_failover import SETTINGS, World, start_world, time_kill_failover, time_pause_failover, wait_for_holder
 from tests.paths import ROOT
-from tests.runtime.coordination.proxy import proxy_to
+from tests.runtime.coordination.standins.proxy import proxy_to
 from tests.support.commands import run_cli
 
 SPEC = ROOT / "spec/protocols/lease.elect"

@@ -30,7 +30,7 @@ import pytest
 from oneleader.locks.claims import MAX_CLAIMS
 from tests.locks.replica import SLOT_SECONDS, TTL_SECONDS
 from tests.locks.stores_support import ENVIRONMENT, STORES, Store
-from tests.runtime.coordination.proxy import proxy_to
+from tests.runtime.coordination.standins.proxy import proxy_to
 
 REPLICAS = 3
 SLOTS = 500

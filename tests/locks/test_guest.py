@@ -18,8 +18,8 @@ import pytest
 from oneleader import Lock, Once
 from oneleader.locks import background
 from oneleader.locks.termination import _get_handler
+from oneleader.runtime.coordination.common.sharing import POOL_SIZE
 from oneleader.runtime.coordination.file import FileRecord
-from oneleader.runtime.coordination.sharing import POOL_SIZE
 from tests.locks.stores_support import STORES, Store, start_python
 from tests.support.processes import wait_until_blocked
 from tests.support.waiting import TIMEOUT_SECONDS, eventually, eventually_async

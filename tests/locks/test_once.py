@@ -16,8 +16,8 @@ import pytest
 
 from oneleader import Claim, ClaimLostError, ClockSkewError, Once, Skip, UnavailableError
 from oneleader.locks.claims import MAX_CLAIMS, JobClaims, SlotStatus
+from oneleader.runtime.coordination.common.records import Snapshot
 from oneleader.runtime.coordination.file import FileRecord
-from oneleader.runtime.coordination.records import Snapshot
 from tests.locks.stores_support import STORES, Store, start_python, with_postgresql
 from tests.support.ports import free_ports
 

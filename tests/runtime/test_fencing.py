@@ -32,8 +32,8 @@ from oneleader.runtime.fencing import (
     fenced_postgresql,
     token_of,
 )
-from tests.runtime.disk import child
 from tests.runtime.fencing_support import Psql, server
+from tests.runtime.persistence.disk import child
 
 __all__ = ["server"]  # a fixture
 

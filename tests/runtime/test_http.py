@@ -15,8 +15,8 @@ from oneleader.runtime.http import serving
 from oneleader.runtime.node import Node, Term
 from tests.paths import ROOT
 from tests.runtime.http_support import ANYWHERE, alone, ask, said
-from tests.runtime.leader_announcer_support import led_by_the_first
 from tests.runtime.node_support import cluster_of_three
+from tests.runtime.observability.leader_announcer_support import led_by_the_first
 
 
 def test_metrics_reflect_cluster_activity(tmp_path: Path, ports: list[int]) -> None:

@@ -105,7 +105,9 @@ def test_leadership_block_is_cancelled_on_loss_and_can_run_again(tmp_path: Path,
 
 @IGNORE_IMMEDIATE_RETURN
 def test_leaving_leadership_block_resigns(tmp_path: Path, ports: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("oneleader.runtime.handover.CAMPAIGN_DELAY_FACTOR", 100)  # however busy the machine is
+    monkeypatch.setattr(
+        "oneleader.runtime.leadership.handover.CAMPAIGN_DELAY_FACTOR", 100
+    )  # however busy the machine is
 
     async def main() -> None:
         async with cluster_of_three(tmp_path, ports) as cluster:

@@ -7,12 +7,14 @@ from typing import Any
 
 import pytest
 
-from oneleader.runtime.confirmation import AcknowledgementLog
+from oneleader.runtime.execution.timers import Timers
+from oneleader.runtime.lease.confirmation import AcknowledgementLog
 from oneleader.runtime.process import Name
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.simulation.cluster import Cluster, TwoLeadersError
-from oneleader.runtime.timers import Timers
-from tests.runtime import test_confirmation, test_replica, test_timers
+from tests.runtime import test_replica
+from tests.runtime.execution import test_timers
+from tests.runtime.lease import test_confirmation
 from tests.runtime.seeded_bugs_support import (
     Patch,
     forget_on_restart,

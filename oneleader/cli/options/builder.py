@@ -38,7 +38,7 @@ def parse_seconds(value: str | float) -> float:
     with suppress(ValueError):
         return float(value)
     # Importing the runtime here keeps `--help` fast.
-    from oneleader.runtime.durations import DurationError, parse_duration
+    from oneleader.runtime.configuration.durations import DurationError, parse_duration
 
     try:
         return parse_duration(str(value))

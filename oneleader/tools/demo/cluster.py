@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal, assert_never
 
-from oneleader.runtime.given import GivenValue
+from oneleader.runtime.configuration.given import GivenValue
 from oneleader.tools.demo import random_inputs
 from oneleader.tools.demo.links import Link
 from oneleader.tools.demo.script import Action, Verb

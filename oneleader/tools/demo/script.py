@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Literal, assert_never, get_args
 
-from oneleader.runtime.durations import DurationError, parse_duration
+from oneleader.runtime.configuration.durations import DurationError, parse_duration
 from oneleader.spec.immutable import immutable
 
 Verb = Literal["kill", "pause", "resume", "restart", "cut", "heal"]

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from oneleader.runtime import exec_with_parent
+from oneleader.runtime.supervision import exec_with_parent
 from oneleader.spec.immutable import immutable
 from oneleader.tools.fault_injection.activity import Line
 from oneleader.tools.fault_injection.listeners import Endpoint, Server

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from math import gcd, isclose
 
-from oneleader.runtime.durations import DurationError, parse_duration
+from oneleader.runtime.configuration.durations import DurationError, parse_duration
 from oneleader.spec.immutable import immutable
 
 SECOND = 1000

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.search.verdict import collect_needs
-from oneleader.runtime.durations import format_duration_range
+from oneleader.runtime.configuration.durations import format_duration_range
 from oneleader.spec.protocol import FaultKind, PropertyKind, Protocol
 from oneleader.tools.report.applicability import Cluster, find_status
 from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence

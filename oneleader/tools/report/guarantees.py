@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.layers.roles import find_heartbeat_timer
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
-from oneleader.runtime.lease.terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
+from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
 from oneleader.spec.protocol import Fault, FaultKind
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.model import Fact, Statement, state

@@ -10,11 +10,11 @@ from pathlib import Path
 
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.modelcheck.semantics.initial_states import Beginning
-from oneleader.runtime.config_error import ConfigError
-from oneleader.runtime.durations import resolve_timers
-from oneleader.runtime.given import GivenValues
-from oneleader.runtime.lease.terms import LeaseTerms
-from oneleader.runtime.member_names import number_members
+from oneleader.runtime.configuration.durations import resolve_timers
+from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.runtime.configuration.given import GivenValues
+from oneleader.runtime.configuration.lease_terms import LeaseTerms
+from oneleader.runtime.configuration.member_names import number_members
 from oneleader.runtime.process import Timer
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol

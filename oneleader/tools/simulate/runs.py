@@ -16,7 +16,7 @@ from oneleader.modelcheck.trace_validation.causal_order import StepNotAllowedErr
 from oneleader.modelcheck.trace_validation.mixed_versions import Side, build_sides, map_switch_actions
 from oneleader.modelcheck.trace_validation.monitor import Monitor, PropertyViolatedError, create_monitor
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, build_unchecked_cluster
-from oneleader.runtime.membership import ADD, REMOVE
+from oneleader.runtime.cluster.membership import ADD, REMOVE
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.replica import Took
 from oneleader.runtime.simulation.cluster import (

@@ -10,8 +10,8 @@ from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.reference import enumerate_values
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
-from oneleader.runtime.lease.terms import DEFAULT_CLEANUP_SECONDS
-from oneleader.runtime.membership import ADD, REMOVE
+from oneleader.runtime.cluster.membership import ADD, REMOVE
+from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS
 from oneleader.runtime.process import Name
 from oneleader.runtime.simulation.schedule import DEADLY, Fault, Schedule, generate_faults, generate_requests
 from oneleader.runtime.simulation.world import Link

@@ -352,7 +352,7 @@ static void attach_grant(Cluster *c, Member *m, int to, Packet *packet) {
     else grant_waiting(c, m);
 }
 
-/* Timers (runtime/timers.py and runtime/fast_failover.py) --------------------------------------------------------- */
+/* Timers (runtime/execution/timers.py and runtime/execution/fast_failover.py) -------------------------------------- */
 
 static void arm(Cluster *c, Member *m, int index, double deadline) {
     Timer *timer = &m->replica.timers[index];

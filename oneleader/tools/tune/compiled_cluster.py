@@ -24,9 +24,9 @@ from oneleader.modelcheck.native.build import (
     load,
 )
 from oneleader.modelcheck.native.precompile import finish_build, start_build
-from oneleader.runtime.confirmation import MAX_SENT_MESSAGES
-from oneleader.runtime.fast_failover import PREVOTE_STAGGER_FRACTION, STAGGER_FRACTION
-from oneleader.runtime.lease.terms import MAX_PROMISE_SECONDS, LeaseTerms
+from oneleader.runtime.configuration.lease_terms import MAX_PROMISE_SECONDS, LeaseTerms
+from oneleader.runtime.execution.fast_failover import PREVOTE_STAGGER_FRACTION, STAGGER_FRACTION
+from oneleader.runtime.lease.confirmation import MAX_SENT_MESSAGES
 from oneleader.runtime.process import Name, Process, Timer
 from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.tools.tune.cluster import Processes, Timings, TrialCluster

@@ -14,7 +14,7 @@ from random import Random
 from statistics import NormalDist
 from typing import assert_never
 
-from oneleader.runtime.durations import DURATION_PATTERN, parse_duration
+from oneleader.runtime.configuration.durations import DURATION_PATTERN, parse_duration
 from oneleader.spec.immutable import immutable
 from oneleader.spec.text_file import TextDecodeError, read_text
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from random import Random
 
-from oneleader.runtime.lease.terms import LeaseTerms
+from oneleader.runtime.configuration.lease_terms import LeaseTerms
 from oneleader.runtime.process import Name
 from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.cluster import Processes, ReplicaCluster, Timings, TrialCluster

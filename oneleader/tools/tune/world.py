@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from dataclasses import replace
 
-from oneleader.runtime.given import GivenValues
+from oneleader.runtime.configuration.given import GivenValues
 from oneleader.runtime.process import Name
 from oneleader.runtime.simulation.cluster import LeaseSettings
 from oneleader.spec.immutable import immutable

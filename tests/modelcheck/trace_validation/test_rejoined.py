@@ -9,7 +9,7 @@ from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError, 
 from oneleader.modelcheck.trace_validation.validate import validate
 from oneleader.spec.typecheck import load
 from tests.paths import ROOT
-from tests.runtime.admission_support import wait_until_all_follow
+from tests.runtime.cluster.admission_support import wait_until_all_follow
 from tests.runtime.lease.cluster_support import open_cluster
 from tests.runtime.rejoin.test_nodes import change_leader, read_files, restart_with, wait_until_rejoined
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.runtime.coordination.standin_http import Asked, Said, Standin
+from tests.runtime.coordination.standins.http import Asked, Said, Standin
 
 
 class Answering(Standin):

@@ -15,10 +15,10 @@ from bench.servers import EtcdServer, FirstHostingGroup, RedisServer, Server
 from oneleader.runtime.coordination.hosted import HostedLock
 from oneleader.runtime.transport.addresses import Address
 from tests.runtime.coordination import worlds
-from tests.runtime.coordination.file_server import FileServer
 from tests.runtime.coordination.servers import SecureZooKeeperServer, started
-from tests.runtime.coordination.standin_consul import ConsulStandin
-from tests.runtime.coordination.standin_kubernetes import KubernetesStandin
+from tests.runtime.coordination.standins.consul import ConsulStandin
+from tests.runtime.coordination.standins.file_server import FileServer
+from tests.runtime.coordination.standins.kubernetes import KubernetesStandin
 from tests.runtime.coordination.worlds import PATIENCE, World
 from tests.support.postgresql import PostgresServer, run_pgbouncer, run_postgresql
 

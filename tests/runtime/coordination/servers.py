@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 
 from bench.servers import STARTUP_TIMEOUT_SECONDS, EtcdServer, Server, ZooKeeperServer, send_request
+from oneleader.runtime.coordination.common.tls import context_for
 from oneleader.runtime.coordination.kubernetes import KubernetesLock
-from oneleader.runtime.coordination.tls import context_for
 from tests.runtime.transport.certificates import authority
 from tests.support.ports import free_ports
 

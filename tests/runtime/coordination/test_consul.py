@@ -10,8 +10,8 @@ import pytest
 
 from oneleader.runtime.coordination.consul import ConsulLock, _seconds
 from oneleader.runtime.coordination.service import UnavailableError
-from tests.runtime.coordination.standin_consul import ConsulStandin, Key
-from tests.runtime.coordination.standin_http import Asked, Fate, Said
+from tests.runtime.coordination.standins.consul import ConsulStandin, Key
+from tests.runtime.coordination.standins.http import Asked, Fate, Said
 from tests.runtime.coordination.worlds import answered, closing, granted, granted_in_time, taken_when_told
 from tests.support.waiting import eventually_async
 

@@ -13,7 +13,7 @@ from functools import partial
 import pytest
 
 from oneleader.runtime.coordination.service import MAX_TOKEN, LockService, UnavailableError
-from tests.runtime.coordination.proxy import proxy_to
+from tests.runtime.coordination.standins.proxy import proxy_to
 from tests.runtime.coordination.worlds import World, answered, granted, granted_in_time, taken_when_told
 from tests.support.ports import free_ports
 

@@ -13,12 +13,12 @@ import pytest
 
 from bench.servers import EtcdServer, Server, SlowEtcdServer, TlsEtcdServer
 from oneleader.runtime.coordination.addresses import service_at
+from oneleader.runtime.coordination.common.tls import context_for
 from oneleader.runtime.coordination.etcd import EtcdLock
 from oneleader.runtime.coordination.service import Grant, UnavailableError
-from oneleader.runtime.coordination.tls import context_for
 from oneleader.runtime.transport.tls import TlsFiles
 from tests.runtime.coordination.servers import EtcdCluster, ask, started, with_users
-from tests.runtime.coordination.standin_http import Asked, Said, Standin
+from tests.runtime.coordination.standins.http import Asked, Said, Standin
 from tests.runtime.coordination.worlds import PATIENCE, answered, closing, granted, granted_in_time
 from tests.runtime.transport.certificates import authority
 from tests.support.ports import free_ports

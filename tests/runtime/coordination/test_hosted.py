@@ -14,12 +14,12 @@ from hypothesis import strategies as st
 
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.config import Config, settings_of
+from oneleader.runtime.coordination.drivers.hosted_table import GRANTS_PER_TERM, Table
+from oneleader.runtime.coordination.drivers.hosted_wire import Request
 from oneleader.runtime.coordination.hosted import HostedLock
-from oneleader.runtime.coordination.hosted_table import GRANTS_PER_TERM, Table
-from oneleader.runtime.coordination.hosted_wire import Request
-from oneleader.runtime.coordination.hosting import CannotHostError, Host, hosting
 from oneleader.runtime.coordination.service import UnavailableError
 from oneleader.runtime.node import Node, open_node
+from oneleader.runtime.services.lock_hosting import CannotHostError, Host, hosting
 from oneleader.runtime.transport.addresses import Address, parse_address
 from tests.support.ports import free_ports
 

@@ -16,11 +16,11 @@ from typing import Any
 import pytest
 
 from oneleader.runtime.coordination import addresses, kubernetes
+from oneleader.runtime.coordination.drivers.kubernetes_lease import ObservedRecord, Spec, now
 from oneleader.runtime.coordination.kubernetes import KubernetesLock, in_cluster
-from oneleader.runtime.coordination.kubernetes_lease import ObservedRecord, Spec, now
 from oneleader.runtime.coordination.service import UnavailableError
-from tests.runtime.coordination.standin_http import Fate, Said
-from tests.runtime.coordination.standin_kubernetes import KubernetesStandin
+from tests.runtime.coordination.standins.http import Fate, Said
+from tests.runtime.coordination.standins.kubernetes import KubernetesStandin
 from tests.runtime.coordination.worlds import answered, closing, granted, granted_in_time, taken_when_told
 from tests.runtime.transport.certificates import authority
 from tests.support.waiting import eventually_async

@@ -13,9 +13,9 @@ import pytest
 from oneleader.runtime.coordination.consul import ConsulLock
 from oneleader.runtime.coordination.kubernetes import KubernetesLock
 from oneleader.runtime.coordination.service import LockService, UnavailableError
-from tests.runtime.coordination.standin_consul import ConsulStandin
-from tests.runtime.coordination.standin_http import Fate, Standin
-from tests.runtime.coordination.standin_kubernetes import KubernetesStandin
+from tests.runtime.coordination.standins.consul import ConsulStandin
+from tests.runtime.coordination.standins.http import Fate, Standin
+from tests.runtime.coordination.standins.kubernetes import KubernetesStandin
 from tests.runtime.coordination.worlds import answered, closing, granted
 
 LONG = 3600

@@ -5,9 +5,9 @@ from __future__ import annotations
 import psycopg
 import pytest
 
-from oneleader.runtime.coordination.postgresql_errors import POOLER_STATE, convert_error
-from oneleader.runtime.coordination.redis_server import _classify
-from oneleader.runtime.coordination.redis_wire import RedisReplyError
+from oneleader.runtime.coordination.drivers.postgresql_errors import POOLER_STATE, convert_error
+from oneleader.runtime.coordination.drivers.redis_server import _classify
+from oneleader.runtime.coordination.drivers.redis_wire import RedisReplyError
 from oneleader.runtime.coordination.service import RejectedError
 
 FAILED = 'connection failed: connection to server at "{name}" (127.0.0.1), port 5432 failed: '

@@ -11,10 +11,10 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from oneleader.runtime.coordination.addresses import ClientSettings, CoordinationUrlError, service_at
+from oneleader.runtime.coordination.common.sharing import wait_for_event
+from oneleader.runtime.coordination.drivers.postgresql_session import Database
 from oneleader.runtime.coordination.postgresql import PostgresLock
-from oneleader.runtime.coordination.postgresql_session import Database
 from oneleader.runtime.coordination.service import UnavailableError
-from oneleader.runtime.coordination.sharing import wait_for_event
 from oneleader.runtime.coordination.urls import parse_lock_url, redact
 from oneleader.runtime.transport.tls import TlsFiles
 from tests.runtime.coordination.worlds import closing, granted

@@ -12,8 +12,8 @@ import pytest
 
 from bench.servers import RedisServer, Server
 from oneleader.runtime.coordination.addresses import service_at
+from oneleader.runtime.coordination.drivers.redis_wire import Reply, connect
 from oneleader.runtime.coordination.redis import RedisLock
-from oneleader.runtime.coordination.redis_wire import Reply, connect
 from oneleader.runtime.coordination.service import LockService, UnavailableError
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.tls import TlsFiles

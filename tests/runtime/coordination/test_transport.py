@@ -113,7 +113,9 @@ def test_late_grant_is_renewed_before_application_is_notified(tmp_path: Path) ->
 
 
 def test_resign_releases_lock_to_another_client(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("oneleader.runtime.handover.CAMPAIGN_DELAY_FACTOR", 100)  # however busy the machine is
+    monkeypatch.setattr(
+        "oneleader.runtime.leadership.handover.CAMPAIGN_DELAY_FACTOR", 100
+    )  # however busy the machine is
 
     async def main() -> None:
         lock = Lock()

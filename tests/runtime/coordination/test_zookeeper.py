@@ -14,11 +14,11 @@ import pytest
 
 from bench.servers import Server, ZooKeeperServer, send_request
 from oneleader.runtime.coordination.addresses import service_at
-from oneleader.runtime.coordination.client import import_optional
+from oneleader.runtime.coordination.common.client import import_optional
 from oneleader.runtime.coordination.service import UnavailableError
 from oneleader.runtime.coordination.zookeeper import ZooKeeperLock
-from tests.runtime.coordination.proxy import proxy_to
 from tests.runtime.coordination.servers import SecureZooKeeperServer
+from tests.runtime.coordination.standins.proxy import proxy_to
 from tests.runtime.coordination.worlds import answered, closing, granted, granted_in_time
 from tests.runtime.transport.certificates import authority
 from tests.support.waiting import eventually_async

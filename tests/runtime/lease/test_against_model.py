@@ -11,9 +11,9 @@ from msgspec.structs import replace
 
 from oneleader.modelcheck.proof.layers.formulas import FiniteUniverse
 from oneleader.modelcheck.proof.layers.lease import Lease
+from oneleader.runtime.configuration.lease_terms import LeaseTerms
 from oneleader.runtime.lease import machine
 from oneleader.runtime.lease.layer import NOTES, LeaseLayer, LeaseOwner, LeaseWorld, Release
-from oneleader.runtime.lease.terms import LeaseTerms
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.storage import MemoryStorage
 

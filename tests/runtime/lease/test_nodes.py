@@ -8,9 +8,9 @@ import threading
 import pytest
 
 from oneleader import Election, Node
-from oneleader.runtime.command import Command, allow_for_grace, run_while_leading
 from oneleader.runtime.lease import layer
 from oneleader.runtime.metrics import metrics_of
+from oneleader.runtime.supervision.command import Command, allow_for_grace, run_while_leading
 from tests.runtime.lease.cluster_support import Cluster, open_cluster, wait_until_confirmed
 from tests.support.waiting import eventually, eventually_async
 

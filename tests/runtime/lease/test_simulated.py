@@ -4,8 +4,8 @@ import pytest
 
 from oneleader.generated.production.node import PROCESS as PRODUCTION
 from oneleader.generated.raft.node import PROCESS as RAFT
+from oneleader.runtime.configuration.lease_terms import LeaseTerms
 from oneleader.runtime.lease.layer import LeaseLayer
-from oneleader.runtime.lease.terms import LeaseTerms
 from oneleader.runtime.process import Name
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.simulation.application import OverlapError

@@ -8,7 +8,7 @@ from oneleader.runtime.config import ConfigError, load_settings
 from oneleader.runtime.metrics import metrics_of
 from oneleader.runtime.rejoin import rejoiner
 from oneleader.runtime.storage import ForeignStateError
-from tests.runtime.admission_support import ElectionWithoutRejoining
+from tests.runtime.cluster.admission_support import ElectionWithoutRejoining
 from tests.runtime.lease.cluster_support import open_cluster, wait_until_confirmed
 from tests.support.waiting import eventually_async
 

@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 
 from oneleader.codegen.python.package import generate_package
+from oneleader.runtime.cluster.state_migration import describe_predecessor_state
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.simulation.cluster import Cluster, TwoLeadersError, cluster_of
 from oneleader.runtime.simulation.world import Link
-from oneleader.runtime.state_migration import describe_predecessor_state
 from oneleader.runtime.storage import Identity
 from oneleader.runtime.wire import name_in
 from oneleader.spec.builtin import list_builtin_specs

@@ -3,7 +3,7 @@
 import pytest
 
 from oneleader.generated.production.node import PROCESS
-from oneleader.runtime.disputes import Disputes
+from oneleader.runtime.cluster.disputes import Disputes
 from oneleader.runtime.process import Name
 from oneleader.runtime.simulation import guard
 from oneleader.runtime.simulation.cluster import LeaseSettings, TwoLeadersError, cluster_of

@@ -10,7 +10,7 @@ import pytest
 
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.search.verdict import Result
-from oneleader.runtime.config_error import ConfigError
+from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import FaultKind
 from oneleader.tools.report.applicability import Cluster, find_status
 from oneleader.tools.report.deployment import build_deployment_section

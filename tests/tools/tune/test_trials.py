@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from oneleader.generated.raft.node import PROCESS
-from oneleader.runtime.lease.terms import LeaseTerms
+from oneleader.runtime.configuration.lease_terms import LeaseTerms
 from oneleader.runtime.simulation.cluster import LeaseSettings
 from oneleader.tools.tune.distributions import Constant, Uniform
 from oneleader.tools.tune.trials import (

@@ -1,0 +1,296 @@
+"""Keep a node from taking steps while it might found a second cluster, or repeat the tokens of the first.
+
+There are two causes: a dispute about the members (see `runtime.cluster.disputes`), and an empty state under the setting
+`bootstrap = "all"` (see `runtime.rejoin.bootstrap`).
+"""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+from collections.abc import Callable, Iterator
+from typing import Final
+
+import msgspec
+
+from oneleader.runtime.base.clock import Call
+from oneleader.runtime.cluster.disputes import Disputes
+from oneleader.runtime.configuration.settings import Settings
+from oneleader.runtime.process import Name
+from oneleader.runtime.rejoin import bootstrap
+from oneleader.runtime.rejoin.bootstrap import Census, Founding, Query, Report
+from oneleader.runtime.rejoin.peer_registry import PeerRegistry, States
+from oneleader.runtime.rejoin.rejoiner import (
+    FIRST_WARNING_SECONDS,
+    RETRY_SECONDS,
+    WARNING_INTERVAL_SECONDS,
+    Rejoiner,
+    RejoinStatus,
+    Surroundings,
+)
+from oneleader.runtime.rejoin.rollback_detection import Ages
+from oneleader.runtime.replica import Replica
+from oneleader.runtime.storage import StorageError
+from oneleader.runtime.transport.handshake import Refusal
+from oneleader.runtime.transport.limits import Limits
+
+log = logging.getLogger("oneleader")
+
+ROW: Final = "founded with"
+"""The name of the stored field. It cannot clash with a protocol field, because those contain no spaces."""
+STORED = msgspec.msgpack.Decoder(Founding)
+NOTES = msgspec.msgpack.Decoder(Query | Report | States)
+SOLE_MEMBER_WAIT_SECONDS = 1.2 * Limits().longest_delay
+"""How long a sole member with an empty state puts off its campaign, so that any former peers have dialled it."""
+
+
+class Admission:
+    """Suspends one node's replica, and resumes it when it may take part. Use it only from the node's event loop.
+
+    `changed` is called when `dispute` has changed.
+    """
+
+    def __init__(
+        self,
+        settings: Settings,
+        replica: Replica,
+        registry: PeerRegistry,
+        store: Ages,
+        surroundings: Surroundings,
+        changed: Callable[[], None],
+    ) -> None:
+        self.dispute: str | None = None
+        """Why a refusal keeps the node out, or None."""
+        self._settings, self._replica, self._registry, self._store = settings, replica, registry, store
+        self._changed, self._read_time = changed, surroundings.read_time
+        self._transport, self._loop, self._random = surroundings.transport, surroundings.loop, surroundings.random
+        self.rejoiner: Rejoiner | None = None
+        """None if the spec does not allow rejoining in a cluster of this size."""
+        variables = replica.process.rejoining
+        if variables is not None and variables.covers(settings.sizes[settings.me.kind]):
+            self.rejoiner = Rejoiner(settings, variables, replica, registry, store, surroundings, self.describe_wait)
+        registry.on_begin = self._begin
+        get_refusal = self._transport.get_refusal
+        self._disputes = Disputes(settings, self._list_voters, registry, store, get_refusal, self._loop.time)
+        fields = store.load()
+        self._founding = STORED.decode(fields[ROW]) if ROW in fields else None
+        self._census = Census(self._draw_nonce())
+        self._keepers: set[Name] = set()
+        """The peers that have a state in whose founding this node's state took no part."""
+        self._has_begun = self._is_closed = False
+        self._warn_at = self._loop.time() + FIRST_WARNING_SECONDS
+        self._retry: Call | None = None
+        # A node that joins a running cluster founds nothing, and a node without a birth has no state to protect.
+        self._applies = registry.birth is not None and (
+            not settings.founders or settings.me.number in settings.founders
+        )
+        self._is_held = self._applies and (self._is_waiting or self._disputes.explain() is not None)
+        if self._is_held:
+            replica.suspend()
+
+    @property
+    def _is_empty(self) -> bool:
+        return self._founding is None and not self._registry.promises.is_stored
+
+    @property
+    def _is_waiting(self) -> bool:
+        """Whether the node must found the cluster with all members, or else rejoin it."""
+        return self._applies and self._settings.config.bootstrap == "all" and self._is_empty
+
+    @property
+    def _is_rejoining(self) -> bool:
+        return self.rejoiner is not None and self.rejoiner.is_rejoining
+
+    def _list_voters(self) -> tuple[Name, ...]:
+        """Return the other members with which the cluster is founded."""
+        me, founders = self._settings.me, self._settings.founders
+        if not founders:
+            return self._settings.peers
+        return tuple(Name(me.kind, number) for number in sorted(founders - {me.number}))
+
+    # Events
+
+    def _begin(self) -> None:
+        """Record that the node has started, and admit it if nothing stands in the way."""
+        self._has_begun = True
+        with self._update():
+            is_held = self._is_held or (self._applies and self._disputes.explain() is not None)
+            if not is_held and not self._is_rejoining:
+                self._admit()
+        self._ask_peers()
+
+    def close(self) -> None:
+        """Stop permanently."""
+        self._is_closed = True
+        if self._retry is not None:
+            self._retry.cancel()
+
+    def handle_refusal(self, dialled: Name | None, refusal: Refusal) -> None:
+        """Handle a failed handshake with the peer that this node `dialled`, or with None, on an incoming connection."""
+        if self._applies and self._is_active():
+            with self._update():
+                self._disputes.record_refusal(dialled, refusal)
+
+    def handle_connection(self, peer: Name) -> None:
+        """Handle a successful handshake with `peer`."""
+        if self._applies and not self._is_closed and self._replica.failure is None:  # Even if the disk hangs.
+            with self._update():
+                self._disputes.record_connection(peer)
+            self._ask_peers()
+        if self.rejoiner is not None:
+            self.rejoiner.ask_peers()
+
+    def handle_note(self, sender: Name, text: bytes) -> None:
+        """Handle a note from `sender`, ignoring notes of other types."""
+        try:
+            note = NOTES.decode(text)
+        except (msgspec.MsgspecError, ValueError):
+            if self.rejoiner is not None and self.dispute is None:  # Rejoining would end the suspension.
+                self.rejoiner.handle_note(sender, text)
+            return
+        if not self._is_active():
+            return
+        if isinstance(note, Query):
+            birth = self._registry.birth
+            report = Report(note.nonce, birth or 0, birth is None or self._is_empty, self._founding)
+            self._transport.send_note(sender, msgspec.msgpack.encode(report))
+        elif self._applies and sender in self._list_voters():
+            with self._update():
+                if isinstance(note, States):
+                    self._handle_states(sender, note)
+                elif self._is_waiting:
+                    self._handle_report(sender, note)
+
+    def _is_active(self) -> bool:
+        return not self._is_closed and self._replica.failure is None and not self._replica.away
+
+    def _handle_states(self, sender: Name, states: States) -> None:
+        """Recognize a peer with state by its greeting, because an earlier release answers no `Query`."""
+        self._disputes.record_states(sender, states)
+        met = {Name(kind, number): birth for kind, number, birth in states.met}
+        if self._is_waiting and sender in met and met.get(self._settings.me) != self._registry.birth:
+            self._keepers.add(sender)
+
+    def _handle_report(self, sender: Name, report: Report) -> None:
+        founding = bootstrap.find_own_founding(report, self._settings.me, self._registry.birth or 0)
+        if founding is not None:
+            self._found(founding)
+            return
+        if report.is_empty:
+            self._keepers.discard(sender)
+        else:
+            self._keepers.add(sender)
+        nonce = self._census.nonce
+        self._census = bootstrap.receive(self._census, sender, report, self._draw_nonce())
+        if self._census.nonce != nonce:
+            self._ask_peers()
+
+    # Decisions
+
+    @contextlib.contextmanager
+    def _update(self) -> Iterator[None]:
+        """Act on what the `with` block has recorded, and stop the node if the disk fails."""
+        try:
+            yield
+            if self._applies and self._is_active():
+                self._decide()
+        except StorageError as error:
+            self._replica.stop(error)
+
+    def _decide(self) -> None:
+        before, self.dispute = self.dispute, self._disputes.explain()
+        if self._is_waiting and self.dispute is None:
+            self._found_or_rejoin()
+        if self.dispute is not None or self._is_waiting:
+            self._is_held = True
+            if not self._replica.is_suspended:
+                self._replica.suspend("it might belong to a second cluster")
+        elif self._is_held and self._has_begun:
+            self._is_held = False
+            if not self._is_rejoining:
+                self._admit()
+        if self.dispute != before:
+            self._changed()
+        self._schedule_check()
+
+    def _found_or_rejoin(self) -> None:
+        me, birth = self._settings.me, self._registry.birth or 0
+        founding = bootstrap.conclude(self._census, self._list_voters(), me, birth, self._read_floor())
+        if founding is not None:
+            self._found(founding)
+        elif self._keepers and self.rejoiner is not None and self._registry.accepts_rejoining:
+            self.rejoiner.begin(min(self._keepers))
+
+    def _found(self, founding: Founding) -> None:
+        """Take part in `founding`. May raise `StorageError`."""
+        self._registry.confirm_founders({node: birth for node, birth in founding.births if birth})
+        if self.rejoiner is not None and self._is_rejoining:
+            self.rejoiner.abandon()
+        self._store.store({ROW: msgspec.msgpack.encode(founding)})
+        self._founding = founding
+        floor = self._settings.config.tokens_above
+        log.info(
+            "%s founds cluster %s, because all members are present and have no state. Fencing tokens start above %d",
+            self._settings.me,
+            self._settings.config.cluster,
+            founding.floor if floor == "clock" else max(floor, founding.floor),
+        )
+
+    def _admit(self) -> None:
+        is_new = not self._registry.promises.is_stored
+        if self.rejoiner is not None:
+            floor = self._read_floor() if self._founding is None else self._founding.floor
+            self.rejoiner.admit(floor if is_new else 0)
+        elif self._replica.is_suspended:
+            self._replica.resume({})
+        if self._applies and is_new and not self._settings.peers:
+            self._replica.rest(SOLE_MEMBER_WAIT_SECONDS)
+
+    def _read_floor(self) -> int:
+        """Return the time in microseconds if `tokens-above` is `"clock"`, and otherwise 0."""
+        return self._read_time() // 1000 if self._settings.config.tokens_above == "clock" else 0
+
+    # Waiting
+
+    def _schedule_check(self) -> None:
+        if self._is_held and self._retry is None:
+            self._retry = self._loop.call_at(self._loop.time() + RETRY_SECONDS, self._check_again)
+
+    def _check_again(self) -> None:
+        self._retry = None
+        if self._replica.failure is not None:
+            return
+        self._schedule_check()
+        with self._update():
+            self._ask_peers()
+        if (status := self.describe_wait()) is not None and self._loop.time() >= self._warn_at:
+            self._warn_at = self._loop.time() + WARNING_INTERVAL_SECONDS
+            log.warning("%s", status.reason)
+
+    def _ask_peers(self) -> None:
+        # Even a peer that has answered is asked again, because it may have founded the cluster since.
+        if self._is_waiting:
+            for peer in self._list_voters():
+                self._transport.send_note(peer, msgspec.msgpack.encode(Query(self._census.nonce)))
+
+    def describe_wait(self) -> RejoinStatus | None:
+        """Return what the node needs in order to found the cluster, or None if it is not waiting for that."""
+        if not self._is_waiting or self._is_rejoining or self.dispute is not None:
+            return None
+        missing = [peer for peer in self._list_voters() if peer not in self._census.empty]
+        details = "; ".join(f"{peer}: {self._explain_absence(peer)}" for peer in missing)
+        reason = f'{self._settings.me} has no state, and with `bootstrap = "all"` it waits for every member. {details}'
+        return RejoinStatus(0, tuple(map(str, missing)), reason)
+
+    def _explain_absence(self, peer: Name) -> str:
+        if peer not in self._settings.addresses:
+            return "it has no address in [members]"
+        if peer in self._keepers:
+            return (
+                "it has the state of an existing cluster, and this spec does not allow rejoining. Remove the setting "
+                "only if this node has never run before"
+            )
+        return self._transport.trouble(peer) or "it has not answered yet, or its release is too old for this setting"
+
+    def _draw_nonce(self) -> int:
+        return self._random.getrandbits(62) + 1

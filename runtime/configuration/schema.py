@@ -1,0 +1,140 @@
+"""Define the keys of a node's configuration, and convert a document with those keys to a `Config`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from difflib import get_close_matches
+from typing import Annotated, Any, Literal
+
+import msgspec
+
+from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.runtime.configuration.given import GivenValue
+from oneleader.runtime.configuration.member_names import find_own_name, name_addresses
+
+
+class TlsConfig(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Paths of PEM files.
+
+    Cluster members need all three. A lock service client needs a certificate and key only if the service requires them.
+    """
+
+    certificate: str | None = None
+    key: str | None = None
+    authority: str = ""
+
+    def __post_init__(self) -> None:
+        if not self.authority:
+            raise ValueError("`authority` is required: it names the file with the trusted CA certificates")
+
+
+class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="kebab"):
+    """A node's configuration as written in the file.
+
+    Durations are written as `150 ms` or `1.5 s`, and ranges as `150 ms .. 300 ms`. Bare numbers are parsed only so that
+    they can be rejected with a helpful message.
+    """
+
+    cluster: str
+    node: str
+    """This node's name, such as `node1` or `web-0`.
+
+    `{node}` in the paths below expands to it, so all nodes can share one file and get their name on the command line.
+    """
+    state: str
+    """The path of the durable state file."""
+    members: dict[str, str] = {}
+    """The `host:port` address of every cluster member, including this one.
+
+    A process type that sends no messages, such as a storage, may be omitted. The application writes to it directly,
+    with the fencing token.
+    """
+    founders: tuple[str, ...] = ()
+    """The initial members, if membership is dynamic. Must be the same on all nodes and must never change."""
+    coordination: str | None = None
+    """The URL of an external lock service, which a lease client uses instead of `members`. Without `lock`, its path
+    names the lock: `etcd://127.0.0.1:2379/orders`."""
+    timers: Mapping[str, str | int | float] = {}
+    """Overrides of the spec's durations, by timer name, for any process type."""
+    listen: str | None = None
+    """The address to listen on, if it differs from the one that the other members connect to."""
+    tls: TlsConfig | None = None
+    insecure: bool = False
+    """Whether to allow listening on non-local addresses, and sending credentials to a remote service, without TLS."""
+    http: str | None = None
+    """An address for /healthz, /readyz, /leader, /status and /metrics (which needs prometheus-client)."""
+    trace: str | None = None
+    """The file to which each step is written, for `oneleader validate-trace`."""
+    locks: str | None = None
+    """The address at which the leader grants expiring locks (see `runtime.services.lock_hosting`)."""
+    longest_lease: str | int | float | None = None
+    """The maximum time to live of such a lock, 10 s by default.
+
+    It must be the same on all members. A new leader waits this long before it grants any lock.
+    """
+    hints: bool = True
+    """Whether to fail over fast, by expiring a timer early when the process that it waits for has died."""
+    wanted_members: tuple[str, ...] = ()
+    """The members to change to when the node reloads this file, if membership is dynamic."""
+    lock: str | None = None
+    """The name of the lock to hold. With it, `coordination` is an ordinary URL of the service: `redis://cache/0`."""
+    given: dict[str, dict[str, GivenValue]] = {}
+    """The value of each `given` constant of the spec, for every member."""
+    exclusive: bool | None = None
+    """Whether to lead only with grants from a quorum. By default, yes, unless the cluster is older than that."""
+    cleanup: str | int | float | None = None
+    """The time that a leadership block may take to end after leadership is lost, 100 ms by default."""
+    clock_drift: str | int | float | None = None
+    """How much any node's clock may run fast or slow, `1 %` by default."""
+    tokens_above: Annotated[int, msgspec.Meta(ge=0, le=2**62)] | Literal["clock"] = 0
+    """A number that every later fencing token exceeds, for starting over after too many disks were lost.
+
+    With `clock`, that is the time at which the cluster is founded, in microseconds since the Unix epoch.
+    """
+    previous_spec: str | None = None
+    """The hash of the spec text that wrote the state file, for a file from a release that did not record it."""
+    actions: tuple[str, ...] = ()
+    """The actions of the spec that the node runs whenever their guards are true. The application may run the others."""
+    bootstrap: Literal["quorum", "all"] = "quorum"
+    """The members that must be present with empty states to found the cluster."""
+
+
+KEYS = tuple(field.encode_name for field in msgspec.structs.fields(Config))
+CHOICES = {"bootstrap": '"quorum" or "all"', "tokens-above": 'a number from 0 to 2^62, or "clock"'}
+
+
+def convert_document(document: dict[str, Any], node: str | None) -> Config:
+    """Convert the keys of any source to a `Config`, finding the node's name if necessary. May raise `ConfigError`."""
+    if isinstance(document.get("members"), list | tuple):
+        document = {**document, "members": name_addresses(document["members"])}
+    try:
+        config = msgspec.convert({**document, "node": document.get("node", "") if node is None else node}, Config)
+    except msgspec.ValidationError as problem:
+        unused_keys = [key for key in KEYS if key not in document]
+        matches = [
+            match
+            for name in document
+            if f"`{name}`" in str(problem)
+            for match in get_close_matches(name, unused_keys, 1)
+        ]
+        message = re.sub(r"^Object (?:contains (unknown)|(missing required)) field", r"\1\2 key", str(problem))
+        if choices := next((text for key, text in CHOICES.items() if message.endswith(f"`$.{key}`")), None):
+            message += f"; expected {choices}"
+        raise ConfigError(f"{message}{f'; did you mean `{matches[0]}`?' if matches else ''}") from None
+    if node is None and "node" not in document:
+        config = msgspec.structs.replace(config, node=find_own_name(config.members))
+    return expand_node_name(config)
+
+
+def expand_node_name(config: Config) -> Config:
+    """Return `config` with `{node}` expanded in its paths."""
+
+    def expand(path: str) -> str:
+        return path.replace("{node}", config.node)
+
+    tls = config.tls
+    if tls is not None:
+        tls = TlsConfig(tls.certificate and expand(tls.certificate), tls.key and expand(tls.key), expand(tls.authority))
+    trace = config.trace and expand(config.trace)
+    return msgspec.structs.replace(config, state=expand(config.state), trace=trace, tls=tls)

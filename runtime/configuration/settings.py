@@ -1,0 +1,97 @@
+"""The validated settings of a node, and the identity of its cluster that follows from them."""
+
+from __future__ import annotations
+
+import hashlib
+
+import msgspec
+
+from oneleader.runtime.configuration.given import GivenValues
+from oneleader.runtime.configuration.lease_terms import LeaseTerms
+from oneleader.runtime.configuration.member_names import HostName
+from oneleader.runtime.configuration.schema import Config
+from oneleader.runtime.configuration.state_location import Origin
+from oneleader.runtime.coordination import SERVICE
+from oneleader.runtime.process import ConfiguredEveryone, Name, Timer
+from oneleader.runtime.storage import CONFIGURED_WITH, FOUNDED_BY
+from oneleader.runtime.transport.addresses import Address
+
+FOUNDERS = "founders"
+"""The key in `everyone` under which generated code finds the initial members, next to the process types."""
+MAX_DESCRIPTION_CHARACTERS = 70
+"""A longer description of the members is abbreviated with a hash, so that it fits in a handshake."""
+
+
+class Settings(msgspec.Struct, frozen=True):
+    """A configuration validated for one process type. `warnings` describes settings that are legal but unwise."""
+
+    config: Config
+    """If it has `lock`, its `coordination` includes the lock name too, so the URL alone identifies the lock."""
+    me: Name
+    addresses: dict[Name, Address]
+    """The addresses of all members.
+
+    Empty for a lock service client. With dynamic membership, more are learned later.
+    """
+    listen: Address
+    sizes: dict[str, int]
+    """The number of processes of each type. At least one, even for a type that `members` omits."""
+    timers: dict[str, Timer]
+    warnings: tuple[str, ...]
+    lease: float = 0.0
+    """The lease to request from the lock service, in seconds. 0 if the protocol has no lock service."""
+    longest_lease: float = 0.0
+    """The longest lease that this node grants as leader, in seconds."""
+    founders: frozenset[int] = frozenset()
+    """The numbers of the initial members of this node's type, if membership is dynamic."""
+    given: GivenValues = {}
+    lease_terms: LeaseTerms | None = None
+    """The terms of the lease layer. None if the node does not confirm its leadership with a quorum."""
+    actions: tuple[str, ...] = ()
+    """The configured actions that belong to this node's process type."""
+    old_given: GivenValues = {}
+    """The constants of the spec that this one replaces, as far as the configuration has them."""
+    origin: Origin = Origin()
+
+    @property
+    def everyone(self) -> dict[str, frozenset[int]]:
+        """The numbers of all known processes by type, and those of the initial members under `FOUNDERS`."""
+        numbers = {kind: frozenset(range(size)) for kind, size in self.sizes.items()}
+        if not self.founders:
+            return ConfiguredEveryone(numbers, self.given) if self.given else numbers
+        known = {name.number for name in self.addresses if name.kind == self.me.kind}
+        return {**numbers, self.me.kind: self.founders | known, FOUNDERS: self.founders}
+
+    @property
+    def cluster(self) -> str:
+        """The cluster's identity in handshakes and state files.
+
+        It includes the initial members, the members' host names and the `given` constants, so nodes that disagree on
+        any of them belong to different clusters.
+        """
+        if not self.founders:
+            return self.config.cluster + _describe_members(self, self.given)
+        founder_names = ", ".join(str(Name(self.me.kind, number)) for number in sorted(self.founders))
+        return f"{self.config.cluster}{FOUNDED_BY}{founder_names}"
+
+    @property
+    def old_cluster(self) -> str:
+        """The cluster's identity under the spec that this one replaces, which may have other constants."""
+        return self.cluster if self.founders else self.config.cluster + _describe_members(self, self.old_given)
+
+    @property
+    def peers(self) -> tuple[Name, ...]:
+        """The processes that this node sends messages to."""
+        if self.config.coordination is not None:
+            return (SERVICE,)
+        return tuple(name for name in self.addresses if name != self.me)
+
+
+def _describe_members(settings: Settings, given: GivenValues) -> str:
+    parts = [f"{constant} {' '.join(map(str, values.values()))}" for constant, values in given.items()]
+    if isinstance(settings.me, HostName):
+        parts.insert(0, f"members {' '.join(map(str, sorted(settings.addresses)))}")
+    text = " and ".join(parts)
+    if len(text) > MAX_DESCRIPTION_CHARACTERS:
+        text = f"{text[:30]}... ({hashlib.sha256(text.encode()).hexdigest()[:32]})"
+    return text and CONFIGURED_WITH + text

@@ -1,0 +1,125 @@
+"""Read the keys of a configuration from a TOML file, a mapping or environment variables, without validating them."""
+
+from __future__ import annotations
+
+import os
+import re
+import tomllib
+import unicodedata
+from collections.abc import Collection, Mapping
+from difflib import get_close_matches
+from pathlib import Path
+from typing import Any
+
+from oneleader.runtime.base.text_file import TextDecodeError, read_text
+from oneleader.runtime.configuration.errors import ConfigError
+
+ConfigSource = str | os.PathLike[str] | Mapping[str, Any] | None
+"""The path of a TOML file, a mapping with the same keys, or None for the environment variables."""
+
+PREFIX = "ONELEADER_"
+OTHER_VARIABLES = ("CACHE", "CC", "COMPLETE", "COPY", "REUSE", "SERVER", "SLOT", "TOKEN", "WORK", "WORK_URL")
+"""The variables that have the prefix, but are not settings of a node."""
+TABLES = ("timers", "tls", "given")
+"""The keys whose entries each have their own variable, such as `ONELEADER_TIMERS_ELECTION`."""
+BOOLEANS = {"true": True, "false": False, "1": True, "0": False}
+
+
+def read_toml(path: Path) -> dict[str, Any]:
+    """Return the keys of a TOML file, or raise `ConfigError`."""
+    try:
+        text = read_text(path)
+    except OSError as problem:
+        if url := re.match(r"([a-z][a-z0-9+]+):/", str(path)):  # Only the scheme is shown, because of passwords.
+            raise ConfigError(
+                f"expected a configuration file, got a {url[1]}:// URL; for a lock service, use "
+                "oneleader.Lock(URL, NAME) or `oneleader run URL`"
+            ) from None
+        raise ConfigError(f"{path}: {problem.strerror or problem}") from None
+    except TextDecodeError as problem:
+        raise ConfigError(str(problem)) from None
+    try:
+        return tomllib.loads(text)
+    except (ValueError, RecursionError) as problem:  # also covers huge numbers and very deep nesting
+        raise ConfigError(f"{path}: invalid TOML: {problem}{_describe_non_ascii(text, str(problem))}") from None
+
+
+def _describe_non_ascii(text: str, problem: str) -> str:
+    """Name the character at the position of a TOML error if it is not ASCII, otherwise return an empty string.
+
+    Word processors and web pages insert characters that look like the ASCII ones they replace.
+    """
+    if (position := re.search(r"line ([0-9]+), column ([0-9]+)", problem)) is None:
+        return ""
+    line, column = map(int, position.groups())
+    character = text.split("\n")[line - 1][column - 1 : column]
+    return (
+        ""
+        if character.isascii()
+        else f", which is U+{ord(character):04X}, {unicodedata.name(character, 'a character').lower()}"
+    )
+
+
+def copy_mapping(mapping: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a copy of nested mappings in which paths are strings, as they are in a file."""
+    copy = dict(mapping)
+    for key, value in copy.items():
+        if isinstance(value, Mapping):
+            copy[key] = copy_mapping(value)
+        elif isinstance(value, os.PathLike):
+            copy[key] = os.fspath(value)
+    return copy
+
+
+def read_environment(keys: Collection[str]) -> tuple[dict[str, Any], list[str]]:
+    """Return the `keys` that environment variables set, and a warning for each other variable with the prefix.
+
+    An empty variable counts as unset. Raises `ConfigError` if a variable looks like a misspelled key.
+    """
+    document: dict[str, Any] = {}
+    warnings = []
+    keys_by_name = {key.upper().replace("-", "_"): key for key in keys if key not in TABLES}
+    for variable, text in sorted(os.environ.items()):
+        name = variable.removeprefix(PREFIX)
+        if name == variable or name in OTHER_VARIABLES or not text:
+            continue
+        table, _, entry = name.lower().partition("_")
+        if name in keys_by_name:
+            document[keys_by_name[name]] = _parse_value(keys_by_name[name], text)
+        elif table in TABLES and entry:
+            document.setdefault(table, {})[entry] = _parse_constants(variable, text) if table == "given" else text
+        elif table in TABLES:
+            raise ConfigError(f"{variable}: set each entry in a variable of its own, named {variable}_NAME")
+        elif matches := get_close_matches(name, keys_by_name, 1, cutoff=0.8):
+            raise ConfigError(f"unknown variable {variable}; did you mean {PREFIX}{matches[0]}?")
+        else:
+            warnings.append(f"the environment variable {variable} is not a setting of a node, and has no effect")
+    if not document:
+        raise ConfigError(
+            f"no configuration: pass a TOML file, or set {PREFIX}CLUSTER, {PREFIX}STATE and {PREFIX}MEMBERS"
+        )
+    return document, warnings
+
+
+def _parse_value(key: str, text: str) -> object:
+    if key in ("members", "founders", "wanted-members", "actions"):
+        return _split(text)
+    if key == "tokens-above" and re.fullmatch("[0-9]{1,20}", text):
+        return int(text)
+    return BOOLEANS.get(text.lower(), text) if key in ("insecure", "hints", "exclusive") else text
+
+
+def _parse_constants(variable: str, text: str) -> dict[str, object]:
+    """Parse `NAME=VALUE,...`, in which a value is a Boolean, an integer or a word."""
+    values: dict[str, object] = {}
+    for entry in _split(text):
+        member, separator, value = (part.strip() for part in entry.partition("="))
+        if not separator or member in values:
+            raise ConfigError(f"{variable}: invalid entry {entry!r}; expected one NAME=VALUE for each member")
+        is_number = re.fullmatch("-?[0-9]{1,20}", value)
+        values[member] = int(value) if is_number else BOOLEANS.get(value, value)
+    return values
+
+
+def _split(text: str) -> list[str]:
+    return [entry.strip() for entry in text.split(",") if entry.strip()]

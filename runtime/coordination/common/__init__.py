@@ -1,0 +1,1 @@
+"""What the clients of several lock services share: deadlines, pooled connections, HTTP, TLS and records."""

@@ -1,0 +1,152 @@
+"""A lock on top of a record that supports compare-and-swap."""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+from collections.abc import AsyncGenerator, Callable
+from contextlib import suppress
+from typing import NamedTuple, Protocol, TypeVar
+
+import msgspec
+
+from oneleader.runtime.coordination.common.client import Calls, validate_time_to_live
+from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError
+
+POLL_INTERVAL_SECONDS = 0.1
+
+ValueT = TypeVar("ValueT")
+
+
+class Snapshot(NamedTuple):
+    """The contents of a record at one instant."""
+
+    text: str
+    """Empty if the record has never been written."""
+    now: float
+    """The Unix time on the store's clock."""
+    version: str = ""
+    """Identifies the write, for a store that does not compare `text`."""
+    min_token: int = 0
+    """A lower bound for a new token, from the clock of a store that may have lost the earlier ones."""
+    repair: str = "delete it"
+    """How to repair the record if it is damaged."""
+
+    def decode(self, kind: type[ValueT]) -> ValueT:
+        """Parse the record as JSON. An empty one gives the defaults. Raise `RejectedError` if it is damaged."""
+        try:
+            return msgspec.json.decode(self.text or "{}", type=kind)
+        except msgspec.DecodeError as error:
+            raise RejectedError(f"the stored record is damaged ({error}); stop its clients and {self.repair}") from None
+
+
+class Record(Protocol):
+    """One durable text value. Calls have no time limit, must not overlap, and raise `UnavailableError` on failure."""
+
+    async def read(self) -> Snapshot:
+        """Return the current contents."""
+        ...
+
+    async def swap(self, expected: Snapshot, text: str) -> bool:
+        """Store `text` if the record is still as in `expected`, and return whether it was.
+
+        A call that fails or is cancelled may have taken effect, or may still do so.
+        """
+        ...
+
+    def disconnect(self) -> None:
+        """Give up the connections to the store, if there are any."""
+        ...
+
+
+class _LockState(msgspec.Struct, frozen=True):
+    holder: str = ""
+    token: int = 0
+    expires_at: float = 0.0
+
+
+class RecordLock:
+    """A `LockService` whose lock is stored in `record`. Waiters poll it."""
+
+    def __init__(self, record: Record, *, timeout: float = 5.0) -> None:
+        self._calls = Calls(timeout)
+        self._record = record
+        self._me = secrets.token_hex(16)
+        self._time_to_live = 0.0
+        self._granted, self._released = -1, -1
+        """The last token granted and the last one released. A released grant is never returned again."""
+
+    async def acquire(self, time_to_live: float) -> Grant | None:
+        validate_time_to_live(time_to_live)
+
+        def grant(state: _LockState, now: float) -> _LockState | None:
+            is_held = state.expires_at > now
+            if is_held and state.holder != self._me:
+                return None
+            is_current = is_held and state.token > self._released
+            token = state.token if is_current else max(state.token, self._granted) + 1
+            return _LockState(self._me, token, max(state.expires_at, now + time_to_live))
+
+        async with self._calls.turn():
+            self._time_to_live = time_to_live
+            if (granted := await self._update(grant)) is None:
+                return None
+            self._granted = granted.token
+            return Grant(granted.token, time_to_live)
+
+    async def renew(self, token: int) -> float | None:
+        def extend(state: _LockState, now: float) -> _LockState | None:
+            if (state.holder, state.token) != (self._me, token) or state.expires_at <= now:
+                return None
+            return _LockState(self._me, token, max(state.expires_at, now + self._time_to_live))
+
+        async with self._calls.turn():
+            if token != self._granted or token == self._released:
+                return None
+            return None if await self._update(extend) is None else self._time_to_live
+
+    async def release(self, token: int) -> None:
+        if token == self._granted:
+            self._released = token  # before waiting for a turn, which may never come, so it is not granted again
+        async with self._calls.turn():
+            if token == self._released:
+                await self._clear(token)
+
+    async def freed(self) -> AsyncGenerator[None, None]:
+        async for _ in self._calls.hints(self._watch):
+            yield
+
+    async def close(self) -> None:
+        if self._calls.closed:
+            return
+        with suppress(UnavailableError):
+            async with self._calls.turn():
+                if self._time_to_live:
+                    await self._clear(None)
+        self._calls.end()
+        self._record.disconnect()
+
+    async def _clear(self, token: int | None) -> None:
+        """Free the lock if this client holds it with `token`, or with any token if that is None."""
+        await self._update(
+            lambda state, _: (
+                _LockState(token=state.token) if state.holder == self._me and token in (None, state.token) else None
+            )
+        )
+
+    async def _update(self, change: Callable[[_LockState, float], _LockState | None]) -> _LockState | None:
+        """Apply `change` atomically and return its result. Nothing is written if that is None."""
+        while True:
+            snapshot = await self._record.read()
+            stored = snapshot.decode(_LockState) if snapshot.text else _LockState(token=snapshot.min_token)
+            state = change(stored, snapshot.now)
+            if state is None or await self._record.swap(snapshot, msgspec.json.encode(state).decode()):
+                return state
+
+    async def _watch(self, notify: Callable[[], None]) -> None:
+        while True:
+            async with self._calls.turn():
+                snapshot = await self._record.read()
+            if snapshot.decode(_LockState).expires_at <= snapshot.now:
+                notify()
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)

@@ -1,0 +1,1 @@
+"""The connections, wire protocols and data formats of single lock services. Each name begins with its service."""

@@ -1,0 +1,1 @@
+"""The application's side of leadership: its running blocks, notifications, hand-over and withdrawal."""

@@ -1,0 +1,57 @@
+"""Take a node out of elections while its disk hangs, and stop it when its disk fails."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from pathlib import Path
+
+from oneleader.runtime.configuration.settings import Settings
+from oneleader.runtime.leadership.handover import Handover
+from oneleader.runtime.lifecycle.node_disk import NodeDisk
+from oneleader.runtime.persistence.disk_watch import TEST_INTERVAL_SECONDS, watch_disk
+from oneleader.runtime.replica import Replica
+from oneleader.runtime.step_down import CannotStepDownError
+from oneleader.runtime.storage import StorageError
+
+log = logging.getLogger("oneleader")
+
+
+async def supervise_disk(settings: Settings, replica: Replica, disk: NodeDisk, hangs: Callable[[bool], None]) -> None:
+    """Test the disk periodically, report to `hangs` as `watch_disk` does, and stop the replica if a test fails."""
+    try:
+        await watch_disk(
+            disk.storage,
+            Path(settings.config.state),
+            lambda: replica.token is not None,
+            hangs,
+            is_writing=lambda: disk.writes.is_writing,
+            record_write=disk.monitor.record_write,
+        )
+    except StorageError as error:
+        replica.stop(error)
+
+
+def handle_disk_hang(settings: Settings, replica: Replica, handover: Handover, *, hangs: bool) -> None:
+    """Make a node stop participating because its disk hangs, or participate again.
+
+    While the disk hangs, the node's writes would only pile up. In a timed spec, or one without `confirmed by`, a
+    follower only logs the problem, because it may not drop messages.
+    """
+    me, path = settings.me, settings.config.state
+    process = replica.process
+    if not replica.away and replica.token is None and (process.timed or process.confirmation is None):
+        if hangs:
+            log.error("%s: the disk of %s is not responding", me, path)
+        return
+    if hangs and not replica.away:
+        log.error("%s has stopped participating: the disk of %s is not responding", me, path)
+    elif not hangs:
+        log.warning("%s is participating again: the disk of %s has recovered", me, path)
+    replica.away = hangs
+    if hangs:
+        try:
+            handover.resign()
+        except CannotStepDownError as error:
+            replica.stop(StorageError(f"the disk of {path} is not responding, and {error}"))
+        handover.delay_campaign(2 * TEST_INTERVAL_SECONDS)  # long enough to last until the next call

@@ -1,0 +1,114 @@
+"""Open, write, test and close a node's state file in threads, so that the event loop never waits for the disk."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+from collections.abc import AsyncIterator, Callable, Mapping
+from concurrent.futures import Future
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final, TypeVar
+
+from oneleader.runtime.base.daemon_thread import start_in_thread
+from oneleader.runtime.configuration.settings import Settings
+from oneleader.runtime.lifecycle.state_file import open_state
+from oneleader.runtime.observability.slow_writes import WriteMonitor
+from oneleader.runtime.persistence.write_queue import WriteQueue
+from oneleader.runtime.process import Process
+from oneleader.runtime.storage import CLOSE_TIMEOUT_SECONDS, Storage
+
+Result = TypeVar("Result")
+
+RELEASE_TIMEOUT_SECONDS: Final = 2 * CLOSE_TIMEOUT_SECONDS
+"""How long to wait for the file to be closed, which may first have to wait for a write."""
+
+
+class NodeDisk:
+    """The open state file of a running node. Use it only from the node's event loop."""
+
+    def __init__(self, storage: Storage, fields: Mapping[str, bytes], monitor: WriteMonitor, *, merges: bool) -> None:
+        self.storage, self.monitor = storage, monitor
+        self._loop = asyncio.get_running_loop()
+        self._has_advanced = asyncio.Event()
+        self._write_started_at: float | None = None
+        self.writes = WriteQueue(fields, self._loop, self._start_write, merges=merges)
+
+    def measure_current_write(self) -> float:
+        """Return the seconds for which the write that is in progress has lasted, or 0 if there is none."""
+        started_at = self._write_started_at
+        return 0.0 if started_at is None else time.monotonic() - started_at
+
+    async def flush(self) -> None:
+        """Wait until the queued writes are on disk, but not for a disk that hangs."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
+                while self.writes.is_writing and not self.writes.is_closed:
+                    self._has_advanced.clear()
+                    await self._has_advanced.wait()
+
+    def _advance(self) -> None:
+        self._has_advanced.set()
+        self.writes.advance()
+
+    def _start_write(self, changed: Mapping[str, bytes]) -> Future[None]:
+        def write() -> None:
+            self._write_started_at = started_at = time.monotonic()
+            try:
+                self.storage.store(changed)
+            finally:
+                self._write_started_at = None
+            self._call_in_loop(self.monitor.record_write, time.monotonic() - started_at)
+
+        writing = _start_disk_thread(write)
+        writing.add_done_callback(lambda _: self._call_in_loop(self._advance))
+        return writing
+
+    def _call_in_loop(self, callback: Callable[..., object], *arguments: object) -> None:
+        with contextlib.suppress(RuntimeError):  # The loop has closed, so nobody is waiting.
+            self._loop.call_soon_threadsafe(callback, *arguments)
+
+
+@contextlib.asynccontextmanager
+async def open_disk(settings: Settings, process: Process[Any, Any], *, merges: bool) -> AsyncIterator[NodeDisk]:
+    """Keep a node's state file open during an `async with` block. This raises the same exceptions as `open_state`.
+
+    With `merges`, changes that wait for the disk share one write.
+    """
+    path = settings.config.state
+    opened = contextlib.ExitStack()
+
+    def open_file() -> tuple[Storage, dict[str, bytes]]:
+        storage = opened.enter_context(open_state(settings, process, Path(path)))
+        return storage, storage.load()
+
+    def close_file() -> None:
+        opening.exception()  # The node may have been cancelled while the file was being opened.
+        opened.close()
+
+    opening = _start_disk_thread(open_file)
+    try:
+        monitor = WriteMonitor(settings.me, path, replace(process, timers=settings.timers))
+        disk = NodeDisk(*await asyncio.wrap_future(opening), monitor, merges=merges)
+        with contextlib.closing(disk.writes):
+            yield disk
+    finally:
+        await _wait_for_close(_start_disk_thread(close_file))
+
+
+async def _wait_for_close(closing: Future[None]) -> None:
+    """Wait until the file can be opened again, even if the task is cancelled once. Give up if the disk hangs."""
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(RELEASE_TIMEOUT_SECONDS) as deadline:
+            try:
+                await asyncio.wrap_future(closing)
+            except asyncio.CancelledError:
+                if not deadline.expired():
+                    await asyncio.wait([asyncio.wrap_future(closing)], timeout=RELEASE_TIMEOUT_SECONDS)
+                raise
+
+
+def _start_disk_thread(work: Callable[[], Result]) -> Future[Result]:
+    """Start `work` in a thread. A node that closes while the interpreter exits can start none, but must still write."""
+    return start_in_thread(work, "oneleader disk", may_run_inline=True)

@@ -1,0 +1,167 @@
+"""Open a node's state file, or find out whether the node could open it."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import tempfile
+import time
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from oneleader.runtime.cluster import membership
+from oneleader.runtime.cluster.state_migration import describe_predecessor_state
+from oneleader.runtime.configuration.old_constants import bind_old_constants
+from oneleader.runtime.configuration.settings import Settings
+from oneleader.runtime.lease import layer, mode
+from oneleader.runtime.persistence.database import APPLICATION_ID
+from oneleader.runtime.persistence.errors import ForeignStateError, StorageError, describe_corruption
+from oneleader.runtime.persistence.recovery_advice import KEEP_FILE
+from oneleader.runtime.process import Process
+from oneleader.runtime.rejoin import peer_registry, rollback_detection
+from oneleader.runtime.storage import Identity, Storage, journal_path, state_exists
+from oneleader.runtime.wire import fields_of
+
+SNAPSHOT_ATTEMPTS = 200
+SNAPSHOT_RETRY_SECONDS = 0.005
+MAX_FOREIGN_FILE_BYTES = 16 * 2**20
+"""A larger file is copied only if its header marks it as a state file."""
+APPLICATION_ID_BYTES = slice(68, 72)
+"""The position of the application ID in SQLite's file header."""
+
+
+def can_rejoin(settings: Settings, process: Process[Any, Any]) -> bool:
+    """Return whether the node can rejoin its cluster after it has lost its state."""
+    peer_kinds = {peer.kind for peer in settings.peers}
+    is_proved = process.rejoining is not None and process.rejoining.covers(settings.sizes[process.kind])
+    return is_proved and not process.loses_disks and peer_kinds == {process.kind}
+
+
+def open_state(settings: Settings, process: Process[Any, Any], path: Path, *, log_takeover: bool = True) -> Storage:
+    """Open the state file of the configured node at `path`, creating it if it does not exist.
+
+    Raises:
+        ForeignStateError: The file is damaged or is not this node's.
+        StorageError: The file is in use or cannot be written.
+        UnsupportedSQLiteError: The SQLite library is too old.
+    """
+    me = settings.me
+    sizes = {**settings.sizes, me.kind: len(settings.founders)} if settings.founders else settings.sizes
+    identity = Identity(process.protocol, process.spec, settings.cluster, sizes, me)
+    predecessor = describe_predecessor_state(
+        bind_old_constants(process, settings.old_given, me),
+        replace(identity, cluster=settings.old_cluster),
+        me,
+        settings.everyone,
+        log_takeover=log_takeover,
+    )
+    initial_fields = peer_registry.create_initial_fields() | mode.create_initial_fields()
+    after_loss = initial_fields | rollback_detection.mark_outdated(me) if can_rejoin(settings, process) else None
+    previous_spec = settings.config.previous_spec
+    try:
+        return Storage.open(
+            path,
+            identity,
+            new=initial_fields,
+            after_loss=after_loss,
+            inherited=predecessor,
+            previous_spec=previous_spec,
+            validate=partial(_decode_fields, process),
+        )
+    except (msgspec.DecodeError, KeyError) as error:
+        problem = f"a stored value does not match the spec ({error})"
+        if previous_spec is None:
+            raise ForeignStateError(describe_corruption(path, problem)) from error
+        raise ForeignStateError(
+            f"{path} cannot be used: {problem}.\nCheck that `previous-spec` is the hash of the spec that wrote the "
+            f"file.\n{KEEP_FILE}"
+        ) from error
+
+
+def _decode_fields(process: Process[Any, Any], fields: Mapping[str, bytes]) -> None:
+    """Raise msgspec.DecodeError or KeyError if the node could not use a stored field."""
+    decoders = fields_of(process).decoders
+    runtime_decoders: dict[str, msgspec.msgpack.Decoder[Any]] = {
+        peer_registry.ROW: peer_registry.STATES,
+        rollback_detection.ROW: rollback_detection.KEPT,
+        membership.ROW: membership.PLACES,
+        layer.ROW: layer.STORED,
+        mode.ROW: mode.STORED,
+    }
+    for name, value in fields.items():
+        if peer_registry.is_promise(name):
+            decoders[name](value)
+        elif name in runtime_decoders:
+            runtime_decoders[name].decode(value)
+
+
+def check_state(settings: Settings, process: Process[Any, Any]) -> bool:
+    """Raise what the node would raise for its state file, and return whether the file exists.
+
+    Opening a state locks and rewrites it, so this opens a copy.
+
+    Raises:
+        ForeignStateError: The node would reject the file, or stay out of elections because of it.
+        StorageError: The node could not write the file.
+        UnsupportedSQLiteError: The SQLite library is too old.
+        OSError: The file cannot be read or copied.
+    """
+    path = Path(settings.config.state).resolve()
+    if not state_exists(path, may_be_lost=can_rejoin(settings, process)):
+        return False
+    journal = journal_path(path)
+    for needed in (path, journal if journal.exists() else path.parent):
+        if not os.access(needed, os.R_OK | os.W_OK):
+            raise StorageError(f"this user cannot read and write {needed}. Check its owner and permissions.")
+    with _copy_state(path) as copy:
+        try:
+            with open_state(settings, process, copy, log_takeover=False) as storage:
+                outdated = rollback_detection.find_outdated(storage.load(), settings.me, str(path))
+        except ForeignStateError as problem:
+            raise ForeignStateError(str(problem).replace(str(copy), str(path))) from problem
+    if outdated is not None and not can_rejoin(settings, process):
+        raise ForeignStateError(str(outdated))
+    return True
+
+
+@contextlib.contextmanager
+def _copy_state(path: Path) -> Iterator[Path]:
+    """Yield a private temporary copy of a state file, with its journal beside it."""
+    database, journal = _read_snapshot(path)
+    try:
+        directory = tempfile.TemporaryDirectory(prefix="oneleader-check-")
+    except OSError:  # a container with a read-only root file system
+        directory = tempfile.TemporaryDirectory(prefix=".oneleader-check-", dir=path.parent)
+    with directory as name:
+        copy = Path(name).resolve() / path.name
+        copy.write_bytes(database)
+        if journal is not None:
+            journal_path(copy).write_bytes(journal)
+        yield copy
+
+
+def _read_snapshot(path: Path) -> tuple[bytes, bytes | None]:
+    """Return the contents of a state file and its journal at one instant, as a crash would leave them."""
+    for _ in range(SNAPSHOT_ATTEMPTS):
+        snapshot = _read_files(path)
+        if snapshot == _read_files(path):
+            return snapshot
+        time.sleep(SNAPSHOT_RETRY_SECONDS)
+    raise StorageError(f"{path} changed each time it was read. Try again, or stop the node first.")
+
+
+def _read_files(path: Path) -> tuple[bytes, bytes | None]:
+    with path.open("rb") as file:
+        database = file.read(MAX_FOREIGN_FILE_BYTES)
+        if len(database) == MAX_FOREIGN_FILE_BYTES and database[APPLICATION_ID_BYTES] != APPLICATION_ID.to_bytes(4):
+            raise ForeignStateError(f"{path} is not a node's state file. Give this node its own `state` path.")
+        database += file.read()
+    try:
+        return database, journal_path(path).read_bytes()
+    except FileNotFoundError:
+        return database, None

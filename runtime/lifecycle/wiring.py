@@ -1,0 +1,329 @@
+"""Connect the parts of a running node: its transport, replica, lease layer and the handling of lost state."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from random import Random, SystemRandom
+from typing import Any, Protocol
+
+from oneleader.runtime.base.clock import get_suspended_seconds
+from oneleader.runtime.cluster.admission import Admission
+from oneleader.runtime.cluster.config_consistency import ConsistencyChecker
+from oneleader.runtime.cluster.membership import MembershipManager
+from oneleader.runtime.cluster.probe import is_dead
+from oneleader.runtime.configuration.settings import Settings
+from oneleader.runtime.configuration.state_location import record_location
+from oneleader.runtime.coordination.addresses import service_at
+from oneleader.runtime.coordination.service import LockService
+from oneleader.runtime.coordination.transport import CoordinationTransport
+from oneleader.runtime.leadership.withdrawal import Cause, Withdrawal
+from oneleader.runtime.lease.layer import LeaseWorld
+from oneleader.runtime.lease.mode import ExclusiveMode
+from oneleader.runtime.lifecycle.connecting import create_tcp_transport, tls_files, to_peers
+from oneleader.runtime.lifecycle.state_file import can_rejoin
+from oneleader.runtime.observability.leader_announcer import LeaderAnnouncer
+from oneleader.runtime.observability.stall_warning import StallWarning
+from oneleader.runtime.persistence.write_queue import WriteQueue
+from oneleader.runtime.process import Everyone, Name, Process
+from oneleader.runtime.rejoin.peer_registry import PeerRegistry
+from oneleader.runtime.rejoin.rejoiner import Rejoiner, Surroundings
+from oneleader.runtime.rejoin.rollback_detection import Ages
+from oneleader.runtime.replica import Replica, Took, World
+from oneleader.runtime.step_down import CannotStepDownError
+from oneleader.runtime.storage import StorageError
+from oneleader.runtime.transport import MalformedPayloadError
+from oneleader.runtime.transport.handshake import Refusal
+from oneleader.runtime.transport.tcp import TcpTransport
+
+log = logging.getLogger("oneleader")
+
+
+class WiredNode(Protocol):
+    """The part of `Node` that the callbacks of its parts use."""
+
+    announcer: LeaderAnnouncer
+    electorate: MembershipManager | None
+    stalls: StallWarning
+    withdrawal: Withdrawal
+
+    def look(self) -> None: ...
+
+    def resign(self) -> bool: ...
+
+
+class Wiring:
+    """The parts of a node, and the callbacks through which they reach each other.
+
+    Set `node` before the transport or the replica is started.
+    """
+
+    node: WiredNode
+
+    def __init__(
+        self,
+        settings: Settings,
+        process: Process[Any, Any],
+        everyone: Everyone,
+        store: WriteQueue,
+        service: LockService | None,
+        record: Callable[[Took], None] | None,
+        fail: Callable[[Exception], None],
+    ) -> None:
+        self._settings, self._process = settings, process
+        self._random = random = Random(SystemRandom().getrandbits(128))
+        self._probes: set[asyncio.Task[None]] = set()
+        self._heard_at: dict[int, float] = {}
+        """When each peer last sent a message to this node as the leader with `_heard_token`."""
+        self._heard_token: int | None = None
+        self._heard_since = 0.0
+        me, path = settings.me, settings.config.state
+        self._consistency = ConsistencyChecker(me, settings.timers, random, lambda message: log.warning("%s", message))
+        run = random.getrandbits(62)
+        rejoin = self._rejoin if can_rejoin(settings, process) else None
+        self.ages: Ages = Ages(
+            store,
+            me,
+            path,
+            run,
+            birth=lambda: self.registry.birth,
+            tell=self._send_note,
+            stop=self._stop,
+            rejoin=rejoin,
+            known_birth=lambda peer: self.registry.known.get(peer),
+        )
+        self.registry = PeerRegistry(self.ages, me, settings.peers, process, path, self._send_note, self._stop, rejoin)
+        if self.registry.birth is not None:
+            record_location(path, settings.origin.file, str(me), is_empty=not self.registry.promises.is_stored)
+        tuned = replace(process, timers=settings.timers)
+        self.transport = self._create_transport(tuned, service)
+        self.transport.writes = store
+        self.mode: ExclusiveMode | None = None
+        lease = None
+        if settings.lease_terms is not None and process.confirmation is not None:
+            terms, setting = settings.lease_terms, settings.config.exclusive
+            self.mode = ExclusiveMode(me, terms, setting, self._find_unmet, store, self._send_note)
+            lease = LeaseWorld(
+                terms if self.mode.enabled else None,
+                self.ages,
+                self._send_lease_note,
+                lambda: self.registry.birth or 0,
+                self._send_lease_note_at_once,
+            )
+        world = World(
+            asyncio.get_running_loop(),
+            random,
+            self.registry.promises,
+            to_peers(settings, self.transport, self._receive_own),
+            lambda: self.node.look(),
+            fail,
+            record and (lambda took: record(took if self.rejoiner is None else self.rejoiner.annotate(took))),
+            lambda timer: self.node.announcer.leaders.record_timeout(timer),
+            get_suspended_seconds,
+            self._find_connected_peers,
+            lease,
+            lambda seconds: self.node.stalls.record_delay(seconds),
+            settings.actions,
+            store,
+        )
+        self.replica = Replica(tuned, me.number, everyone, world)
+        self.admission: Admission | None = None
+        self.rejoiner: Rejoiner | None = None
+        if isinstance(self.transport, TcpTransport):
+            surroundings = Surroundings(self.transport, world.loop, random, time.time_ns)
+            self.admission = Admission(settings, self.replica, self.registry, self.ages, surroundings, self._withdraw)
+            self.rejoiner = self.admission.rejoiner
+
+    async def close(self) -> None:
+        """Stop probing peers, and close the transport."""
+        for probe in tuple(self._probes):
+            probe.cancel()
+        if self.admission is not None:
+            self.admission.close()
+        await self.transport.close()
+
+    def _create_transport(
+        self, tuned: Process[Any, Any], service: LockService | None
+    ) -> TcpTransport | CoordinationTransport:
+        settings, config = self._settings, self._settings.config
+        if service is None and config.coordination is None:
+            return create_tcp_transport(
+                settings,
+                self._process,
+                self.registry.first(self._receive),
+                self._handle_disconnect,
+                self._handle_note,
+                self._random,
+                self.registry,
+                self._list_greetings,
+                self._find_strangers,
+                self._handle_connection,
+                self._handle_refusal,
+            )
+        where = config.coordination if config.coordination is not None else "its own lock service"
+        name = f"{settings.me}.{config.cluster}"
+        service = service or service_at(where, name, settings.lease, tls_files(settings), insecure=config.insecure)
+        return CoordinationTransport(service, tuned, settings.lease, self._receive, where)
+
+    def _receive(self, sender: Name, payload: bytes) -> None:
+        if self.ages.is_older(sender):
+            return
+        self.node.announcer.leaders.record_message(sender)
+        if not self.replica.received(sender, payload):
+            raise MalformedPayloadError
+        if self.mode is not None and self.mode.old_peers and sender.kind == self._process.kind:
+            self._resign_without_grantors(sender, self.mode.old_peers)
+
+    def _resign_without_grantors(self, sender: Name, old_peers: set[Name]) -> None:
+        """Step down if only the answers of peers that grant nothing keep this node the leader of the spec.
+
+        A peer that hangs or is rejoining stays connected, so it does not make the node withdraw.
+        """
+        token = self.replica.token
+        lease = self.replica.lease
+        now = asyncio.get_running_loop().time()
+        if token is None or lease is None or lease.terms is None:
+            return
+        if token != self._heard_token:
+            self._heard_token, self._heard_since, self._heard_at = token, now, {}
+        if sender not in old_peers:
+            self._heard_at[sender.number] = now
+            return
+        horizon = now - 2 * lease.terms.lease
+        grantors = frozenset(number for number, at in self._heard_at.items() if at > horizon) | {self.replica.me}
+        if self._heard_since < horizon and not self.replica.is_quorum(grantors):
+            log.warning(
+                "%s cannot act as the leader, because too few of the peers that answer have the lease layer. "
+                "Upgrade %s",
+                self._settings.me,
+                ", ".join(map(str, sorted(old_peers))),
+            )
+            self._heard_token = None
+            with contextlib.suppress(CannotStepDownError):
+                self.node.resign()
+
+    def _receive_own(self, sender: Name, payload: bytes) -> None:
+        self.replica.received(sender, payload)
+
+    def _handle_note(self, sender: Name, text: bytes) -> None:
+        lease = self.replica.lease
+        if lease is not None and self._is_trusted(sender) and lease.handle_note(sender.number, text):
+            return
+        self._update_mode(sender, lambda mode: mode.handle_note(sender, text, self.replica.is_quorum))
+        self.registry.handle_note(sender, text)
+        self.ages.handle_note(sender, text)
+        if self.admission is not None:
+            self.admission.handle_note(sender, text)
+        self._consistency.handle_note(sender, text)
+        self.node.announcer.leaders.handle_note(sender, text)
+        if self.node.electorate is not None:
+            self.node.electorate.handle_note(text)
+
+    def _find_unmet(self) -> str:
+        """Return what the proof of one leader at a time lacks for this cluster, counting its former members."""
+        assert self._process.confirmation is not None
+        electorate = self.node.electorate
+        size = self._settings.sizes[self._process.kind] if electorate is None else electorate.count_nodes()
+        return self._process.confirmation.find_unmet(size)
+
+    def _is_trusted(self, peer: Name) -> bool:
+        """Return whether `peer` may take part in the lease layer, which it may not if it has forgotten promises."""
+        is_fellow = peer.kind == self._process.kind and peer in self._settings.addresses
+        return is_fellow and self.registry.recognizes(peer) and not self.ages.is_older(peer)
+
+    def _handle_connection(self, peer: Name, has_layers: bool) -> None:
+        self._update_mode(peer, lambda mode: mode.record_connection(peer, has_layers))
+        if self.replica.lease is not None:
+            self.replica.lease.inquire()  # The peer may be a leader that has restarted.
+        if self.admission is not None:
+            self.admission.handle_connection(peer)
+
+    def _handle_refusal(self, dialled: Name | None, refusal: Refusal) -> None:
+        if self.admission is not None:
+            self.admission.handle_refusal(dialled, refusal)
+
+    def _update_mode(self, peer: Name, update: Callable[[ExclusiveMode], None]) -> None:
+        """Let the mode learn something about `peer`, and apply the result."""
+        lease = self.replica.lease
+        if self.mode is None or lease is None or peer.kind != self._process.kind:
+            return
+        try:
+            update(self.mode)
+        except StorageError as error:
+            self._stop(error)
+        if not self.mode.enabled and lease.terms is not None:
+            lease.end_session()
+            lease.terms = None
+        self._withdraw()
+
+    def _withdraw(self) -> None:
+        """Report a failure while the node's peers cannot support it, and end the report when they can."""
+        dispute = None if self.admission is None else self.admission.dispute
+        if (reason := dispute or self._explain_missing_grants()) is not None:
+            self.node.withdrawal.begin(Cause.NO_GRANTS, reason)
+        else:
+            self.node.withdrawal.end(Cause.NO_GRANTS)
+
+    def _explain_missing_grants(self) -> str | None:
+        if self.mode is None or not self.mode.enabled:
+            return None
+        connected = self._find_connected_peers()
+        old_peers = sorted(name for name in self.mode.old_peers if name.number in connected)
+        grantors = connected - {name.number for name in old_peers} | {self._settings.me.number}
+        if not old_peers or self.replica.is_quorum(grantors):
+            return None
+        return (
+            f"it needs grants from {', '.join(map(str, old_peers))}, whose release has no lease layer. Upgrade all "
+            "nodes, or set `exclusive = false`"
+        )
+
+    def _send_lease_note(self, to: int, note: bytes, payload: bytes) -> None:
+        peer = Name(self._process.kind, to)
+        if isinstance(self.transport, TcpTransport) and peer in self._settings.addresses:
+            if payload:
+                self.transport.send(peer, payload, note)
+            else:
+                self.transport.send_note(peer, note)
+
+    def _send_lease_note_at_once(self, to: int, note: bytes) -> None:
+        if isinstance(self.transport, TcpTransport):
+            self.transport.send_note_at_once(Name(self._process.kind, to), note)
+
+    def _handle_disconnect(self, peer: Name) -> None:
+        self._update_mode(peer, lambda _: None)
+        if self._settings.config.hints and not self._process.timed:
+            probe = asyncio.create_task(self._probe_peer(peer))
+            self._probes.add(probe)
+            probe.add_done_callback(self._probes.discard)
+
+    async def _probe_peer(self, peer: Name) -> None:
+        if peer in self._settings.addresses and await is_dead(self._settings.addresses[peer]):
+            self.node.announcer.leaders.record_death(peer)
+            self.replica.died(peer)
+
+    def _find_connected_peers(self) -> frozenset[int]:
+        kind, peers = self._settings.me.kind, self._settings.peers
+        return frozenset(peer.number for peer in peers if peer.kind == kind and self.transport.connected(peer))
+
+    def _list_greetings(self) -> tuple[bytes, ...]:
+        membership = () if self.node.electorate is None else (self.node.electorate.greeting(),)
+        mode = () if self.mode is None else (self.mode.greeting(),)
+        return (self.registry.greeting(), *self.ages.greetings(), self._consistency.greeting, *mode, *membership)
+
+    def _find_strangers(self) -> frozenset[Name]:
+        return frozenset() if self.node.electorate is None else self.node.electorate.strangers()
+
+    def _send_note(self, note: bytes) -> None:
+        if isinstance(self.transport, TcpTransport):
+            self.transport.note(note)
+
+    def _rejoin(self, witness: Name, known_birth: int | None = None) -> None:
+        if self.rejoiner is not None:
+            self.rejoiner.begin(witness, known_birth)
+
+    def _stop(self, reason: Exception) -> None:
+        self.replica.stop(reason)

@@ -1,0 +1,4 @@
+"""What a node reports about itself and the leader: its status, its readiness and its warnings.
+
+`runtime.http` and `runtime.metrics` serve these reports.
+"""

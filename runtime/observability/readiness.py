@@ -1,0 +1,84 @@
+"""Decide whether a node is ready, so that a rolling restart may go on to the next node."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+from typing import Protocol
+
+from oneleader.runtime.base.time_format import format_duration
+from oneleader.runtime.configuration.settings import Settings
+from oneleader.runtime.coordination.transport import CoordinationTransport
+from oneleader.runtime.observability.leader_announcer import LeaderAnnouncer
+from oneleader.runtime.observability.slow_writes import ALWAYS_SLOW_SECONDS
+from oneleader.runtime.rejoin.rejoiner import RejoinStatus
+from oneleader.runtime.replica import Replica
+from oneleader.runtime.transport.tcp import TcpTransport
+
+
+class AssessedNode(Protocol):
+    """The part of `Node` on which readiness depends."""
+
+    settings: Settings
+    replica: Replica
+    transport: TcpTransport | CoordinationTransport
+    announcer: LeaderAnnouncer
+
+    def describe_rejoining(self) -> RejoinStatus | None: ...
+
+
+@dataclass(frozen=True)
+class Readiness:
+    """The answer of `/readyz`, as `/status` shows it."""
+
+    ready: bool
+    reason: str
+    seconds_left: float | None = None
+    """For how long at most the reason keeps the node from being ready. None if it is ready, or if that is unknown."""
+
+
+def assess_readiness(node: AssessedNode, write_seconds: float) -> Readiness:
+    """Return whether a node can vote and grant, and knows of a leader.
+
+    A node that has no way of knowing the leader is ready too. Otherwise a rolling upgrade from a version that does not
+    announce its leader would wait forever. `write_seconds` is how long the disk write in progress has lasted.
+    """
+    replica, announcer = node.replica, node.announcer
+    if replica.failure is not None:
+        return Readiness(False, str(replica.failure))
+    if replica.away or write_seconds >= ALWAYS_SLOW_SECONDS:
+        return Readiness(False, "the disk is not responding")
+    if (rejoining := node.describe_rejoining()) is not None:
+        return Readiness(False, rejoining.reason)
+    if replica.is_suspended:
+        return Readiness(False, "the node stays out of elections until its peers accept it; its log says why")
+    if replica.lease is not None and (seconds := replica.lease.measure_grant_delay()):
+        seconds = math.ceil(seconds * 1000) / 1000
+        reason = (
+            f"the node cannot grant to a leader for up to {format_duration(seconds)}, because a promise that it may "
+            "have made earlier is still running"
+        )
+        return Readiness(False, reason, seconds)
+    if (leader := announcer.leader()) is not None:
+        if (isolation := _explain_isolation(node, leader.node)) is not None:
+            return Readiness(False, isolation)
+        return Readiness(True, f"{leader.node} is the leader")
+    if (uncertainty := announcer.explain_uncertainty()) is not None:
+        return Readiness(True, f"ok, but {uncertainty}")
+    return Readiness(False, "no known leader")
+
+
+def _explain_isolation(node: AssessedNode, leader: str) -> str | None:
+    """Return why the node can send neither grants to the leader nor votes to a quorum, or None if it can.
+
+    The node hears of the leader on incoming connections, which can work although its own do not.
+    """
+    transport, me, replica = node.transport, node.settings.me, node.replica
+    target = next((peer for peer in node.settings.peers if str(peer) == leader), None)
+    if target is None or not isinstance(transport, TcpTransport) or (trouble := transport.trouble(target)) is None:
+        return None
+    reached = frozenset(
+        peer.number for peer in node.settings.peers if peer.kind == me.kind and transport.connected(peer)
+    )
+    can_vote = bool(reached) if replica.process.confirmation is None else replica.is_quorum(reached | {me.number})
+    return None if can_vote else f"the node cannot reach a quorum or its leader, {leader}: {trouble}"

@@ -1,0 +1,57 @@
+"""Measure a node's disk writes, and warn of those that are slow enough to endanger an election."""
+
+from __future__ import annotations
+
+import logging
+import time
+from typing import Any, Final
+
+from oneleader.runtime.base.time_format import format_duration
+from oneleader.runtime.execution.campaign import SLOW_WRITE_FRACTION
+from oneleader.runtime.execution.counters import STORE_BOUNDS, Durations
+from oneleader.runtime.observability.stall_warning import (
+    LONGER_STALL_FACTOR,
+    WARNING_INTERVAL_SECONDS,
+    find_leader_timeout,
+)
+from oneleader.runtime.process import Name, Process
+
+log = logging.getLogger("oneleader")
+
+ALWAYS_SLOW_SECONDS: Final = 1.0
+
+
+class WriteMonitor:
+    """The durations of one node's writes to `path`, including test writes.
+
+    A warning is repeated after a minute, or sooner for a write that is much slower than the last reported one.
+    """
+
+    def __init__(self, me: Name, path: str, process: Process[Any, Any]) -> None:
+        self.durations = Durations(STORE_BOUNDS)
+        self.slow_count = 0
+        self._me, self._path = me, path
+        self._slow_seconds = min(find_leader_timeout(process) * SLOW_WRITE_FRACTION, ALWAYS_SLOW_SECONDS)
+        self._last_seconds = self._warned_seconds = 0.0
+        self._warned_at = float("-inf")
+
+    def record_write(self, seconds: float) -> None:
+        """Record that a write took `seconds`."""
+        self.durations.add(seconds)
+        self._last_seconds = seconds
+        if (problem := self.describe_slowness()) is None:
+            return
+        self.slow_count += 1
+        now = time.monotonic()
+        if now - self._warned_at >= WARNING_INTERVAL_SECONDS or seconds >= LONGER_STALL_FACTOR * self._warned_seconds:
+            self._warned_at, self._warned_seconds = now, seconds
+            log.warning("%s", problem)
+
+    def describe_slowness(self) -> str | None:
+        """Return the problem and its remedy if the last write was slow, and otherwise None."""
+        if self._last_seconds < self._slow_seconds:
+            return None
+        return (
+            f"the disk of {self._me} is slow: a write to {self._path} took {format_duration(self._last_seconds)}, "
+            "which delays elections and can make them fail. Use a faster disk, or raise the timeouts"
+        )

@@ -1,0 +1,202 @@
+"""The `members` command of a generated package, which lists and changes the cluster's members.
+
+It talks to the local node through a Unix socket next to the state file. Anyone who can write to that socket may make
+requests.
+"""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import contextlib
+import logging
+import os
+import socket
+import sys
+from collections.abc import AsyncIterator, Callable
+from pathlib import Path
+
+import msgspec
+
+from oneleader.runtime.cluster.membership import MembershipChangeError, MembershipManager
+from oneleader.runtime.node import Node
+
+log = logging.getLogger("oneleader")
+
+DONE, REFUSED, INTERRUPTED = 0, 2, 130
+
+
+class MembersRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """A request from the command to the node. Setting both `add` and `remove` replaces a member."""
+
+    add: str | None = None
+    address: str | None = None
+    remove: str | None = None
+
+
+class MembersReply(msgspec.Struct, frozen=True):
+    """One line of the node's reply. The last line has a `status`."""
+
+    text: str
+    status: int | None = None
+
+
+def socket_of(state: Path) -> Path:
+    """Return the path of the control socket for the state file `state`."""
+    return state.with_name(f"{state.name}.members")
+
+
+@contextlib.asynccontextmanager
+async def serve_members_command(node: Node, state: Path) -> AsyncIterator[None]:
+    """Serve the `members` command during an `async with` block, if the node supports membership changes."""
+    electorate = node.electorate
+    if electorate is None:
+        yield
+        return
+
+    closed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+    handlers: set[asyncio.Task[None]] = set()
+
+    def on_connect(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        handlers.add(task := asyncio.create_task(serve_client(reader, writer)))
+        task.add_done_callback(handlers.discard)
+
+    async def serve_client(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        def reply(text: str, status: int | None = None) -> None:
+            writer.write(msgspec.json.encode(MembersReply(text, status)) + b"\n")
+
+        disconnected = asyncio.ensure_future(
+            _read_until_disconnect(reader, request_line := asyncio.get_running_loop().create_future())
+        )
+        handling = asyncio.ensure_future(_handle_request(electorate, node, request_line, reply))
+        try:
+            await asyncio.wait((disconnected, handling, closed), return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            for task in (disconnected, handling):
+                task.cancel()
+            await asyncio.gather(disconnected, handling, return_exceptions=True)
+            writer.close()
+
+    path = socket_of(state)
+    try:
+        with contextlib.suppress(FileNotFoundError):
+            path.unlink()  # left by a killed node; the state is locked, so no other node is using it
+        old_umask = os.umask(0o177)
+        try:
+            server = await asyncio.start_unix_server(on_connect, path)
+        finally:
+            os.umask(old_umask)
+    except OSError as problem:
+        log.warning("the `members` command will not work on this host: %s: %s", path, problem.strerror or problem)
+        yield
+        return
+    async with server:
+        try:
+            yield
+        finally:
+            with contextlib.suppress(OSError):  # the disk may have failed
+                path.unlink()
+            closed.set_result(None)  # disconnect waiting clients, so that they do not delay shutdown
+            await asyncio.gather(*handlers)
+
+
+async def _read_until_disconnect(reader: asyncio.StreamReader, request_line: asyncio.Future[bytes]) -> None:
+    """Pass the first line to `request_line`, and return when the client disconnects."""
+    request_line.set_result(await reader.readline())
+    await reader.read()
+
+
+async def _handle_request(
+    electorate: MembershipManager,
+    node: Node,
+    request_line: asyncio.Future[bytes],
+    reply: Callable[[str, int | None], None],
+) -> None:
+    def report(text: str) -> None:
+        reply(text, None)
+
+    try:
+        request = msgspec.json.decode(await request_line, type=MembersRequest)
+        if request.add is not None:
+            await electorate.add(request.add, request.address, report, instead_of=request.remove)
+            report(f"{request.add} is now a member")
+        if request.remove is not None:
+            await electorate.remove(request.remove, report)
+            report(f"{request.remove} was removed: stop it if it is still running")
+        reply(_format_members(node, electorate), DONE)
+    except (MembershipChangeError, msgspec.MsgspecError) as problem:
+        reply(str(problem), REFUSED)
+
+
+def _format_members(node: Node, electorate: MembershipManager) -> str:
+    leader = node.announcer.leader()
+    lines = []
+    for member in electorate.members():
+        address = node.settings.addresses.get(member)
+        is_reachable = member == node.settings.me or node.transport.connected(member)
+        if leader is not None and leader.node == str(member):
+            role = "leader"
+        elif is_reachable:
+            role = ""
+        else:
+            role = "unreachable"
+        lines.append(f"{member}  {address or 'address unknown'}  {role}".rstrip())
+    return "\n".join(lines)
+
+
+# The command ---------------------------------------------------------------------------------------------------------
+
+
+def parse_members(name: str, line: list[str]) -> tuple[argparse.Namespace, MembersRequest]:
+    """Parse the arguments of the `members` command. Exit the program if they are invalid."""
+    parser = argparse.ArgumentParser(
+        prog=f"{name} members",
+        description="List or change the members through the node that runs on this host. It is safe to interrupt the "
+        "command.",
+        usage=f"{name} members [--node NAME] CONFIG [add NODE HOST:PORT | remove NODE | replace OLD NEW HOST:PORT]",
+    )
+    parser.add_argument("config", type=Path, help="the TOML configuration file of this host's node")
+    parser.add_argument(
+        "--node", metavar="NAME", help="the name of that node (default: the `node` key in the configuration)"
+    )
+    parser.add_argument("change", nargs="*", help=argparse.SUPPRESS)
+    options = parser.parse_args(line)
+    match options.change:
+        case []:
+            request = MembersRequest()
+        case ["add", new]:
+            request = MembersRequest(add=new)
+        case ["add", new, address]:
+            request = MembersRequest(add=new, address=address)
+        case ["remove", old]:
+            request = MembersRequest(remove=old)
+        case ["replace", old, new, address] if old != new:
+            request = MembersRequest(add=new, address=address, remove=old)
+        case _:
+            parser.error("expected `add NODE HOST:PORT`, `remove NODE`, `replace OLD NEW HOST:PORT`, or no change")
+    return options, request
+
+
+def ask(state: Path, request: MembersRequest) -> int:
+    """Send a request to the node that owns `state`, print its reply, and return the exit status."""
+    path = socket_of(state)
+    with socket.socket(socket.AF_UNIX) as connection:
+        try:
+            connection.connect(str(path))
+        except OSError as problem:
+            print(f"cannot reach a running node at {path}: {problem.strerror or problem}", file=sys.stderr)
+            return REFUSED
+        try:
+            connection.sendall(msgspec.json.encode(request) + b"\n")
+            for line in connection.makefile("rb"):
+                reply = msgspec.json.decode(line, type=MembersReply)
+                print(reply.text, file=sys.stderr if reply.status == REFUSED else sys.stdout, flush=True)
+                if reply.status is not None:
+                    return reply.status
+        except KeyboardInterrupt:
+            print("stopped waiting: the change may still take effect", file=sys.stderr)
+            return INTERRUPTED
+        except (OSError, msgspec.DecodeError):  # the node was killed while reading or replying
+            pass
+    print("the node has stopped: repeat the command after it restarts, or on another node", file=sys.stderr)
+    return 1

@@ -1,0 +1,124 @@
+"""Run a node in one of several processes that share its state file, while the others wait to take it over.
+
+The lock on the state file decides which process runs the node. The operating system releases it when a process dies.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import errno
+import logging
+import os
+import random
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import Any
+
+from oneleader.runtime.at_work import run_node
+from oneleader.runtime.configuration.settings import Settings
+from oneleader.runtime.node import Node, NodeFailedError
+from oneleader.runtime.process import Process
+from oneleader.runtime.storage import StorageError, StorageInUseError
+from oneleader.runtime.term import Term
+
+log = logging.getLogger("oneleader")
+
+RETRY_SECONDS = 0.1
+"""The mean time between attempts to lock the state file. It varies, because simultaneous attempts can both fail."""
+
+_pids_by_state_file: dict[str, int] = {}
+"""The process that runs each node. A forked child inherits SQLite's record of the lock, and never releases it."""
+
+
+class NodeRunner:
+    """Runs a node as soon as its state file is free. Use it once, and from one event loop.
+
+    If `stands_by` is false, a state file that is in use is an error.
+    """
+
+    def __init__(self, settings: Settings, process: Process[Any, Any], *, stands_by: bool) -> None:
+        self.node: Node | None = None
+        """The running node, or None while another process runs it."""
+        self._settings = settings
+        self._process = process
+        self._stands_by = stands_by
+        self._attempted, self._settled, self._stop = asyncio.Event(), asyncio.Event(), asyncio.Event()
+        self._error: Exception | None = None
+
+    @contextlib.asynccontextmanager
+    async def open(self) -> AsyncIterator[None]:
+        """Run the node or stand by during an `async with` block. This raises the same exceptions as `run_node`."""
+        task = asyncio.create_task(self._run())
+        try:
+            await self._attempted.wait()
+            if task.done():
+                task.result()
+            yield
+        finally:
+            self._stop.set()
+            await task
+
+    async def leadership(self, ends_process_after: float | None = None) -> AsyncIterator[Term]:
+        """Wait until this process runs the node, and then yield the terms of `Node.leadership`."""
+        await self._settled.wait()
+        if self.node is None:
+            reason = "is not running" if self._error is None else f"could not be taken over: {self._error}"
+            raise NodeFailedError(f"{self._settings.me} {reason}") from self._error
+        async for term in self.node.leadership(ends_process_after):
+            yield term
+
+    async def _run(self) -> None:
+        try:
+            path = os.path.realpath(self._settings.config.state)
+            if (pid := _pids_by_state_file.get(path, os.getpid())) != os.getpid():
+                raise RuntimeError(
+                    f"process {pid} opened {path} before a fork, so this process can never take its node over. Start "
+                    "elections only after the fork"
+                )
+            async with contextlib.AsyncExitStack() as stack:
+                try:
+                    self.node = await stack.enter_async_context(run_node(self._settings, self._process))
+                except StorageInUseError:
+                    if not self._stands_by:
+                        raise
+                    self._attempted.set()
+                    self.node = await self._take_over(stack)
+                if self.node is not None:
+                    _pids_by_state_file[path] = os.getpid()
+                    stack.callback(_pids_by_state_file.pop, path)
+                self._attempted.set()
+                self._settled.set()
+                await self._stop.wait()
+        finally:
+            self.node = None
+            self._attempted.set()
+            self._settled.set()
+
+    async def _take_over(self, stack: contextlib.AsyncExitStack) -> Node | None:
+        """Open the node on `stack` once its state file is free. Return None if it is stopped first, or fails."""
+        me = self._settings.me
+        state = Path(self._settings.config.state)
+        has_warned = False
+        log.info("process %d is standing by, because %s is in use", os.getpid(), self._settings.config.state)
+        while True:
+            await asyncio.sleep(RETRY_SECONDS * random.SystemRandom().uniform(0.5, 1.5))
+            if self._stop.is_set():
+                return None
+            try:
+                if not state.exists():  # A new file would forget the votes and tokens of the running node.
+                    raise StorageError(f"the state file {state} was deleted while another process was using it")
+                node = await stack.enter_async_context(run_node(self._settings, self._process))
+            except StorageInUseError:
+                continue
+            except Exception as error:
+                if not isinstance(error, OSError) or error.errno != errno.EADDRINUSE:
+                    log.critical("process %d cannot take over %s: %s", os.getpid(), me, error)
+                    self._error = error
+                    return None
+                if not has_warned:  # The previous process may still be exiting, or its children may have its socket.
+                    log.warning("process %d cannot take over %s yet: %s", os.getpid(), me, error)
+                    has_warned = True
+            else:
+                log.info("process %d has taken over %s", os.getpid(), me)
+                return node

@@ -1,0 +1,52 @@
+"""Back off when the leader's work fails repeatedly.
+
+A node whose work fails hands over, and stays out of leadership until its application waits for the next term. If the
+work fails on every node and each asks again at once, the cluster holds dozens of elections per second.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import AsyncIterator
+from random import SystemRandom
+
+from oneleader.runtime.supervision.standby import NodeRunner
+from oneleader.runtime.term import Term
+from oneleader.runtime.transport.backoff import delay
+
+SHORTEST_PAUSE_SECONDS = 0.5
+LONGEST_PAUSE_SECONDS = 5.0
+RESET_SECONDS = 60.0
+"""A failure that comes this long after the previous one counts as the first, which causes no pause."""
+
+
+class WorkBackoff:
+    """The recent failures of one election's work. Use it only from the node's event loop."""
+
+    def __init__(self) -> None:
+        self._has_led = False
+        """Whether a term has begun since the last check for a failure."""
+        self._failures = 0
+        self._failed_at = self._resume_at = -math.inf
+
+    async def leadership(self, runner: NodeRunner, ends_process_after: float | None = None) -> AsyncIterator[Term]:
+        """Yield the terms of `runner`, but wait for none of them during a pause."""
+        await self._pause(runner)
+        async for term in runner.leadership(ends_process_after):
+            self._has_led = True
+            yield term
+            await self._pause(runner)
+
+    async def _pause(self, runner: NodeRunner) -> None:
+        now = asyncio.get_running_loop().time()
+        if self._has_led and runner.node is not None and runner.node.replica.withdrawn:
+            if now - self._failed_at > RESET_SECONDS:
+                self._failures = 0
+            else:
+                pause = delay(self._failures - 1, SHORTEST_PAUSE_SECONDS, LONGEST_PAUSE_SECONDS, SystemRandom())
+                self._resume_at = now + pause
+            self._failures, self._failed_at = self._failures + 1, now
+        self._has_led = False
+        if now < self._resume_at:
+            await asyncio.sleep(self._resume_at - now)

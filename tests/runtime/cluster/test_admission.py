@@ -1,0 +1,198 @@
+"""Real nodes with `bootstrap = "all"` or `tokens-above = "clock"`."""
+
+import asyncio
+import time
+
+import pytest
+
+from oneleader import AsyncElection
+from oneleader.runtime.cluster import admission
+from oneleader.runtime.config import ConfigError, load_settings
+from tests.runtime.cluster.admission_support import (
+    ElectionWithoutRejoining,
+    wait_for_dials,
+    wait_until_all_follow,
+    wipe,
+)
+from tests.runtime.lease.cluster_support import open_cluster
+from tests.support.waiting import eventually_async
+
+CLOCK = {"tokens-above": "clock"}
+
+
+async def wait_until_only_missing(node, name):
+    await eventually_async(lambda: (status := node.status().rejoining) and status.waiting_for == (name,))
+
+
+def test_cluster_is_founded_only_with_all_members(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, bootstrap="all") as cluster:
+            await asyncio.gather(cluster.start("node1"), cluster.start("node2"))
+            for node in cluster.nodes.values():
+                await wait_until_only_missing(node, "node3")
+                await wait_for_dials(node)
+                status = node.status()
+                assert (status.rejoining.round, status.failure, status.sent) == (0, None, {})
+                assert "node3: cannot connect" in status.rejoining.reason
+            await cluster.start("node3")
+            await wait_until_all_follow(cluster)
+            assert [(node.status().rejoining, node.rejoiner.completed) for node in cluster.nodes.values()] == [
+                (None, 0)
+            ] * 3
+            for name in cluster.names:
+                await cluster.stop(name)
+            await asyncio.gather(cluster.start("node1"), cluster.start("node2"))
+            await cluster.wait_for_leader()
+
+    asyncio.run(main())
+
+
+def test_two_emptied_nodes_elect_nobody_while_the_survivor_is_away(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, bootstrap="all") as cluster:
+            await cluster.start_all()
+            await wait_until_all_follow(cluster)
+            await cluster.stop("node1")
+            await wipe(cluster, tmp_path, "node2", "node3")
+            await asyncio.gather(cluster.start("node2"), cluster.start("node3"))
+            lost = list(cluster.nodes.values())
+            for node in lost:
+                await wait_until_only_missing(node, "node1")
+                await wait_for_dials(node)
+            await cluster.start("node1")
+            await eventually_async(lambda: all(node.status().rejoining.round == 2 for node in lost))
+            assert [node.status().sent for node in lost] == [{}, {}]
+
+    asyncio.run(main())
+
+
+def test_emptied_node_waits_for_its_peers_and_then_rejoins(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, bootstrap="all") as cluster:
+            await cluster.start_all()
+            _, token = await wait_until_all_follow(cluster)
+            for name in cluster.names:
+                await cluster.stop(name)
+            await wipe(cluster, tmp_path, "node1")
+            node = (await cluster.start("node1")).node
+            assert node.status().rejoining.round == 0
+            await asyncio.gather(cluster.start("node2"), cluster.start("node3"))
+            await eventually_async(lambda: node.rejoiner.completed)
+            await wait_until_all_follow(cluster, above=token)
+            cluster.assert_blocks_took_turns()
+
+    asyncio.run(main())
+
+
+def test_node_that_no_peer_remembers_rejoins_a_running_cluster(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await asyncio.gather(cluster.start("node1"), cluster.start("node2"))
+            await wait_until_all_follow(cluster)
+            node = (await cluster.start("node3", bootstrap="all")).node
+            await eventually_async(lambda: node.rejoiner.completed)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("election_class", [AsyncElection, ElectionWithoutRejoining])
+def test_nodes_that_missed_the_founding_learn_that_they_are_founders(election_class, tmp_path, monkeypatch):
+    """Two nodes of three could not rejoin."""
+    deaf = {1, 2}
+
+    async def main():
+        async with open_cluster(tmp_path, election_class=election_class, bootstrap="all") as cluster:
+            monkeypatch.setattr(admission.Admission, "_handle_report", deafen(admission.Admission._handle_report))
+            await cluster.start_all()
+            await eventually_async(lambda: not cluster.nodes["node1"].replica.is_suspended)
+            for name in cluster.names:
+                await cluster.stop(name)
+            deaf.clear()
+            await cluster.start_all()
+            await wait_until_all_follow(cluster)
+            assert not any(node.rejoiner and node.rejoiner.completed for node in cluster.nodes.values())
+
+    def deafen(handle):
+        return lambda self, *given: None if self._settings.me.number in deaf else handle(self, *given)
+
+    asyncio.run(main())
+
+
+def test_setting_can_be_added_to_a_running_cluster_with_a_member_down(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await cluster.start_all()
+            _, token = await wait_until_all_follow(cluster)
+            for name in cluster.names:
+                await cluster.stop(name)
+            cluster.config |= {"bootstrap": "all", **CLOCK}
+            await asyncio.gather(cluster.start("node1"), cluster.start("node2"))
+            assert (await cluster.wait_for_leader(above=token))[1] < 1000
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize(("count", "mode"), [(3, "all"), (3, "quorum"), (1, "all")])
+def test_tokens_from_the_clock_keep_rising_after_all_disks_are_lost(count, mode, tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, count, bootstrap=mode, **CLOCK) as cluster:
+            for _ in range(2):
+                started_at = time.time_ns() // 1000
+                await cluster.start_all()
+                assert started_at < (await wait_until_all_follow(cluster))[1] < 2**53
+                await wipe(cluster, tmp_path, *cluster.names)
+            cluster.assert_blocks_took_turns()
+
+    asyncio.run(main())
+
+
+def test_cluster_is_founded_again_when_the_last_state_is_lost_while_the_others_rejoin(tmp_path):
+    """This is how pods with `emptyDir` are replaced if they are all deleted at once."""
+
+    async def main():
+        async with open_cluster(tmp_path, bootstrap="all", **CLOCK) as cluster:
+            await cluster.start_all()
+            _, token = await wait_until_all_follow(cluster)
+            await wipe(cluster, tmp_path, "node1", "node2")
+            for name in ("node1", "node2"):
+                node = (await cluster.start(name)).node
+                await eventually_async(lambda node=node: node.rejoiner.is_rejoining)
+            await wipe(cluster, tmp_path, "node3")
+            await cluster.start("node3")
+            _, token = await wait_until_all_follow(cluster, above=token)
+            for name in cluster.names:
+                await cluster.stop(name)
+                _, token = await cluster.wait_for_leader(above=token - 1)
+                await cluster.start(name)
+            cluster.assert_blocks_took_turns()
+
+    asyncio.run(main())
+
+
+def test_rejoining_does_not_move_the_term_to_the_clock(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, bootstrap="all", **CLOCK) as cluster:
+            await cluster.start_all()
+            _, token = await wait_until_all_follow(cluster)
+            await wipe(cluster, tmp_path, "node1")
+            node = (await cluster.start("node1")).node
+            await eventually_async(lambda: node.rejoiner.completed)
+            assert token <= (await wait_until_all_follow(cluster))[1] < token + 1000
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({"bootstrap": 3}, 'expected "quorum" or "all"'),
+        ({"bootstrap": "every"}, 'expected "quorum" or "all"'),
+        ({"tokens-above": "now"}, 'or "clock"'),
+        ({**CLOCK, "locks": "127.0.0.1:9"}, "a node that grants `locks`"),
+        ({"bootstrap": "all", "coordination": "etcd://127.0.0.1:2379/a"}, "^bootstrap: "),
+    ],
+)
+def test_invalid_setting_is_rejected(settings, message):
+    config = {"cluster": "a", "state": "/a", "members": {"node1": "127.0.0.1:1"}}
+    with pytest.raises(ConfigError, match=message):
+        load_settings(config | settings, AsyncElection.processes)
