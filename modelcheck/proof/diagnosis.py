@@ -23,8 +23,8 @@ from oneleader.modelcheck.proof.attempts import (
 from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
 from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import list_state_properties, list_step_goals
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.findings import Diagnosis, Finding
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, append_clauses, merge_clauses

@@ -19,8 +19,9 @@ from dataclasses import replace
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.any_size_retry import find_refuted_goals, retry_any_size
 from oneleader.modelcheck.proof.encode.alternation import has_quorum_alternation, only_denies_quorums
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import AT_GOAL_SUFFIX, AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX, Goal, Uses
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.scope import describe_sizes
 from oneleader.modelcheck.proof.size_problem import (
     SizeProblem,

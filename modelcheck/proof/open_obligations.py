@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, render_obligation
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.size_problem import (
     SizeProof,
     build_size_obligations,

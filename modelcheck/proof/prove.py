@@ -21,7 +21,7 @@ from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
 from oneleader.modelcheck.proof.attempts import count_proved_sizes, make_unattempted_proof
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.diagnosis import Examination, try_clauses
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.explanations import explain_failed_proof
 from oneleader.modelcheck.proof.findings import Announcement, Diagnosis, Finding, Findings
 from oneleader.modelcheck.proof.handover import Handover

@@ -8,6 +8,7 @@ from functools import cached_property
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.constant_quorums import find_model_with_disjoint_quorums
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import (
     Obligation,
     ObligationFile,
@@ -18,7 +19,7 @@ from oneleader.modelcheck.proof.encode.obligations import (
 )
 from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
 from oneleader.modelcheck.proof.encode.satisfiable import reject_vacuous
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM, apply_theorem, build_theorem_files
 from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool, strip_push_pop, z3_answers
 from oneleader.modelcheck.search.models import describe_given_constants

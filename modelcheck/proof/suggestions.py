@@ -15,8 +15,8 @@ from functools import partial
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.attempts import ProofOptions
 from oneleader.modelcheck.proof.counterexamples import InvariantGap, ProofFailure, Suggestion, explore_checks
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import list_state_properties, list_step_goals
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inference.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.inference.atom import make_sample
 from oneleader.modelcheck.proof.inference.backward_search import MAX_CLAUSES_PER_CTI, minimize_core

@@ -8,9 +8,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from oneleader.modelcheck.proof.certificate.cnf import instantiate_obligation
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import Goal, Obligation
 from oneleader.modelcheck.proof.encode.propositional import CnfBuilder
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
 
 

@@ -15,7 +15,8 @@ import z3
 
 from oneleader.modelcheck.proof.encode.logic import BOOL, Term, apply
 from oneleader.modelcheck.proof.encode.quorums import encode_set_predicate
-from oneleader.modelcheck.proof.encode.setting import Setting, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.values import Entries, Maybe, Members, Symbolic, coerce_to_type
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec import types

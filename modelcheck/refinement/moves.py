@@ -13,7 +13,8 @@ import z3
 from oneleader.modelcheck.proof.encode.expressions import encode_condition, encode_expression, encode_leadership, is_up
 from oneleader.modelcheck.proof.encode.handler_paths import HandlerState, begin_handler, execute
 from oneleader.modelcheck.proof.encode.logic import FALSE, TRUE, Term, apply, conjunction, negation, truth
-from oneleader.modelcheck.proof.encode.setting import base_view, process_sort
+from oneleader.modelcheck.proof.encode.setting import base_view
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.values import (
     Symbolic,
     as_members,

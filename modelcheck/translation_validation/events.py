@@ -8,7 +8,8 @@ from dataclasses import dataclass, field, replace
 from oneleader.modelcheck.proof.encode.handler_paths import begin_handler
 from oneleader.modelcheck.proof.encode.logic import TRUE, Term, apply
 from oneleader.modelcheck.proof.encode.obligations import Goal, Obligation
-from oneleader.modelcheck.proof.encode.setting import Setting, base_view, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.values import Members, Symbolic, at_most_one, encode_in_range, from_columns
 from oneleader.modelcheck.translation_validation.effects import Effects
 from oneleader.modelcheck.translation_validation.expressions import Module

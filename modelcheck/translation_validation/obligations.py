@@ -22,7 +22,8 @@ from oneleader.modelcheck.proof.encode.logic import (
     number,
 )
 from oneleader.modelcheck.proof.encode.obligations import Goal
-from oneleader.modelcheck.proof.encode.setting import base_view, process_sort
+from oneleader.modelcheck.proof.encode.setting import base_view
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.values import (
     Members,
     Symbolic,

@@ -6,7 +6,8 @@ import ast
 from collections.abc import Callable, Sequence
 
 from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.setting import Setting, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.values import Entries, Maybe, Members, make_founders_set
 from oneleader.modelcheck.translation_validation.source import UnsupportedSourceError
 from oneleader.modelcheck.translation_validation.values import (

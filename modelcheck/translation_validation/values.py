@@ -11,7 +11,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.setting import Setting, enum_sort, process_sort, sort_of
+from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.encode.sorts import enum_sort, process_sort, sort_of
 from oneleader.modelcheck.proof.encode.values import (
     Entries,
     Maybe,

@@ -28,8 +28,8 @@ from oneleader.modelcheck.proof.attempts import count_proved_sizes
 from oneleader.modelcheck.proof.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, check_output_directory, save_certificate
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.satisfiable import require_satisfiable_sizes
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.findings import Announcement, Diagnosis
 from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute

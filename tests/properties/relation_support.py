@@ -18,9 +18,10 @@ from oneleader.modelcheck.proof.encode.claims import (
     list_declared_step_claims,
     list_standard_claims,
 )
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.initial import initial_view
 from oneleader.modelcheck.proof.encode.logic import BOOL, FALSE, NUMBER, POSITION, TRUE, Term, disjunction, number
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view, is_message_symbol
+from oneleader.modelcheck.proof.encode.setting import Setting, base_view, is_message_symbol
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import Unit
 from oneleader.modelcheck.proof.encode.values import founders_name

@@ -12,8 +12,9 @@ from hypothesis import strategies as st
 
 from oneleader.modelcheck.proof.encode.ballots import iter_ballot_axioms
 from oneleader.modelcheck.proof.encode.claims import claim_from_expression
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.logic import NUMBER, TRUE, number
-from oneleader.modelcheck.proof.encode.setting import UnprovableError, base_view
+from oneleader.modelcheck.proof.encode.setting import base_view
 from oneleader.modelcheck.proof.scope import make_untimed_setting
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.source import Source

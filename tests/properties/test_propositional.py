@@ -17,11 +17,12 @@ from oneleader.modelcheck.proof.encode.claims import (
     list_well_formedness_claims,
     make_history_claim,
 )
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.instantiation import collect_ground_numbers, instantiate_numbers
 from oneleader.modelcheck.proof.encode.logic import NUMERIC, Term, apply, negation, subterms, unfold_definitions
 from oneleader.modelcheck.proof.encode.obligations import render_function_declaration
 from oneleader.modelcheck.proof.encode.propositional import CnfBuilder, define_exact_quorums
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view
+from oneleader.modelcheck.proof.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.encode.smtlib import Printer, render_preamble
 from oneleader.spec.protocol import PropertyKind
 from tests.properties.relation_support import Encoded, drawn, protocols

@@ -12,8 +12,9 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.liveness.reference_recovers import crash_and_heal
 from oneleader.modelcheck.proof.encode.concrete_states import raw_to_term, state_to_cells
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.logic import conjunction, equal, negation, truth
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.recovery.bounded import prove_recovers
 from oneleader.modelcheck.proof.recovery.rounds import SymbolicRounds
 from oneleader.modelcheck.proof.recovery.schedule import find_unsupported

@@ -15,9 +15,10 @@ from oneleader.modelcheck.proof.encode.claims import (
     list_well_formedness_claims,
     make_history_claim,
 )
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.initial import initial_view
 from oneleader.modelcheck.proof.encode.obligations import render_step
-from oneleader.modelcheck.proof.encode.setting import UnprovableError, base_view
+from oneleader.modelcheck.proof.encode.setting import base_view
 from oneleader.modelcheck.proof.encode.smtlib import Printer
 from tests.modelcheck.proof.encode.concrete_view import (
     Evaluation,

@@ -20,8 +20,9 @@ from oneleader.modelcheck.native.engine import NumberOverflowError, build_explor
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.proof.counters.analysis import find_counters
 from oneleader.modelcheck.proof.counters.rewrite import Rewriting, rewrite_counters
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.initial import initial_view
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.majorities import declare_majorities
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.search.python_engine import PythonSearch

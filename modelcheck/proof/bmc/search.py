@@ -32,9 +32,10 @@ from oneleader.modelcheck.proof.encode.claims import (
     make_history_claim,
 )
 from oneleader.modelcheck.proof.encode.concrete_states import Raw, decode_arguments, decode_state, evaluate_ground_term
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.fixed_size import BEFORE, cell_name, insert_step_number
 from oneleader.modelcheck.proof.encode.logic import Term
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.solvers import z3_version
 from oneleader.modelcheck.semantics.model import (
     Link,

@@ -8,6 +8,7 @@ from functools import cache
 from itertools import product
 from math import comb, inf, prod
 
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.expressions import expand_finite_quantifiers
 from oneleader.modelcheck.proof.encode.instantiation import Numbers, collect_ground_numbers, instantiate_numbers
 from oneleader.modelcheck.proof.encode.logic import (
@@ -23,7 +24,7 @@ from oneleader.modelcheck.proof.encode.matching import instantiate_quantifiers
 from oneleader.modelcheck.proof.encode.numbers import is_product
 from oneleader.modelcheck.proof.encode.obligations import Obligation, negate_goals
 from oneleader.modelcheck.proof.encode.propositional import Clause, CnfBuilder, define_exact_quorums
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, finite_values
+from oneleader.modelcheck.proof.encode.setting import Setting, finite_values
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX
 
 TOO_LARGE = "the propositional encoding would be too large"

@@ -16,8 +16,8 @@ from oneleader.modelcheck.proof.certificate.manifest import CertificateContents
 from oneleader.modelcheck.proof.certificate.query_core import answer_with_core
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult, read_or_empty
 from oneleader.modelcheck.proof.certificate.write import RECOVERY
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.recovery.goals import write_queries
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.proof.solvers import UNSAT

@@ -24,8 +24,9 @@ from oneleader.modelcheck.proof.certificate.drup import ProofError, check_refuta
 from oneleader.modelcheck.proof.certificate.manifest import ClaimedSize, ClaimGroup, Manifest
 from oneleader.modelcheck.proof.certificate.write import digest, iter_propositional_goals
 from oneleader.modelcheck.proof.discharge import discharge
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import Obligation, ObligationFile, Uses
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.scope import ANY

@@ -33,8 +33,9 @@ from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.certificate.cnf import TOO_LARGE, estimate_size, obligation_to_cnf
 from oneleader.modelcheck.proof.certificate.drup import write_dimacs, write_drup
 from oneleader.modelcheck.proof.certificate.refutations import refute
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import Obligation, Uses
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.layers.basis import PLAIN
 from oneleader.modelcheck.proof.layers.claims import describe_claim, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, build_guarantee_obligations

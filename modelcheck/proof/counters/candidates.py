@@ -12,7 +12,8 @@ from typing import Any
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter, find_counters, increments
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import (
     Sample,

@@ -23,7 +23,7 @@ from oneleader.modelcheck.proof.counters.analysis import VoteCounter, find_count
 from oneleader.modelcheck.proof.counters.candidates import CountingClauses
 from oneleader.modelcheck.proof.counters.obstacles import USE_A_SET, decides_leadership, find_obstacle, needs_rewriting
 from oneleader.modelcheck.proof.counters.rewrite import Rewriting, rewrite_counters
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.inference.search import InvariantSearch
 from oneleader.modelcheck.proof.inferred_clauses import phrase_invariant

@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.setting import Setting, fresh_variable, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, fresh_variable
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.values import Members
 
 BALLOT = "ballot/"

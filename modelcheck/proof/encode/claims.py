@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.ballots import BALLOT, owns_ballot
 from oneleader.modelcheck.proof.encode.clocks import encode_clock_matches_timer
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.expressions import (
     Scope,
     encode_condition,
@@ -38,17 +39,9 @@ from oneleader.modelcheck.proof.encode.logic import (
     number,
 )
 from oneleader.modelcheck.proof.encode.message_ages import is_mentioned, list_timed_messages, make_clock_bound
-from oneleader.modelcheck.proof.encode.setting import (
-    Setting,
-    UnprovableError,
-    View,
-    base_view,
-    cut_symbol,
-    fresh_variable,
-    process_sort,
-    spent_symbol,
-)
+from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view, cut_symbol, fresh_variable, spent_symbol
 from oneleader.modelcheck.proof.encode.smtlib import Printer
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.values import (
     Entries,
     Members,

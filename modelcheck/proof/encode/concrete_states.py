@@ -9,7 +9,8 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import assert_never
 
 from oneleader.modelcheck.proof.encode.logic import BOOL, NUMERIC, Term, constant, number, truth
-from oneleader.modelcheck.proof.encode.setting import Setting, cut_symbol, process_sort, spent_symbol
+from oneleader.modelcheck.proof.encode.setting import Setting, cut_symbol, spent_symbol
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.semantics.model import Name, ProcessState, State
 from oneleader.spec.types import (
     BoolType,

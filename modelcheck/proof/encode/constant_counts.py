@@ -13,8 +13,8 @@ from itertools import product
 from math import prod
 from typing import NamedTuple
 
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.set_counts import format_arithmetic
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.semantics.initial_states import list_values
 from oneleader.spec import protocol as ir
 from oneleader.spec.constants import list_constants_read

@@ -12,9 +12,11 @@ from functools import lru_cache, partial
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.claims import ASSUMED_PREFIX, list_assumption_claims, list_constant_claims
 from oneleader.modelcheck.proof.encode.counted_quorums import QuorumObligation
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.expressions import encode_is_quorum
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.encode.smtlib import Printer, format_comment, render_preamble
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.values import Members
 from oneleader.modelcheck.proof.solvers import UNSAT, z3_values
 from oneleader.modelcheck.semantics.initial_states import (

@@ -10,12 +10,14 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from oneleader.modelcheck.proof.encode.constant_counts import ClassCounter
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_expression
 from oneleader.modelcheck.proof.encode.logic import apply, conjunction, equal, implication, negation
 from oneleader.modelcheck.proof.encode.quorum_systems import SAMPLE_SIZES, QuorumSystem
 from oneleader.modelcheck.proof.encode.set_counts import CountTranslator
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view, process_sort, resize_setting
+from oneleader.modelcheck.proof.encode.setting import Setting, base_view, resize_setting
 from oneleader.modelcheck.proof.encode.smtlib import Printer, format_sexpr, iter_process_declarations
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.values import as_members
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.properties import is_quorum

@@ -8,18 +8,11 @@ from itertools import product
 from typing import assert_never
 
 from oneleader.modelcheck.proof.encode import ballots, logic
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.member_majorities import encode_majority
 from oneleader.modelcheck.proof.encode.numbers import OTHERS
-from oneleader.modelcheck.proof.encode.setting import (
-    Setting,
-    UnprovableError,
-    View,
-    base_view,
-    finite_values,
-    fresh_variable,
-    process_sort,
-    quorum_sort,
-)
+from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view, finite_values, fresh_variable
+from oneleader.modelcheck.proof.encode.sorts import process_sort, quorum_sort
 from oneleader.modelcheck.proof.encode.values import (
     Entries,
     Members,

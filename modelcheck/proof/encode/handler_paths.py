@@ -9,7 +9,8 @@ from typing import assert_never
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, encode_expression
 from oneleader.modelcheck.proof.encode.numbers import has_difference, replace_differences
-from oneleader.modelcheck.proof.encode.setting import Setting, View, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, View
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.values import (
     Entries,
     Symbolic,

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.expressions import quantify_with_expansion
-from oneleader.modelcheck.proof.encode.setting import Setting, View, fresh_variable, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, View, fresh_variable
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Message

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.logic import (
     NUMERIC,
     POSITION,
@@ -16,7 +17,7 @@ from oneleader.modelcheck.proof.encode.logic import (
     substitute,
     subterms,
 )
-from oneleader.modelcheck.proof.encode.setting import UnprovableError, is_link_end_symbol
+from oneleader.modelcheck.proof.encode.setting import is_link_end_symbol
 
 Numbers = Mapping[str, tuple[Term, ...]]
 """The terms to instantiate quantifiers with, for each numeric sort."""

@@ -12,8 +12,9 @@ from dataclasses import dataclass, field
 from itertools import product
 
 from oneleader.modelcheck.proof.encode import logic
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.fixed_size import find_guards
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, finite_values, is_message_symbol
+from oneleader.modelcheck.proof.encode.setting import Setting, finite_values, is_message_symbol
 
 INSTANTIATION_ROUNDS = 2
 """An instance can mention further messages, which trigger more instances. This limits the number of rounds."""

@@ -10,7 +10,8 @@ from collections.abc import Callable, Iterable
 from functools import reduce
 
 from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.setting import Setting, fresh_variable, process_sort, quorum_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, fresh_variable
+from oneleader.modelcheck.proof.encode.sorts import process_sort, quorum_sort
 from oneleader.modelcheck.proof.encode.values import Members
 
 IN_ELECTORATE, IN_MAJORITY = "in-electorate/", "in-majority/"

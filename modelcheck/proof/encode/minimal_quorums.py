@@ -5,7 +5,8 @@ from __future__ import annotations
 from functools import cache
 from itertools import combinations
 
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.semantics.properties import is_quorum
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.logic import NUMBER, TRUE, Term, apply, arithmetic, at_most, choice, number
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
 
 PREDECESSOR = f"{NUMBER}/predecessor"
 OTHERS = "number-of-others/"

@@ -33,11 +33,12 @@ from oneleader.modelcheck.proof.encode.claims import (
     list_well_formedness_claims,
     make_history_claim,
 )
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.initial import initial_view
 from oneleader.modelcheck.proof.encode.logic import number as literal
 from oneleader.modelcheck.proof.encode.member_majorities import list_kinds_with_majorities
 from oneleader.modelcheck.proof.encode.numbers import list_number_symbols
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, View, base_view, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view
 from oneleader.modelcheck.proof.encode.smtlib import (
     Printer,
     Text,
@@ -49,6 +50,7 @@ from oneleader.modelcheck.proof.encode.smtlib import (
     render_number_symbols,
     render_preamble,
 )
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX, Unit
 from oneleader.modelcheck.proof.encode.values import founders_name

@@ -16,6 +16,7 @@ from operator import neg
 
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.ballots import OWNER, is_ballot_symbol
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.numbers import (
     are_comparable,
@@ -27,7 +28,7 @@ from oneleader.modelcheck.proof.encode.numbers import (
     split_factor,
     term_sort_key,
 )
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.encode.smtlib import quorum_kinds
 from oneleader.spec.constants import find_cluster_wide_construct
 

@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import combinations_with_replacement
 
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.set_counts import CountTranslator, inline_calls
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, quorum_sort, resize_setting
+from oneleader.modelcheck.proof.encode.setting import Setting, resize_setting
+from oneleader.modelcheck.proof.encode.sorts import quorum_sort
 from oneleader.modelcheck.semantics.properties import meets_definition
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable

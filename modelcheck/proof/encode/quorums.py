@@ -11,12 +11,13 @@ from oneleader.modelcheck.proof.encode.counted_quorums import (
     build_intersection_obligation,
     iter_quorum_obligations,
 )
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition
 from oneleader.modelcheck.proof.encode.logic import BOOL, NUMBER, Term, apply, subterms
 from oneleader.modelcheck.proof.encode.member_majorities import NEAR_LEMMA
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.set_counts import CountTranslator
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view
+from oneleader.modelcheck.proof.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.encode.smtlib import Printer, format_sexpr, quorum_kinds
 from oneleader.modelcheck.proof.encode.values import from_columns
 from oneleader.modelcheck.proof.set_sizes import match_majority_of

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.semantics.initial_states import find_given_values, require_satisfiable
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol

@@ -14,7 +14,9 @@ from itertools import count
 from typing import TYPE_CHECKING, assert_never
 
 from oneleader.modelcheck.proof.encode import logic
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.logic import number
+from oneleader.modelcheck.proof.encode.sorts import enum_sort, process_sort, set_sort, sort_of
 from oneleader.modelcheck.semantics.initial_states import pick_given_values
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.constants import find_constant_quorum
@@ -22,7 +24,6 @@ from oneleader.spec.environment import may_be_down, may_be_split
 from oneleader.spec.founders import assign_founders
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Definition, Fault, GivenConstraint, Let, Message, Network, ProcessKind, Protocol
-from oneleader.spec.source import NOWHERE, Span
 from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import (
     BoolType,
@@ -42,15 +43,6 @@ from oneleader.spec.types import (
 
 if TYPE_CHECKING:
     from oneleader.modelcheck.proof.encode.quorum_systems import QuorumSystem
-
-
-class UnprovableError(Exception):
-    """The spec uses something that the encoding does not support. `span` is its source location."""
-
-    def __init__(self, reason: str, span: Span = NOWHERE) -> None:
-        super().__init__(reason)
-        self.reason = reason
-        self.span = span
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,40 +85,6 @@ def is_message_symbol(name: str) -> bool:
 def is_link_end_symbol(name: str) -> bool:
     """Return whether a symbol, or a ground instance of it, is the next free position of a link."""
     return name.startswith("end/") and not _FLAG.match(name)
-
-
-def process_sort(kind: str) -> str:
-    return f"process/{kind}"
-
-
-def quorum_sort(kind: str) -> str:
-    return f"quorum/{kind}"
-
-
-def set_sort(kind: str) -> str:
-    """Return the sort of the process sets that messages carry, for any number of processes."""
-    return f"set/{kind}"
-
-
-def enum_sort(type_: EnumType) -> str:
-    return f"type/{type_.name}" if type_.name else "/".join(("one-of", *type_.values))
-
-
-def sort_of(type_: Type) -> str:
-    """Return the sort of a scalar type."""
-    match type_:
-        case BoolType():
-            return logic.BOOL
-        case EnumType():
-            return enum_sort(type_)
-        case ProcessType(kind):
-            return process_sort(kind)
-        case NatType() | IntType() | NumberType():
-            return logic.NUMBER
-        case OptionType() | SetType() | MapType():
-            raise TypeError(f"{type_} is no scalar")
-        case _:
-            assert_never(type_)
 
 
 def literal(value: Value, type_: Type) -> logic.Term:

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 
 from oneleader.modelcheck.proof.encode.ballots import BALLOT, FIRST, OWNER, iter_ballot_axioms
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.logic import (
     BOOL,
     INTEGER,
@@ -36,7 +37,8 @@ from oneleader.modelcheck.proof.encode.numbers import (
     compare_without_differences,
     has_difference,
 )
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, process_sort, set_sort
+from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.encode.sorts import process_sort, set_sort
 from oneleader.spec.protocol import Neighbour
 from oneleader.spec.traversal import contains_node
 from oneleader.spec.types import OptionType, ProcessType, SetType, kind_of

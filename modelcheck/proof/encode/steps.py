@@ -18,7 +18,8 @@ from oneleader.modelcheck.proof.encode.handler_paths import HandlerState, begin_
 from oneleader.modelcheck.proof.encode.in_flight import make_in_flight_message
 from oneleader.modelcheck.proof.encode.logic import BOOL, TRUE, Term, apply, conjunction, disjunction, equal, negation
 from oneleader.modelcheck.proof.encode.outcomes import build_outcome
-from oneleader.modelcheck.proof.encode.setting import Setting, View, default_term, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, View, default_term
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState, Outcome, Unit, actor_term, make_unit
 from oneleader.modelcheck.proof.encode.values import Members, Symbolic, as_members, encode_in_range, from_columns
 from oneleader.modelcheck.proof.encode.world import encode_environment_steps

@@ -6,7 +6,8 @@ from collections.abc import Callable, Mapping
 
 from oneleader.modelcheck.proof.encode.handler_paths import SendEffect
 from oneleader.modelcheck.proof.encode.logic import FALSE, Term, apply, conjunction, substitute, variable
-from oneleader.modelcheck.proof.encode.setting import Setting, View, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, View
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Handler

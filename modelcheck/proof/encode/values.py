@@ -6,17 +6,10 @@ from collections.abc import Callable
 from typing import assert_never
 
 from oneleader.modelcheck.proof.encode import logic
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.numbers import encode_is_natural
-from oneleader.modelcheck.proof.encode.setting import (
-    Setting,
-    UnprovableError,
-    View,
-    default_term,
-    fresh_variable,
-    literal,
-    process_sort,
-    set_sort,
-)
+from oneleader.modelcheck.proof.encode.setting import Setting, View, default_term, fresh_variable, literal
+from oneleader.modelcheck.proof.encode.sorts import process_sort, set_sort
 from oneleader.spec.founders import FOUNDERS
 from oneleader.spec.immutable import immutable
 from oneleader.spec.types import (

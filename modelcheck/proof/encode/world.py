@@ -8,7 +8,8 @@ from typing import assert_never
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.flags import encode_flag_changes, encode_flags_match
 from oneleader.modelcheck.proof.encode.outcomes import build_outcome, run_start_handler
-from oneleader.modelcheck.proof.encode.setting import cut_symbol, process_sort, spent_symbol
+from oneleader.modelcheck.proof.encode.setting import cut_symbol, spent_symbol
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState, Outcome, Unit, actor_term, make_unit
 from oneleader.modelcheck.proof.encode.values import convert_for_storage, extract_cell, from_constant
 from oneleader.modelcheck.semantics.model import StepKind

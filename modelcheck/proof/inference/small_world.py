@@ -20,19 +20,12 @@ from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.ballots import OWNER
 from oneleader.modelcheck.proof.encode.claims import list_well_formedness_claims, make_history_claim
 from oneleader.modelcheck.proof.encode.clocks import clock_symbols
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.handler_paths import SendEffect
 from oneleader.modelcheck.proof.encode.initial import initial_view
 from oneleader.modelcheck.proof.encode.propositional import define_exact_quorums
-from oneleader.modelcheck.proof.encode.setting import (
-    Setting,
-    UnprovableError,
-    View,
-    base_view,
-    finite_values,
-    is_message_symbol,
-    process_sort,
-    quorum_sort,
-)
+from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view, finite_values, is_message_symbol
+from oneleader.modelcheck.proof.encode.sorts import process_sort, quorum_sort
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX, Unit, actor_term
 from oneleader.modelcheck.proof.encode.values import Members

@@ -7,9 +7,9 @@ from dataclasses import replace
 from enum import Enum
 from functools import lru_cache, partial
 
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.member_majorities import NEAR_LEMMA
 from oneleader.modelcheck.proof.encode.obligations import ObligationFile
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.layers.basis import (
     PLAIN,
     Basis,

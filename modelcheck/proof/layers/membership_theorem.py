@@ -11,10 +11,12 @@ from collections.abc import Iterator, Sequence
 from functools import cache
 
 from oneleader.modelcheck.proof.encode import logic
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.initial import initial_view
 from oneleader.modelcheck.proof.encode.member_majorities import NEAR_LEMMA
 from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, Goal, Obligation, ObligationFile
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import Unit, actor_term
 from oneleader.modelcheck.proof.layers.gaps import UnmetError

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.layers.basis import PLAIN, Basis
 from oneleader.modelcheck.proof.layers.gaps import Gap, Query, UnmetError
 from oneleader.modelcheck.proof.layers.spec_queries import make_setting

@@ -30,7 +30,8 @@ from oneleader.modelcheck.proof.encode.counted_quorums import (
 )
 from oneleader.modelcheck.proof.encode.obligations import Goal, Obligation, ObligationFile, render_obligation
 from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
-from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import Functions, IntermediateState, Unit, actor_term
 from oneleader.modelcheck.proof.encode.values import Members, at_most_one

@@ -14,8 +14,9 @@ from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.survivors import list_crashable_groups
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.recovery.goals import is_provable
 from oneleader.modelcheck.proof.recovery.lemmas import QUERY_SECONDS, derive_lemmas, to_claim
 from oneleader.modelcheck.proof.recovery.schedule import find_unschedulable

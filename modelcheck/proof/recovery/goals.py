@@ -8,7 +8,8 @@ from functools import lru_cache
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.encode.claims import Claim
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation, Side, list_sides
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof, Schedule, Strategy
 from oneleader.modelcheck.proof.recovery.synthesis import minimize, synthesize

@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from itertools import count
 
 from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.setting import process_sort, quorum_sort
+from oneleader.modelcheck.proof.encode.sorts import process_sort, quorum_sort
 from oneleader.modelcheck.proof.recovery.rounds import Predicate
 
 

@@ -10,6 +10,7 @@ from weakref import WeakKeyDictionary
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
 from oneleader.modelcheck.proof.encode.constant_quorums import has_only_proper_quorums
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.expressions import (
     Scope,
     encode_condition,
@@ -18,7 +19,7 @@ from oneleader.modelcheck.proof.encode.expressions import (
     encode_leadership,
 )
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, View, base_view
+from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view
 from oneleader.modelcheck.proof.encode.values import Members, as_term
 from oneleader.modelcheck.proof.recovery.grounding import ground
 from oneleader.modelcheck.proof.recovery.rounds import SymbolicRounds

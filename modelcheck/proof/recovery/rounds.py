@@ -28,7 +28,8 @@ from oneleader.modelcheck.proof.encode.logic import (
     rebuild,
     subterms,
 )
-from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view, fresh_variable, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view, fresh_variable
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import IntermediateState, Unit
 from oneleader.modelcheck.proof.encode.world import encode_state_loss

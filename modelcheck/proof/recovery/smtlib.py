@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.logic import BOOL, NUMERIC, Term
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, process_sort
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.encode.smtlib import format_comment
+from oneleader.modelcheck.proof.encode.sorts import process_sort
 
 _OPERATORS = frozenset({"not", "and", "or", "=>", "=", "ite", "<=", "+"})
 _FIXED_SIZE_OPERATORS = frozenset({"-", "*", "mod"})

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.own_clauses import prove_from_stored
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.recovery.extend import add_recovery, is_election_promising

@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.certificate.manifest import CertificateContents,
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, recheck
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.layers.claims import TITLES
 from oneleader.modelcheck.proof.networks import includes_own_network
 from oneleader.modelcheck.proof.own_clauses import prove_from_stored

@@ -14,6 +14,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.bmc.counterexample import Counterexample, DecodeError, find_induction_counterexample
 from oneleader.modelcheck.proof.certificate.manifest import ClaimedSize, ClaimGroup
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import (
     IMPLIED_PREFIX,
     Invariant,
@@ -22,7 +23,7 @@ from oneleader.modelcheck.proof.encode.obligations import (
     build_obligations,
     list_state_goals,
 )
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.scope import ANY, describe_sizes
 from oneleader.spec.immutable import immutable

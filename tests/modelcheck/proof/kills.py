@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from oneleader.modelcheck.base.executor import process_pool
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.solvers import z3_answer

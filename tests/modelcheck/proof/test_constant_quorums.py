@@ -6,10 +6,10 @@ import pytest
 
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.constant_quorums import has_only_proper_quorums
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.expressions import encode_is_quorum
 from oneleader.modelcheck.proof.encode.propositional import CnfBuilder
 from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.encode.values import Members
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import make_untimed_setting

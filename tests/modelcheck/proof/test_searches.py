@@ -7,7 +7,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.proof import counterexamples, searches
 from oneleader.modelcheck.proof.attempts import make_unattempted_proof
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.explanations import explain_failed_proof
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.prove import ProofOptions, prove

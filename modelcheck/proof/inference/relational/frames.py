@@ -13,7 +13,7 @@ from itertools import combinations, combinations_with_replacement, count, produc
 
 import numpy as np
 
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions
 from oneleader.modelcheck.proof.inference.relational.data_flow import is_ghost

@@ -8,7 +8,8 @@ from itertools import islice, product
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.encode.clocks import clock_symbols
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.atom import Sample, make_sample
 from oneleader.modelcheck.proof.inference.clause_source import (
     FIRST_SIZE,

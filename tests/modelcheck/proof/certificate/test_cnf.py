@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.modelcheck.proof.certificate.cnf import obligation_to_cnf
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.modelcheck.proof.questions import questions

@@ -28,18 +28,9 @@ from oneleader.modelcheck.proof.encode.logic import (
 from oneleader.modelcheck.proof.encode.member_majorities import IN_ELECTORATE, IN_MAJORITY, majority_sort
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.numbers import OTHERS, PREDECESSOR
-from oneleader.modelcheck.proof.encode.setting import (
-    Setting,
-    View,
-    cut_symbol,
-    default_term,
-    literal,
-    process_sort,
-    quorum_sort,
-    set_sort,
-    spent_symbol,
-)
+from oneleader.modelcheck.proof.encode.setting import Setting, View, cut_symbol, default_term, literal, spent_symbol
 from oneleader.modelcheck.proof.encode.smtlib import quorum_kinds
+from oneleader.modelcheck.proof.encode.sorts import process_sort, quorum_sort, set_sort
 from oneleader.modelcheck.semantics.model import Link, Name, Packet, ProcessState, State, packet_order
 from oneleader.modelcheck.semantics.properties import is_quorum
 from oneleader.spec.types import EnumType, MapType, OptionType, ProcessType, SetType, Type, Value

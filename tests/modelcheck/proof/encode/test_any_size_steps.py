@@ -12,8 +12,8 @@ import z3
 
 from oneleader import api
 from oneleader.modelcheck.proof.attempts import make_setting
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import build_invariant, build_obligations, render_combined_query
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.rewrite_checks import check_rewrites
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.semantics.handlers import on_request

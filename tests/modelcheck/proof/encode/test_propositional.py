@@ -4,6 +4,7 @@ from itertools import product
 
 import pytest
 
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.logic import (
     BOOL,
     NUMBER,
@@ -16,7 +17,6 @@ from oneleader.modelcheck.proof.encode.logic import (
     number,
 )
 from oneleader.modelcheck.proof.encode.propositional import CnfBuilder
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.scope import make_untimed_setting
 from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
 from oneleader.spec.source import Source

@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 from oneleader.modelcheck.proof.encode import quorums
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import make_untimed_setting
 from oneleader.modelcheck.proof.size_problem import SizeProof

@@ -13,9 +13,10 @@ from oneleader.modelcheck.proof.encode.claims import (
     list_standard_claims,
     list_well_formedness_claims,
 )
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.initial import initial_view
 from oneleader.modelcheck.proof.encode.logic import FALSE, NUMERIC, Term, number, subterms
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view
+from oneleader.modelcheck.proof.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.semantics.model import Link, Name, Packet, StepKind
 from oneleader.modelcheck.semantics.properties import is_hit_in_state, list_checked_properties

@@ -6,8 +6,9 @@ from dataclasses import replace
 import pytest
 
 from oneleader.modelcheck.proof.encode.claims import claim_from_expression, list_well_formedness_claims
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.initial import initial_view
-from oneleader.modelcheck.proof.encode.setting import UnprovableError, base_view
+from oneleader.modelcheck.proof.encode.setting import base_view
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import State, StepKind
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, take_initial_step

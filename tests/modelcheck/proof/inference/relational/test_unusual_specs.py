@@ -7,7 +7,7 @@ import pytest
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof import searches
 from oneleader.modelcheck.proof.attempts import Attempts, ProofOptions
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, build_frames
 from oneleader.modelcheck.proof.inference.search import Invariant
