@@ -11,11 +11,16 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, fields, replace
 from functools import cached_property, lru_cache
 from itertools import count
-from typing import TYPE_CHECKING, assert_never
+from typing import assert_never
 
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.logic import number
+from oneleader.modelcheck.proof.encode.quorum_systems import (
+    QuorumSystem,
+    find_intersecting_systems,
+    find_quorum_systems,
+)
 from oneleader.modelcheck.proof.encode.sorts import enum_sort, process_sort, set_sort, sort_of
 from oneleader.modelcheck.semantics.initial_states import pick_given_values
 from oneleader.modelcheck.semantics.model import Model
@@ -40,9 +45,6 @@ from oneleader.spec.types import (
     count_of,
     kind_of,
 )
-
-if TYPE_CHECKING:
-    from oneleader.modelcheck.proof.encode.quorum_systems import QuorumSystem
 
 
 @dataclass(frozen=True, slots=True)
@@ -259,16 +261,19 @@ class Setting:
     @cached_property
     def quorum_systems(self) -> Mapping[str, QuorumSystem]:
         """The quorum systems, by the names of their definitions. See the module `quorum_systems`."""
-        from oneleader.modelcheck.proof.encode.quorum_systems import find_quorum_systems
-
-        return {system.definition.name: system for system in find_quorum_systems(self)}
+        return {system.definition.name: system for system in self._find_quorum_systems()}
 
     @cached_property
     def meeting_quorums(self) -> tuple[tuple[QuorumSystem, QuorumSystem], ...]:
         """The pairs of quorum systems that are to be proved intersecting."""
-        from oneleader.modelcheck.proof.encode.quorum_systems import find_intersecting_systems
+        return tuple(find_intersecting_systems(self._find_quorum_systems(), self._make_resized_model))
 
-        return tuple(find_intersecting_systems(self))
+    def _find_quorum_systems(self) -> tuple[QuorumSystem, ...]:
+        unsized = {kind for kind, size in self.size.items() if size is None}
+        return find_quorum_systems(self.protocol, unsized, self._make_resized_model)
+
+    def _make_resized_model(self, kind: str, size: int) -> Model:
+        return resize_setting(self, kind, size).model
 
     @cached_property
     def crashes(self) -> bool:
