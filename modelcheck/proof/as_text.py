@@ -9,11 +9,11 @@ from functools import partial
 from oneleader.modelcheck.proof.attempts import NOT_FINISHED
 from oneleader.modelcheck.proof.caveats import NEEDS_CHECK, PARTITIONS, list_assumptions, list_gaps, list_guarantees
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
+from oneleader.modelcheck.proof.clauses import format_clauses
 from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter
 from oneleader.modelcheck.proof.counters.obstacles import find_obstacle
 from oneleader.modelcheck.proof.findings import Announcement, list_proved_names
-from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.layers.membership_theorem import THEOREM_TEXT
 from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, iter_clock_advice, lacks_invariant

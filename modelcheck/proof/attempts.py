@@ -8,11 +8,12 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.clauses import append_clauses
 from oneleader.modelcheck.proof.discharge import Needs, discharge
 from oneleader.modelcheck.proof.encode.obligations import Uses
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.clause_source import LARGER_SIZE
-from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant, append_clauses
+from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant
 from oneleader.modelcheck.proof.observer import Observer
 from oneleader.modelcheck.proof.open_obligations import select_lemmas
 from oneleader.modelcheck.proof.result import Proof

@@ -12,6 +12,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.attempts import Attempts, discharge_sizes, list_open_goals, make_proof, make_setting
+from oneleader.modelcheck.proof.clauses import append_clauses
 from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.atom import equality
@@ -20,7 +21,7 @@ from oneleader.modelcheck.proof.inference.relational.data_flow import list_effec
 from oneleader.modelcheck.proof.inference.relational.fact import Form, list_fact_types
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.modelcheck.proof.inference.search import Invariant
-from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant, append_clauses, phrase_invariant
+from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant, phrase_invariant
 from oneleader.modelcheck.proof.layers.gaps import UnmetError
 from oneleader.modelcheck.proof.layers.membership_roles import MembershipRoles, find_membership_roles, list_majorities
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM, REFINEMENT_PREFIX

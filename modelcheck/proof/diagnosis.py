@@ -20,6 +20,7 @@ from oneleader.modelcheck.proof.attempts import (
     list_open_goals,
     make_setting,
 )
+from oneleader.modelcheck.proof.clauses import append_clauses
 from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
 from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
@@ -27,7 +28,7 @@ from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import list_state_properties, list_step_goals
 from oneleader.modelcheck.proof.findings import Diagnosis, Finding
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
-from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, append_clauses, merge_clauses
+from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, merge_clauses
 from oneleader.modelcheck.proof.networks import holds_on_any_network
 from oneleader.modelcheck.proof.observer import Observer
 from oneleader.modelcheck.proof.other_properties import PROVABLE_KINDS, Prover, prove_without

@@ -1,4 +1,4 @@
-"""Phrase inferred clauses in the spec language, and append them to the spec's text."""
+"""Phrase inferred clauses in the spec language, and merge those of several searches."""
 
 from __future__ import annotations
 
@@ -6,19 +6,15 @@ from collections.abc import Iterable
 from dataclasses import replace
 from itertools import chain, count
 
+from oneleader.modelcheck.proof.clauses import ClauseDeclaration, append_clauses
 from oneleader.modelcheck.proof.discharge import Needs
 from oneleader.modelcheck.proof.inference.clause_source import InvariantPart
-from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration, declare_part
+from oneleader.modelcheck.proof.inference.printing.declarations import declare_part
 from oneleader.modelcheck.proof.inference.search import Invariant
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE, FaultKind, Network, Protocol
 from oneleader.spec.show import show
-from oneleader.spec.source import Source, Span
-from oneleader.spec.typecheck import check
-
-USER_CLAUSES_HEADING = "# Clauses of an invariant, given by hand."
-INFERRED_HEADING = "# An inductive invariant, found by `oneleader prove`."
 
 
 @immutable
@@ -80,40 +76,3 @@ def phrase_invariant(protocol: Protocol, invariant: Invariant, without: frozense
 
     needs = {(step, list_names(goal)[0]): list_names(*parts) for (step, goal), parts in invariant.needs.items()}
     return ProposedInvariant(tuple(declarations.values()), list_names(*invariant.parts), needs)
-
-
-def format_clauses(words: tuple[ClauseDeclaration, ...]) -> str:
-    """Format clauses in the canonical syntax of a spec."""
-    return "\n".join(printed_clause.text for printed_clause in words)
-
-
-def append_clauses(protocol: Protocol, words: tuple[ClauseDeclaration, ...]) -> Protocol:
-    """Append invariant clauses to the spec's text, and type-check the result."""
-    if not words:
-        return protocol
-    return check(
-        Source(protocol.source.name, format_clause_prefix(protocol, INFERRED_HEADING) + format_clauses(words))
-    )[0]
-
-
-def format_clause_prefix(protocol: Protocol, heading: str) -> str:
-    """Return the spec's text followed by the heading for appended clauses."""
-    return protocol.source.text.rstrip("\n") + f"\n\n{heading}\n"
-
-
-def append_user_clauses(protocol: Protocol, clauses: Source) -> Protocol:
-    """Append user-written clauses to the spec. Raises SpecError with locations in the user's file."""
-    prefix = format_clause_prefix(protocol, USER_CLAUSES_HEADING)
-    try:
-        return check(Source(protocol.source.name, prefix + clauses.text))[0]
-    except SpecError as problem:
-        lines = prefix.count("\n")
-        inside = [diagnostic for diagnostic in problem.diagnostics if diagnostic.span.line > lines]
-        if not inside:
-            raise
-        moved = (replace(diagnostic, span=_shift_span_up(diagnostic.span, lines)) for diagnostic in inside)
-        raise SpecError(clauses, tuple(moved)) from None
-
-
-def _shift_span_up(span: Span, lines: int) -> Span:
-    return replace(span, line=span.line - lines, end_line=span.end_line - lines)

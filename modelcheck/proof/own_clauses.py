@@ -24,10 +24,9 @@ from oneleader.modelcheck.proof.attempts import (
     make_proof,
     make_setting,
 )
+from oneleader.modelcheck.proof.clauses import ClauseDeclaration, append_clauses
 from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, Uses, list_state_properties
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
-from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
-from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.majorities import declare_majorities
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network
 from oneleader.modelcheck.proof.open_obligations import (

@@ -19,6 +19,7 @@ from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.proof import counterexamples, own_clauses
 from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
 from oneleader.modelcheck.proof.attempts import count_proved_sizes, make_unattempted_proof
+from oneleader.modelcheck.proof.clauses import format_clauses
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.diagnosis import Examination, try_clauses
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
@@ -26,7 +27,6 @@ from oneleader.modelcheck.proof.explanations import explain_failed_proof
 from oneleader.modelcheck.proof.findings import Announcement, Diagnosis, Finding, Findings
 from oneleader.modelcheck.proof.handover import Handover
 from oneleader.modelcheck.proof.induction import prove as prove
-from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.other_properties import prove_other_properties
 from oneleader.modelcheck.proof.recovery.extend import try_recovery

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from enum import Enum, auto
 
+from oneleader.modelcheck.proof.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter
 from oneleader.modelcheck.proof.counters.rewrite import Rewriting
 from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.layers.spec_queries import changes_members

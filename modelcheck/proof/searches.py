@@ -16,6 +16,7 @@ from functools import lru_cache, partial
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.attempts import Attempts, list_open_goals, list_restricted_groups, make_setting
+from oneleader.modelcheck.proof.clauses import append_clauses
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import list_state_goals, list_step_goals
 from oneleader.modelcheck.proof.encode.setting import Setting
@@ -31,7 +32,7 @@ from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_m
 from oneleader.modelcheck.proof.inference.search import SAMPLED_SIZES, Invariant, InvariantSearch, SourceFactory
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.inference.templates.template_clauses import TemplateClauses
-from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, append_clauses, phrase_invariant
+from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, phrase_invariant
 from oneleader.modelcheck.proof.majorities import declare_majorities
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network, with_weakest_network
 from oneleader.modelcheck.proof.result import Proof

@@ -11,7 +11,7 @@ from oneleader.modelcheck.proof import own_clauses
 from oneleader.modelcheck.proof.attempts import (
     ProofOptions,
 )
-from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
+from oneleader.modelcheck.proof.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.observer import Observer
 from oneleader.modelcheck.proof.parallel import Mailbox, can_run_ahead, run_ahead
 from oneleader.modelcheck.proof.recovery.extend import try_recovery

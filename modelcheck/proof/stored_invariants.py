@@ -11,8 +11,8 @@ from pathlib import Path
 
 from oneleader.modelcheck.base.earlier_runs import RESULTS, is_reuse_enabled
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.encode.obligations import Uses
-from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable

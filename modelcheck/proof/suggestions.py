@@ -14,6 +14,7 @@ from functools import partial
 
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.attempts import ProofOptions
+from oneleader.modelcheck.proof.clauses import ClauseDeclaration, append_clauses
 from oneleader.modelcheck.proof.counterexamples import InvariantGap, ProofFailure, Suggestion, explore_checks
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import list_state_properties, list_step_goals
@@ -22,7 +23,7 @@ from oneleader.modelcheck.proof.inference.atom import make_sample
 from oneleader.modelcheck.proof.inference.backward_search import MAX_CLAUSES_PER_CTI, minimize_core
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, InvariantPart
 from oneleader.modelcheck.proof.inference.pair_tokens import make_token_bound, reduce_pair_token
-from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration, declare_part
+from oneleader.modelcheck.proof.inference.printing.declarations import declare_part
 from oneleader.modelcheck.proof.inference.queries import Goal, WorldQueries
 from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
@@ -30,7 +31,6 @@ from oneleader.modelcheck.proof.inference.search import SAMPLED_SIZES, SourceFac
 from oneleader.modelcheck.proof.inference.small_state import quantify_over_self
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.inference.templates.template_clauses import TemplateClauses
-from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import expand_size, find_singleton_kinds, resolve_assumptions
 from oneleader.modelcheck.proof.searches import make_search_settings

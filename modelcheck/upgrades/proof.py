@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses, format_clauses
+from oneleader.modelcheck.proof.clauses import append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text

@@ -27,11 +27,12 @@ from oneleader.modelcheck.proof.as_text import describe_proof
 from oneleader.modelcheck.proof.attempts import count_proved_sizes
 from oneleader.modelcheck.proof.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, check_output_directory, save_certificate
+from oneleader.modelcheck.proof.clauses import append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.satisfiable import require_satisfiable_sizes
 from oneleader.modelcheck.proof.findings import Announcement, Diagnosis
-from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, append_user_clauses, format_clauses
+from oneleader.modelcheck.proof.inferred_clauses import FoundClauses
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text

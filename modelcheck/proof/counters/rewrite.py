@@ -10,10 +10,10 @@ import re
 from collections.abc import Iterator, Mapping
 from itertools import count
 
+from oneleader.modelcheck.proof.clauses import USER_CLAUSES_HEADING
 from oneleader.modelcheck.proof.counters import analysis, countdowns
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter
 from oneleader.modelcheck.proof.counters.countdowns import Countdown
-from oneleader.modelcheck.proof.inferred_clauses import USER_CLAUSES_HEADING
 from oneleader.modelcheck.proof.majorities import rewrite_majorities
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax

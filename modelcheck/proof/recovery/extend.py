@@ -9,13 +9,12 @@ from functools import lru_cache, partial
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.attempts import ProofOptions, count_proved_sizes
+from oneleader.modelcheck.proof.clauses import ClauseDeclaration, append_clauses
 from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
-from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.recovery.goals import is_provable, prove_goal
 from oneleader.modelcheck.proof.recovery.lemmas import (
     QUERY_SECONDS,

@@ -3,7 +3,7 @@
 from functools import cache
 from pathlib import Path
 
-from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses
+from oneleader.modelcheck.proof.clauses import append_user_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec.source import Source

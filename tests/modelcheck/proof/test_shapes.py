@@ -9,6 +9,7 @@ from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import counterexamples, induction
 from oneleader.modelcheck.proof.attempts import make_setting, make_unattempted_proof
+from oneleader.modelcheck.proof.clauses import format_clauses
 from oneleader.modelcheck.proof.encode.message_ages import list_timed_messages
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses
@@ -18,7 +19,6 @@ from oneleader.modelcheck.proof.inference.relational.lease_timers import list_ti
 from oneleader.modelcheck.proof.inference.relational.lease_transfer import list_transfer_messages
 from oneleader.modelcheck.proof.inference.relational.round_lemmas import list_rounds
 from oneleader.modelcheck.proof.inference.search import InvariantSearch
-from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, format_lease_templates, iter_clock_advice
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.prove import ProofOptions, prove

@@ -9,8 +9,8 @@ from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof import counterexamples, suggestions
 from oneleader.modelcheck.proof.attempts import make_unattempted_proof
+from oneleader.modelcheck.proof.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.explanations import EXPLANATIONS
-from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inference.relational import frame_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.size_problem import SizeProof

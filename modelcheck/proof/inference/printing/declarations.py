@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from itertools import chain, count
 
+from oneleader.modelcheck.proof.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.encode.claims import LEADERS_ARE_RECORDED, MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.inference.printing.clause_names import describe_part
 from oneleader.modelcheck.proof.inference.printing.clause_text import ClauseWriter, candidate_to_expression
@@ -12,30 +13,8 @@ from oneleader.modelcheck.proof.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.inference.relational.lease_timers import restore_elapsed
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
-from oneleader.spec.format import format_source
-from oneleader.spec.immutable import immutable
 from oneleader.spec.names import BUILT_IN, RESERVED, STANDARD_PROPERTIES
-from oneleader.spec.protocol import Expression, FaultKind, Protocol
-from oneleader.spec.show import show
-from oneleader.spec.source import Source
-
-
-@immutable
-class ClauseDeclaration:
-    """A clause ready to be pasted into a spec."""
-
-    name: str
-    role: str
-    expression: Expression
-    without: frozenset[FaultKind] = frozenset()
-    """The faults under which the clause is not claimed to hold."""
-
-    @property
-    def text(self) -> str:
-        """The declaration in canonical format, ending in a newline."""
-        header = f' "{self.role}"' if self.role else ""
-        header += f" without {', '.join(sorted(kind.value for kind in self.without))}" if self.without else ""
-        return format_source(Source("", f"invariant {self.name}{header}: {show(self.expression)}\n"))
+from oneleader.spec.protocol import FaultKind, Protocol
 
 
 def declare_part(

@@ -29,7 +29,7 @@ from oneleader.modelcheck.proof.certificate.write import (
     replace_directory_atomically,
     save_certificate,
 )
-from oneleader.modelcheck.proof.inferred_clauses import INFERRED_HEADING
+from oneleader.modelcheck.proof.clauses import INFERRED_HEADING
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.protocol import Protocol

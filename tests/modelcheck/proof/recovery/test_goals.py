@@ -9,9 +9,9 @@ from oneleader import api
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.mutations.mutants import generate_mutants
+from oneleader.modelcheck.proof.clauses import append_clauses
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
-from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.recovery.bounded import prove_recovers
 from oneleader.modelcheck.proof.recovery.extend import add_recovery

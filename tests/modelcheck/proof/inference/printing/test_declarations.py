@@ -11,13 +11,13 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from oneleader.modelcheck.proof.clauses import ClauseDeclaration, append_clauses
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.atom import make_sample
 from oneleader.modelcheck.proof.inference.printing.clause_names import MAX_NAME_LENGTH, slugify
-from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration, declare_part
+from oneleader.modelcheck.proof.inference.printing.declarations import declare_part
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate, Shape, build_shapes
-from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.scope import find_singleton_kinds, make_untimed_setting
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, State

@@ -7,11 +7,12 @@ import pytest
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof import searches
 from oneleader.modelcheck.proof.attempts import Attempts, ProofOptions
+from oneleader.modelcheck.proof.clauses import append_clauses
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, build_frames
 from oneleader.modelcheck.proof.inference.search import Invariant
-from oneleader.modelcheck.proof.inferred_clauses import append_clauses, phrase_invariant
+from oneleader.modelcheck.proof.inferred_clauses import phrase_invariant
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.spec.show import show
 from oneleader.spec.source import Source

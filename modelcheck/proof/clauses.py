@@ -1,0 +1,72 @@
+"""Append the clauses of an invariant to the text of a spec. A proof is about the result, which is parsed again."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.format import format_source
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import Expression, FaultKind, Protocol
+from oneleader.spec.show import show
+from oneleader.spec.source import Source, Span
+from oneleader.spec.typecheck import check
+
+
+@immutable
+class ClauseDeclaration:
+    """A clause ready to be pasted into a spec."""
+
+    name: str
+    role: str
+    expression: Expression
+    without: frozenset[FaultKind] = frozenset()
+    """The faults under which the clause is not claimed to hold."""
+
+    @property
+    def text(self) -> str:
+        """The declaration in canonical format, ending in a newline."""
+        header = f' "{self.role}"' if self.role else ""
+        header += f" without {', '.join(sorted(kind.value for kind in self.without))}" if self.without else ""
+        return format_source(Source("", f"invariant {self.name}{header}: {show(self.expression)}\n"))
+
+
+USER_CLAUSES_HEADING = "# Clauses of an invariant, given by hand."
+INFERRED_HEADING = "# An inductive invariant, found by `oneleader prove`."
+
+
+def format_clauses(words: tuple[ClauseDeclaration, ...]) -> str:
+    """Format clauses in the canonical syntax of a spec."""
+    return "\n".join(printed_clause.text for printed_clause in words)
+
+
+def append_clauses(protocol: Protocol, words: tuple[ClauseDeclaration, ...]) -> Protocol:
+    """Append invariant clauses to the spec's text, and type-check the result."""
+    if not words:
+        return protocol
+    return check(
+        Source(protocol.source.name, format_clause_prefix(protocol, INFERRED_HEADING) + format_clauses(words))
+    )[0]
+
+
+def format_clause_prefix(protocol: Protocol, heading: str) -> str:
+    """Return the spec's text followed by the heading for appended clauses."""
+    return protocol.source.text.rstrip("\n") + f"\n\n{heading}\n"
+
+
+def append_user_clauses(protocol: Protocol, clauses: Source) -> Protocol:
+    """Append user-written clauses to the spec. Raises SpecError with locations in the user's file."""
+    prefix = format_clause_prefix(protocol, USER_CLAUSES_HEADING)
+    try:
+        return check(Source(protocol.source.name, prefix + clauses.text))[0]
+    except SpecError as problem:
+        lines = prefix.count("\n")
+        inside = [diagnostic for diagnostic in problem.diagnostics if diagnostic.span.line > lines]
+        if not inside:
+            raise
+        moved = (replace(diagnostic, span=_shift_span_up(diagnostic.span, lines)) for diagnostic in inside)
+        raise SpecError(clauses, tuple(moved)) from None
+
+
+def _shift_span_up(span: Span, lines: int) -> Span:
+    return replace(span, line=span.line - lines, end_line=span.end_line - lines)
