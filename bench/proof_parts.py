@@ -17,8 +17,8 @@ from typing import Any
 from bench.measure import run_process
 from oneleader.modelcheck.proof.certificate.cnf import obligation_to_cnf
 from oneleader.modelcheck.proof.certificate.drup import check_refutation, read_drup, write_dimacs, write_drup
+from oneleader.modelcheck.proof.certificate.layout import MANIFEST, digest, iter_propositional_goals
 from oneleader.modelcheck.proof.certificate.refutations import refute
-from oneleader.modelcheck.proof.certificate.write import MANIFEST, digest, iter_propositional_goals
 from oneleader.modelcheck.proof.encode.obligations import render_obligation
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.scope import ANY, make_untimed_setting

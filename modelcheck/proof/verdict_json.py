@@ -10,8 +10,8 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from oneleader.modelcheck.proof.certificate.layout import without_to_json
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict
-from oneleader.modelcheck.proof.certificate.write import without_to_json
 from oneleader.modelcheck.proof.layers.claims import list_assumptions, map_proved_sizes
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims

@@ -11,8 +11,9 @@ from oneleader.modelcheck.base.rounding import adopt_rounding
 from oneleader.modelcheck.base.system_files import is_left_over
 from oneleader.modelcheck.proof.certificate import legacy_v2, legacy_v4
 from oneleader.modelcheck.proof.certificate.counters import rebuild_spec
+from oneleader.modelcheck.proof.certificate.layout import MANIFEST, digest, without_to_json
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, ClaimGroup
-from oneleader.modelcheck.proof.certificate.write import MANIFEST, digest, render_report, without_to_json
+from oneleader.modelcheck.proof.certificate.report import render_report
 from oneleader.modelcheck.proof.clauses import INFERRED_HEADING, USER_CLAUSES_HEADING
 from oneleader.modelcheck.proof.encode.obligations import list_state_properties
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM

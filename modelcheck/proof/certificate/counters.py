@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
+from oneleader.modelcheck.proof.certificate.layout import COUNTERS
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, InvalidCertificateError, read_manifest
-from oneleader.modelcheck.proof.certificate.write import COUNTERS
 from oneleader.modelcheck.proof.counters.analysis import find_counters, list_phased
 from oneleader.modelcheck.proof.counters.rewrite import Rewriting, rewrite_counters
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network, with_reordering

@@ -9,6 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from oneleader.build_id import is_this_build
+from oneleader.modelcheck.proof.certificate.layout import GUARANTEES
 from oneleader.modelcheck.proof.certificate.manifest import Manifest
 from oneleader.modelcheck.proof.certificate.verify_size import (
     Cvc5Options,
@@ -16,7 +17,6 @@ from oneleader.modelcheck.proof.certificate.verify_size import (
     check_scripts,
     read_or_empty,
 )
-from oneleader.modelcheck.proof.certificate.write import GUARANTEES
 from oneleader.modelcheck.proof.layers.gaps import UnmetError
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, build_guarantee_obligations, is_compatible
 from oneleader.spec.protocol import Protocol

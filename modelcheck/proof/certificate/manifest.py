@@ -10,7 +10,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 
 from oneleader.modelcheck.proof.certificate import legacy_v2
-from oneleader.modelcheck.proof.certificate.write import FORMAT, MANIFEST, VERSION, group_directory
+from oneleader.modelcheck.proof.certificate.layout import FORMAT, MANIFEST, VERSION, group_directory
 from oneleader.modelcheck.proof.encode.obligations import Uses
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.layers.basis import PLAIN, Basis

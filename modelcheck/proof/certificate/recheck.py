@@ -29,16 +29,12 @@ from oneleader.modelcheck.proof.certificate.consistency import (
     verify_size_descriptions,
 )
 from oneleader.modelcheck.proof.certificate.counters import read_rewriting, rebuild_spec, verify_counter_assumptions
+from oneleader.modelcheck.proof.certificate.directory import replace_directory_atomically
 from oneleader.modelcheck.proof.certificate.guarantees import check_guarantees
+from oneleader.modelcheck.proof.certificate.layout import COUNTERS, RECOVERY, without_to_json
 from oneleader.modelcheck.proof.certificate.manifest import FIELDS_ADDED, CertificateContents, read_manifest
 from oneleader.modelcheck.proof.certificate.recovery import check_recovery
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult, check_size
-from oneleader.modelcheck.proof.certificate.write import (
-    COUNTERS,
-    RECOVERY,
-    replace_directory_atomically,
-    without_to_json,
-)
 from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.layers.spec_queries import changes_members

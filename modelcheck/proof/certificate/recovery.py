@@ -12,10 +12,10 @@ from pathlib import Path
 
 from oneleader.build_id import is_this_build
 from oneleader.modelcheck.base.executor import process_pool
+from oneleader.modelcheck.proof.certificate.layout import RECOVERY
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents
 from oneleader.modelcheck.proof.certificate.query_core import answer_with_core
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult, read_or_empty
-from oneleader.modelcheck.proof.certificate.write import RECOVERY
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.recovery.goals import write_queries

@@ -21,8 +21,8 @@ from oneleader.modelcheck.base.executor import process_pool
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.certificate.cnf import obligation_to_cnf
 from oneleader.modelcheck.proof.certificate.drup import ProofError, check_refutation, read_drup, write_dimacs
+from oneleader.modelcheck.proof.certificate.layout import digest, iter_propositional_goals
 from oneleader.modelcheck.proof.certificate.manifest import ClaimedSize, ClaimGroup, Manifest
-from oneleader.modelcheck.proof.certificate.write import digest, iter_propositional_goals
 from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import Obligation, ObligationFile, Uses

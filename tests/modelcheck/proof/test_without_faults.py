@@ -12,8 +12,9 @@ import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.certificate import write
+from oneleader.modelcheck.proof.certificate.layout import MANIFEST
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
-from oneleader.modelcheck.proof.certificate.write import MANIFEST, save_certificate
+from oneleader.modelcheck.proof.certificate.write import save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.verdict_json import proof_to_json

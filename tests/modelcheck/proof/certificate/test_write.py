@@ -20,15 +20,12 @@ from oneleader.modelcheck.proof.as_text import (
 )
 from oneleader.modelcheck.proof.caveats import PARTITIONS
 from oneleader.modelcheck.proof.certificate.consistency import is_about, verify_file_hashes
+from oneleader.modelcheck.proof.certificate.directory import replace_directory_atomically
+from oneleader.modelcheck.proof.certificate.layout import MANIFEST, digest
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.certificate.recheck import recheck
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options
-from oneleader.modelcheck.proof.certificate.write import (
-    MANIFEST,
-    digest,
-    replace_directory_atomically,
-    save_certificate,
-)
+from oneleader.modelcheck.proof.certificate.write import save_certificate
 from oneleader.modelcheck.proof.clauses import INFERRED_HEADING
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.source_check.background import check_source

@@ -5,9 +5,10 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from oneleader.modelcheck.proof.certificate.layout import MANIFEST, digest
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, recheck
+from oneleader.modelcheck.proof.certificate.report import render_report
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options
-from oneleader.modelcheck.proof.certificate.write import MANIFEST, digest, render_report
 from oneleader.spec.protocol import Protocol
 
 SPEC = """protocol one_vote

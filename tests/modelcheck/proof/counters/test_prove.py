@@ -10,7 +10,8 @@ from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import counterexamples
 from oneleader.modelcheck.proof import prove as driver
-from oneleader.modelcheck.proof.certificate.write import digest, render_report
+from oneleader.modelcheck.proof.certificate.layout import digest
+from oneleader.modelcheck.proof.certificate.report import render_report
 from oneleader.modelcheck.proof.counters import prove as counter_proofs
 from oneleader.modelcheck.proof.counters.analysis import find_counters
 from oneleader.modelcheck.proof.counters.prove import prove_with_counters
