@@ -18,7 +18,7 @@ from oneleader.modelcheck.proof.certificate.query_core import answer_with_core
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult, read_or_empty
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
-from oneleader.modelcheck.proof.recovery.goals import write_queries
+from oneleader.modelcheck.proof.recovery.queries import write_queries
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.proof.solvers import UNSAT
 from oneleader.spec.protocol import Protocol

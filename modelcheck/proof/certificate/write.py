@@ -40,7 +40,7 @@ from oneleader.modelcheck.proof.layers.guarantees import build_guarantee_obligat
 from oneleader.modelcheck.proof.layers.membership_theorem import build_theorem_files
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.recovery.extend import instantiate
-from oneleader.modelcheck.proof.recovery.goals import write_queries
+from oneleader.modelcheck.proof.recovery.queries import write_queries
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.proof.scope import format_size

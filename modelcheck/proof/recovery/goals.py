@@ -1,16 +1,16 @@
-"""Prove a recovery goal for several cluster sizes, and write the queries with which another solver can confirm it."""
+"""Prove a recovery goal for several cluster sizes."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import lru_cache
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation, Side, list_sides
+from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation, list_sides
+from oneleader.modelcheck.proof.recovery.queries import write_query
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof, Schedule, Strategy
 from oneleader.modelcheck.proof.recovery.synthesis import minimize, synthesize
 from oneleader.modelcheck.proof.solvers import UNSAT, z3_values
@@ -44,7 +44,7 @@ def prove_goal(
             shallow = RecoveryObligation(setting, invariant, goal, side).write(strategy, is_shallow=True)
             if (
                 z3_values(shallow, seconds, run)[0] == UNSAT
-                or z3_values(_write_query(setting, tuple(invariant), goal, side, strategy), seconds, run)[0] == UNSAT
+                or z3_values(write_query(setting, tuple(invariant), goal, side, strategy), seconds, run)[0] == UNSAT
             ):
                 proofs[None] = RecoveryProof(goal, None, (strategy,))
     return [proofs[size] for size in sizes if size in proofs]
@@ -81,21 +81,3 @@ def _prove_fixed_size(
         strategies.append(strategy)
         hints = strategy.schedules
     return tuple(strategies)
-
-
-def write_queries(setting: Setting, invariant: Sequence[Claim], proof: RecoveryProof) -> Iterator[tuple[str, str]]:
-    """Yield the name and the SMT-LIB text of each query that must be unsatisfiable for a proof to be valid.
-
-    Raises:
-        UnprovableError: The proof does not fit the spec.
-    """
-    sides = list_sides(setting, proof.goal)
-    if len(sides) != len(proof.strategies):
-        raise UnprovableError(f"{len(proof.strategies)} strategies for {len(sides)} groups of survivors")
-    for number, (side, strategy) in enumerate(zip(sides, proof.strategies, strict=True), start=1):
-        yield f"{proof.goal}-{number}", _write_query(setting, tuple(invariant), proof.goal, side, strategy)
-
-
-@lru_cache(maxsize=32)  # A certificate repeats the queries for any number of nodes, which are slow to write.
-def _write_query(setting: Setting, invariant: tuple[Claim, ...], goal: str, side: Side, strategy: Strategy) -> str:
-    return RecoveryObligation(setting, invariant, goal, side).write(strategy)

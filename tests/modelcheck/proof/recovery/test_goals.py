@@ -15,9 +15,10 @@ from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.recovery.bounded import prove_recovers
 from oneleader.modelcheck.proof.recovery.extend import add_recovery
-from oneleader.modelcheck.proof.recovery.goals import prove_goal, write_queries
+from oneleader.modelcheck.proof.recovery.goals import prove_goal
 from oneleader.modelcheck.proof.recovery.lemmas import TOKEN_LEMMA, derive_lemmas
 from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation
+from oneleader.modelcheck.proof.recovery.queries import write_queries
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER, Round, Strategy
 from oneleader.modelcheck.proof.recovery.synthesis import is_proved, synthesize
 from oneleader.modelcheck.proof.scope import make_untimed_setting

@@ -1,0 +1,30 @@
+"""Write the queries with which a solver confirms a recovery proof."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import lru_cache
+
+from oneleader.modelcheck.proof.encode.claims import Claim
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation, Side, list_sides
+from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof, Strategy
+
+
+def write_queries(setting: Setting, invariant: Sequence[Claim], proof: RecoveryProof) -> Iterator[tuple[str, str]]:
+    """Yield the name and the SMT-LIB text of each query that must be unsatisfiable for a proof to be valid.
+
+    Raises:
+        UnprovableError: The proof does not fit the spec.
+    """
+    sides = list_sides(setting, proof.goal)
+    if len(sides) != len(proof.strategies):
+        raise UnprovableError(f"{len(proof.strategies)} strategies for {len(sides)} groups of survivors")
+    for number, (side, strategy) in enumerate(zip(sides, proof.strategies, strict=True), start=1):
+        yield f"{proof.goal}-{number}", write_query(setting, tuple(invariant), proof.goal, side, strategy)
+
+
+@lru_cache(maxsize=32)  # A certificate repeats the queries for any number of nodes, which are slow to write.
+def write_query(setting: Setting, invariant: tuple[Claim, ...], goal: str, side: Side, strategy: Strategy) -> str:
+    return RecoveryObligation(setting, invariant, goal, side).write(strategy)
