@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.proof.layers.basis import find_roles
 from oneleader.modelcheck.proof.layers.claims import describe_missing_node
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult, prove_guarantees
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
+from oneleader.modelcheck.proof.layers.prove_guarantees import prove_guarantees
 from oneleader.modelcheck.proof.layers.roles import find_token_variable
 from oneleader.spec.protocol import Protocol
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import ObligationFile
 from oneleader.spec.immutable import immutable
 
@@ -37,3 +38,8 @@ class Query:
 
     file: ObligationFile
     gaps: tuple[Gap, ...]
+
+
+def describe_unsupported(problem: UnprovableError) -> Gap:
+    text = f"the spec avoids {problem.reason}, which this proof does not support"
+    return Gap(text, "write it without that construct", problem.span.line)

@@ -1,45 +1,27 @@
-"""Assemble the obligations of each guarantee for a spec, and discharge them."""
+"""Assemble the obligations of each guarantee for a spec."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import replace
 from enum import Enum
-from functools import lru_cache, partial
 
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.member_majorities import NEAR_LEMMA
 from oneleader.modelcheck.proof.encode.obligations import ObligationFile
-from oneleader.modelcheck.proof.layers.basis import (
-    PLAIN,
-    Basis,
-    find_roles,
-    list_lease_guesses,
-    list_rejoin_guesses,
-    list_terms,
-)
-from oneleader.modelcheck.proof.layers.gaps import Gap, Query, UnmetError
+from oneleader.modelcheck.proof.layers.basis import PLAIN, Basis
+from oneleader.modelcheck.proof.layers.gaps import Query, UnmetError, describe_unsupported
 from oneleader.modelcheck.proof.layers.lease import Lease, LeaseTiming
-from oneleader.modelcheck.proof.layers.lost_variables import build_loss_queries, list_lemmas, list_lost_variables
+from oneleader.modelcheck.proof.layers.lost_variables import build_loss_queries
 from oneleader.modelcheck.proof.layers.model import Model, build_model_obligations, make_lemma
 from oneleader.modelcheck.proof.layers.reconfiguration import Reconfiguration
 from oneleader.modelcheck.proof.layers.rejoin import Rejoin
-from oneleader.modelcheck.proof.layers.roles import list_stored
-from oneleader.modelcheck.proof.layers.search import (
-    MAX_FIXED_SIZE,
-    SECONDS,
-    Attempt,
-    Search,
-    describe_unsupported,
-    iter_gaps,
-    list_fixed_sizes,
-)
 from oneleader.modelcheck.proof.layers.spec_queries import (
+    MAX_FIXED_SIZE,
     build_lease_queries,
     build_rejoin_queries,
     changes_members,
+    list_fixed_sizes,
 )
-from oneleader.modelcheck.proof.solvers import Z3Pool, open_z3_pool
 from oneleader.modelcheck.semantics.initial_states import find_given_values
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.founders import find_founder_variables
@@ -101,16 +83,6 @@ def list_guarantees(protocol: Protocol) -> tuple[Guarantee, ...]:
     return (Guarantee.REJOIN,) if protocol.leader.confirmed_by is None else tuple(Guarantee)
 
 
-def prove_guarantees(protocol: Protocol, *, with_models: bool = True) -> tuple[GuaranteeResult, ...]:
-    """Check a spec's obligations for each guarantee. Unless `with_models` is false, also prove the models.
-
-    Raises:
-        MissingSolverError: Z3 is not installed.
-    """
-    results = _check_spec(protocol, protocol.source)
-    return tuple(_prove_models(protocol, result) if with_models and not result.unmet else result for result in results)
-
-
 def build_guarantee_obligations(
     protocol: Protocol, guarantee: Guarantee, largest: int | None = None, basis: Basis = PLAIN
 ) -> tuple[ObligationFile, ...]:
@@ -121,19 +93,19 @@ def build_guarantee_obligations(
     """
     if guarantee not in list_guarantees(protocol):
         raise UnmetError("the `leader` declaration has `confirmed by`")
-    _require_form(protocol, guarantee)
+    require_form(protocol, guarantee)
     if largest != MAX_FIXED_SIZE and (largest is not None or changes_members(protocol)):
         raise UnmetError("the proof covers the claimed number of nodes")
     if changes_members(protocol) and basis != PLAIN:
         raise UnmetError("the proof for changing members relies on nothing else")
     if largest is not None and not changes_members(protocol):
-        _require_meaningful_limit(protocol)
+        require_meaningful_limit(protocol)
     sizes = (None,) if largest is None else list_fixed_sizes(protocol)
     try:
-        queries = list(_build(protocol, BUILDERS[guarantee], basis, sizes))
+        queries = list(build_queries(protocol, BUILDERS[guarantee], basis, sizes))
     except UnprovableError as problem:
         raise UnmetError(describe_unsupported(problem).text) from None
-    return (*_build_general_obligations(protocol, guarantee), *(query.file for query in queries))
+    return (*build_general_obligations(protocol, guarantee), *(query.file for query in queries))
 
 
 def is_compatible(lease: Basis, rejoin: Basis) -> bool:
@@ -145,95 +117,7 @@ def is_compatible(lease: Basis, rejoin: Basis) -> bool:
     return lease.term == rejoin.term and not lease.needs_disk
 
 
-# Solving -------------------------------------------------------------------------------------------------------------
-
-
-@lru_cache(maxsize=8)  # `report` both generates and proves. Equal specs may differ in their lines.
-def _check_spec(protocol: Protocol, _source: object) -> tuple[GuaranteeResult, ...]:
-    guarantees = list_guarantees(protocol)
-    if not guarantees:
-        return ()
-    with open_z3_pool() as pool:
-        attempts = {Guarantee.REJOIN: _try(protocol, Guarantee.REJOIN, partial(_prove_rejoin, pool, protocol))}
-        if Guarantee.EXCLUSIVE in guarantees:
-            attempts[Guarantee.EXCLUSIVE], attempts[Guarantee.REJOIN] = _prove_lease_beside(
-                pool, protocol, attempts[Guarantee.REJOIN]
-            )
-    return tuple(_summarize(protocol, guarantee, attempts[guarantee]) for guarantee in guarantees)
-
-
-def _try(protocol: Protocol, guarantee: Guarantee, prove: Callable[[], Attempt]) -> Attempt:
-    try:
-        _require_form(protocol, guarantee)
-        attempt = prove()
-        if attempt.largest is not None and not attempt.gaps:
-            _require_meaningful_limit(protocol)
-    except UnmetError as problem:
-        return Attempt(PLAIN, (problem.gap,))
-    return attempt
-
-
-def _summarize(protocol: Protocol, guarantee: Guarantee, attempt: Attempt) -> GuaranteeResult:
-    assert protocol.leader is not None
-    largest = MAX_FIXED_SIZE if changes_members(protocol) else attempt.largest
-    if not attempt.gaps:
-        return GuaranteeResult(guarantee, "", largest, basis=attempt.basis)
-    gap = attempt.gaps[0]
-    remedy = gap.remedy or f"follow the spec `{'production_members' if changes_members(protocol) else 'production'}`"
-    return GuaranteeResult(guarantee, gap.text, largest, line=gap.line or protocol.leader.span.line, remedy=remedy)
-
-
-def _prove_rejoin(pool: Z3Pool, protocol: Protocol) -> Attempt:
-    def search(*builders: Builder) -> Search:
-        return Search(pool, partial(_build, protocol, builders), list_fixed_sizes(protocol))
-
-    whole = search(*BUILDERS[Guarantee.REJOIN])
-    guesses = list(list_rejoin_guesses(protocol))
-    if not list_lost_variables(protocol, find_roles(protocol, guesses[0])):
-        return whole.prove(guesses)
-    attempt = search(build_rejoin_queries).choose(guesses)
-    if not attempt.gaps:
-        lemmas = tuple(list_lemmas(protocol, attempt.basis))
-        attempt = search(build_loss_queries).choose([replace(attempt.basis, lemmas=lemmas)])
-    return attempt if attempt.gaps else whole.generalize(attempt.basis)
-
-
-def _prove_lease_beside(pool: Z3Pool, protocol: Protocol, rejoin: Attempt) -> tuple[Attempt, Attempt]:
-    """Return the attempts for both guarantees. If only one of them can hold, it is one leader at a time."""
-    search = Search(pool, partial(_build, protocol, BUILDERS[Guarantee.EXCLUSIVE]), list_fixed_sizes(protocol))
-
-    def prove(terms: Sequence[str], *, needs_disk: bool = False) -> Attempt:
-        if changes_members(protocol):
-            return search.prune(PLAIN, search.sizes)
-        return search.prove(list(list_lease_guesses(protocol, terms, needs_disk=needs_disk)))
-
-    def try_with(terms: Sequence[str], *, needs_disk: bool = False) -> Attempt:
-        return _try(protocol, Guarantee.EXCLUSIVE, partial(prove, terms, needs_disk=needs_disk))
-
-    terms = list_terms(protocol) if rejoin.gaps else [rejoin.basis.term]
-    first = try_with(terms)
-    if not first.gaps or changes_members(protocol):
-        return first, rejoin
-    others = [term for term in list_terms(protocol) if term not in terms]
-    types = [variable.type for variable in list_stored(protocol)]
-    has_stored_copy = len(set(types)) < len(types)
-    for terms, needs_disk in ((others, False), (list_terms(protocol) if has_stored_copy else [], True)):
-        if terms and not (lease := try_with(terms, needs_disk=needs_disk)).gaps:
-            return lease, rejoin if rejoin.gaps else first
-    return first, rejoin
-
-
-def _prove_models(protocol: Protocol, result: GuaranteeResult) -> GuaranteeResult:
-    files = _build_general_obligations(protocol, result.guarantee)
-    with open_z3_pool() as pool:
-        gap = next(iter_gaps(pool, [Query(file, tuple(map(Gap, file.goals))) for file in files], SECONDS), None)
-    return result if gap is None else replace(result, unmet=gap.text)
-
-
-# Obligations ---------------------------------------------------------------------------------------------------------
-
-
-def _require_form(protocol: Protocol, guarantee: Guarantee) -> None:
+def require_form(protocol: Protocol, guarantee: Guarantee) -> None:
     """Raise UnmetError if the runtime does not run a guarantee's protocol for a spec like this one."""
     assert protocol.leader is not None
     if StateLoss.DISK in find_state_losses(protocol.faults, protocol.leader.kind):
@@ -253,7 +137,7 @@ def _require_form(protocol: Protocol, guarantee: Guarantee) -> None:
         )
 
 
-def _require_meaningful_limit(protocol: Protocol) -> None:
+def require_meaningful_limit(protocol: Protocol) -> None:
     """Raise UnmetError unless the proofs for the fixed sizes amount to a guarantee for up to that many nodes."""
     if len(protocol.kinds) > 1:
         # Each fixed size has equally many processes of every type, while a cluster may have any number of the others.
@@ -270,7 +154,7 @@ def _require_meaningful_limit(protocol: Protocol) -> None:
         )
 
 
-def _build(
+def build_queries(
     protocol: Protocol, builders: Sequence[Builder], basis: Basis, sizes: Sequence[int | None]
 ) -> Iterator[Query]:
     for size in sizes:
@@ -278,7 +162,7 @@ def _build(
             yield from builder(protocol, basis, size)
 
 
-def _build_general_obligations(protocol: Protocol, guarantee: Guarantee) -> Iterator[ObligationFile]:
+def build_general_obligations(protocol: Protocol, guarantee: Guarantee) -> Iterator[ObligationFile]:
     """Yield the obligations that do not mention the spec."""
     models: tuple[Model, ...] = (Rejoin(),)
     if guarantee is Guarantee.EXCLUSIVE:

@@ -11,14 +11,11 @@ from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.layers.basis import PLAIN, Basis
-from oneleader.modelcheck.proof.layers.gaps import Gap, Query, UnmetError
-from oneleader.modelcheck.proof.layers.spec_queries import make_setting
+from oneleader.modelcheck.proof.layers.gaps import Gap, Query, UnmetError, describe_unsupported
+from oneleader.modelcheck.proof.layers.spec_queries import MAX_FIXED_SIZE
 from oneleader.modelcheck.proof.solvers import UNSAT, Z3Pool, z3_answers
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Protocol
 
-MAX_FIXED_SIZE = 5
-"""The most nodes for which a guarantee is proved if it is not proved for any number. `generate` covers as many."""
 SAMPLE_SIZE = 3
 """The size at which to try guesses. For any number of nodes, a false obligation only times out."""
 QUICK_SECONDS, ANY_SIZE_SECONDS, SECONDS = 0.5, 5.0, 60.0
@@ -29,11 +26,6 @@ Build = Callable[[Basis, Sequence[int | None]], Iterable[Query]]
 """Builds the obligations for some sizes, where None is any number. It may raise UnmetError or UnprovableError."""
 
 
-def list_fixed_sizes(protocol: Protocol) -> tuple[int, ...]:
-    """Return the fixed sizes for which the `given` constants can have values. No node starts at any other size."""
-    return tuple(size for size in range(1, MAX_FIXED_SIZE + 1) if make_setting(protocol, size).has_enough_values)
-
-
 @immutable
 class Attempt:
     """A basis, the gaps that remain under it, and the largest size that it was tried for, or None for any number."""
@@ -41,11 +33,6 @@ class Attempt:
     basis: Basis
     gaps: tuple[Gap, ...] = ()
     largest: int | None = None
-
-
-def describe_unsupported(problem: UnprovableError) -> Gap:
-    text = f"the spec avoids {problem.reason}, which this proof does not support"
-    return Gap(text, "write it without that construct", problem.span.line)
 
 
 def _count_lines(attempt: Attempt) -> int:

@@ -36,8 +36,9 @@ from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import Functions, IntermediateState, Unit, actor_term
 from oneleader.modelcheck.proof.encode.values import Members, at_most_one
 from oneleader.modelcheck.proof.encode.world import encode_state_loss
-from oneleader.modelcheck.proof.layers.basis import Basis, find_roles, list_local_clauses, list_terms, select_clauses
+from oneleader.modelcheck.proof.layers.basis import Basis, find_roles, list_local_clauses, select_clauses
 from oneleader.modelcheck.proof.layers.gaps import Gap, Query, UnmetError
+from oneleader.modelcheck.proof.layers.guesses import list_terms
 from oneleader.modelcheck.proof.layers.membership_obligations import MembershipStep, is_stamped_consistently
 from oneleader.modelcheck.proof.layers.membership_roles import MembershipRoles, find_membership_roles
 from oneleader.modelcheck.proof.layers.roles import ElectionRoles, find_token_variable
@@ -359,3 +360,12 @@ def _build_own_majority_query(setting: Setting, members: ir.Expression) -> Query
     remedy = f"define `quorum(s)` as `2 * size(s & {show(members)}) > size({show(members)})`"
     gap = Gap(title, remedy, 0 if definition is None else definition.span.line)
     return render_query(setting, Obligation("majority", title, (), None, (goal,), _declare(kind, "chosen")), (gap,), {})
+
+
+MAX_FIXED_SIZE = 5
+"""The most nodes for which a guarantee is proved if it is not proved for any number. `generate` covers as many."""
+
+
+def list_fixed_sizes(protocol: Protocol) -> tuple[int, ...]:
+    """Return the fixed sizes for which the `given` constants can have values. No node starts at any other size."""
+    return tuple(size for size in range(1, MAX_FIXED_SIZE + 1) if make_setting(protocol, size).has_enough_values)

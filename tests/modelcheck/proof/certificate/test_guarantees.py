@@ -10,7 +10,8 @@ from oneleader.modelcheck.proof.attempts import make_unattempted_proof
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.layers import guarantees as layers
 from oneleader.modelcheck.proof.layers.basis import Basis
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult, prove_guarantees
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
+from oneleader.modelcheck.proof.layers.prove_guarantees import prove_guarantees
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.spec.builtin import list_builtin_specs
 from tests.modelcheck.proof.certificate.write_support import changed, rechecked

@@ -6,12 +6,8 @@ import pytest
 
 from oneleader.modelcheck.proof.layers.claims import describe_unmet, list_assumptions
 from oneleader.modelcheck.proof.layers.gaps import UnmetError
-from oneleader.modelcheck.proof.layers.guarantees import (
-    Guarantee,
-    build_guarantee_obligations,
-    is_compatible,
-    prove_guarantees,
-)
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee, build_guarantee_obligations, is_compatible
+from oneleader.modelcheck.proof.layers.prove_guarantees import prove_guarantees
 from oneleader.modelcheck.proof.layers.search import Search
 from tests.modelcheck.proof.layers.edits_support import (
     EDITS,

@@ -2,7 +2,8 @@
 
 import pytest
 
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee, build_guarantee_obligations, prove_guarantees
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee, build_guarantee_obligations
+from oneleader.modelcheck.proof.layers.prove_guarantees import prove_guarantees
 from oneleader.modelcheck.proof.solvers import UNSAT, cvc5_answers
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source

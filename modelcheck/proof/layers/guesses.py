@@ -1,0 +1,86 @@
+"""Guess what the proof of a guarantee can rely on: the variables that play each part, and an invariant.
+
+Every guess comes from the spec's syntax. The obligations prove whatever a guess states, so a wrong one only fails.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import product
+
+from oneleader.modelcheck.proof.layers.basis import PLAIN, Basis, list_local_clauses
+from oneleader.modelcheck.proof.layers.gaps import UnmetError
+from oneleader.modelcheck.proof.layers.roles import (
+    find_election_roles,
+    find_token_variable,
+    list_elected_roles,
+    list_flags,
+    list_stored,
+)
+from oneleader.spec import protocol as ir
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import find_nodes, find_reads, walk_nodes
+from oneleader.spec.types import NatType, OptionType, ProcessType
+
+
+def list_lease_guesses(protocol: Protocol, terms: Sequence[str], *, needs_disk: bool = False) -> Iterator[Basis]:
+    """Yield the bases to try for one leader at a time, simplest first. Allowing for refusals never hurts."""
+    has_variable = bool(find_token_variable(protocol))
+    guesses = [Basis(term, has_refusals=has_variable, needs_disk=needs_disk) for term in terms]
+    if "" in terms and not needs_disk:
+        yield from dict.fromkeys((PLAIN, Basis(has_refusals=has_variable)))
+    yield from _add_invariants(protocol, guesses)
+
+
+def list_rejoin_guesses(protocol: Protocol) -> Iterator[Basis]:
+    """Yield the bases to try for rejoining, simplest first. Raises UnmetError."""
+    guesses: list[Basis] = []
+    if elected := list_elected_roles(protocol):
+        with suppress(UnmetError):
+            guesses += _iter_rejoin_guesses(protocol, elected)
+    try:
+        guesses += _iter_rejoin_guesses(protocol, ())
+    except UnmetError:
+        if not guesses:
+            raise
+    yield from guesses
+
+
+def _iter_rejoin_guesses(protocol: Protocol, elected: tuple[str, ...]) -> Iterator[Basis]:
+    assert protocol.leader is not None
+    token = find_token_variable(protocol)
+    stored = [item.name for item in list_stored(protocol) if isinstance(item.type, NatType) and item.initial == 0]
+    terms = [term for term in list_terms(protocol) if (term or token) in stored] or [""]
+    roles = find_election_roles(protocol, terms[0], elected=elected)
+    optional = OptionType(ProcessType(protocol.leader.kind))
+    votes = [variable.name for variable in list_stored(protocol, optional) if variable.name != roles.vote]
+    flags = (*list_flags(protocol, roles.ballot), ())
+    guesses = [Basis(*guess, elected=elected) for guess in product(terms, ("", *votes), flags)]
+    yield from (guess for guess in guesses if not guess.term)
+    yield from _add_invariants(protocol, guesses)
+
+
+def list_terms(protocol: Protocol) -> list[str]:
+    """Return the values that `Basis.term` can have: the token, and the durable numbers that it may stand for.
+
+    Those are the ones that are assigned together with the token, or that messages carry.
+    """
+    token = find_token_variable(protocol)
+    stored = [variable.name for variable in list_stored(protocol) if isinstance(variable.type, NatType)]
+    sends = (node for node in walk_nodes(protocol.routines) if isinstance(node, ir.Send | ir.Broadcast))
+    sources = set[str]()
+    companions = {name for _, name in find_reads(protocol, tuple(send.arguments for send in sends))}
+    for routine in protocol.routines:
+        assignments = list(find_nodes(routine.body, ir.Assign))
+        if own := tuple(assignment.value for assignment in assignments if assignment.variable == token):
+            sources |= {name for _, name in find_reads(protocol, own)}
+            companions |= {assignment.variable for assignment in assignments}
+    others = [name for name in stored if name != token and name in sources | companions]
+    is_copy = token not in stored and not sources.isdisjoint(others)
+    return others if is_copy else ["", *others]
+
+
+def _add_invariants(protocol: Protocol, guesses: Sequence[Basis]) -> Iterator[Basis]:
+    return (replace(guess, invariant=tuple(list_local_clauses(protocol, guess))) for guess in guesses)
