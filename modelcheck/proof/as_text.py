@@ -1,14 +1,13 @@
-"""Format the results of `prove` and `recheck` as lines of text."""
+"""Format the result of `prove` as lines of text."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.proof.attempts import NOT_FINISHED
-from oneleader.modelcheck.proof.caveats import NEEDS_CHECK, PARTITIONS, list_assumptions, list_gaps, list_guarantees
-from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
+from oneleader.modelcheck.proof.caveats import list_assumptions, list_gaps
 from oneleader.modelcheck.proof.clauses import format_clauses
 from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter
@@ -19,7 +18,6 @@ from oneleader.modelcheck.proof.layers.membership_theorem import THEOREM_TEXT
 from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, iter_clock_advice, lacks_invariant
 from oneleader.modelcheck.proof.recovery.claims import (
     ELECTION_CLAIMS,
-    describe_recovery,
     group_goals_by_sizes,
     summarize_recovery,
 )
@@ -27,35 +25,31 @@ from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import describe_sizes
 from oneleader.modelcheck.proof.solvers import UNDECIDED, UNSAT
 from oneleader.modelcheck.proof.statements import extract_claim_names, format_fault_kinds
-from oneleader.modelcheck.proof.verdict_json import HOLDS, NOT_CONFIRMED, WRONG, recheck_answer
-from oneleader.modelcheck.proof.wording import describe_restriction, join_sizes, list_claim_names, name_counters
+from oneleader.modelcheck.proof.wording import (
+    describe_guarantees,
+    describe_restriction,
+    join_sizes,
+    list_claim_names,
+    list_guarantees,
+    list_recovery,
+    name_counters,
+)
 from oneleader.modelcheck.render.facts import Summary, format_briefly, format_in_full
 from oneleader.modelcheck.render.labels import (
     describe_property,
     describe_timers,
     list_property_names,
-    name_property,
     summarize_properties,
 )
 from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, format_table
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.spec.protocol import LIVENESS_KINDS, Compare, Everyone, PropertyKind, Protocol, Row, Size
-from oneleader.spec.render import sanitize_line
+from oneleader.spec.protocol import Compare, Everyone, Protocol, Row, Size
 from oneleader.spec.time_assumptions import suggest_smaller_tick
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NAT
 
-MAX_PROBLEMS = 20
-"""The number of problems of a certificate that are listed."""
 OUTCOMES = {"sat": "is false", **dict.fromkeys(UNDECIDED, "timed out")}
-NOTHING_CHECKED = "The certificate was rejected before any obligation was checked."
-FOR_OTHER_SPEC = "the certificate is for another spec, and was not verified"
-RECHECK_VERDICTS = {
-    HOLDS: "the certificate holds",
-    WRONG: "the certificate does NOT hold",
-    NOT_CONFIRMED: "the certificate is not confirmed",
-}
 
 
 def describe_proof(
@@ -81,8 +75,8 @@ def describe_proof(
     yield ""
     yield from format_section("Proved", _list_proved(proof) if has_proof else (), width)
     recovered = [(recovery.goal, recovery.size) for recovery in proof.recovery]
-    yield from format_section("Recovery", _list_recovery(recovered, partial(describe_property, proof.original)), width)
-    yield from format_section("At run time", _describe_guarantees(proof.guarantees), width)
+    yield from format_section("Recovery", list_recovery(recovered, partial(describe_property, proof.original)), width)
+    yield from format_section("At run time", describe_guarantees(proof.guarantees), width)
     yield from format_in_full("Assumptions", list_assumptions(proof, failure), width)
     yield from format_section("Timers", describe_timers(proof.original), width)
     yield from format_in_full("Not covered", list_gaps(proof, failure), width)
@@ -245,17 +239,6 @@ def _list_proved(proof: Proof) -> Iterator[str]:
                 else f" for {join_sizes([size.description for size in part.sizes if size.proved])}"
             )
             yield from (describe_property(proof.original, name) + describe_restriction(part) + scope for name in names)
-
-
-def _list_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[[str], str] = str) -> list[str]:
-    meaning = "Each of these is possible from every reachable state, but may take arbitrarily long."
-    return [*describe_recovery(proved, label), meaning] if proved else []
-
-
-def _describe_guarantees(results: Sequence[GuaranteeResult]) -> Iterator[str]:
-    for claim, assumptions in list_guarantees(results):
-        yield f"{claim.long}, if:"
-        yield from (f"  - {assumption.long}" for assumption in assumptions)
 
 
 def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[str]:
@@ -450,66 +433,3 @@ def _describe_claims(proof: Proof, sizes: str) -> str:
 def _describe_exclusions(parts: Sequence[Proof]) -> str:
     excluded = format_fault_kinds(frozenset(kind for part in parts for kind in part.without))
     return f" (some of them without {excluded})" if excluded else ""
-
-
-def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str]:
-    """Describe the verification of a certificate, and end with the verdict."""
-    counted = result.counted
-    yield f"{result.protocol} (spec {result.spec_sha256[:12]})"
-    spec = result.spec
-    describe = name_property if spec is None else partial(describe_property, spec)
-    for claim in result.claims:
-        yield from format_section("Claims", map(sanitize_line, _list_claim(claim, describe)))
-    recovery = _list_recovery(result.recovery, describe)
-    yield from format_section("Recovery", map(sanitize_line, recovery))
-    yield from format_section("At run time", _describe_guarantees(result.guarantees))
-    timing = (line for claim in result.claims for line in claim.time)
-    partitions = [PARTITIONS] if result.holds and result.claims and result.covers_partitions else []
-    yield from format_section("Assumptions", [result.assumptions, *partitions, *timing, *result.trusted])
-    yield from format_section("Not claimed", _list_unclaimed(result))
-    obligations, sat_proofs = count(counted.obligations, "obligation"), count(counted.refutations, "SAT proof")
-    method = [
-        f"{result.solver} checked {obligations} that were rebuilt from the spec ({seconds:.1f} s).",
-        f"Oneleader's own checker verified {sat_proofs} step by step (DRUP format).",
-        *(() if result.wrong else result.method),
-    ]
-    is_unchecked = result.wrong and not counted.obligations and not counted.refutations
-    yield from format_section("Method", [NOTHING_CHECKED] if is_unchecked else map(sanitize_line, method))
-    problems = (*result.wrong, *result.open)
-    more = [f"and {len(problems) - MAX_PROBLEMS} more"] if len(problems) > MAX_PROBLEMS else []
-    yield from format_section("Problems", [*problems[:MAX_PROBLEMS], *more])
-    verdict = f"{result.protocol}: {RECHECK_VERDICTS[recheck_answer(result)]}"
-    if result.is_for_other_spec:
-        verdict = f"{result.protocol}: {FOR_OTHER_SPEC}"
-    elif result.holds and not result.claims:
-        verdict += ", but covers none of the spec's own properties"
-    elif result.holds and result.left_open:
-        verdict += ", but covers only some properties"
-    yield verdict
-
-
-def _list_unclaimed(result: CertificateVerdict) -> Iterator[str]:
-    """List the properties that a certificate does not claim, grouped by the reason."""
-    yield from result.left_open
-    if (spec := result.spec) is None:
-        return
-    kinds = {claim.name: claim.kind for claim in spec.properties}
-    partly_proved = {goal for goal, _ in result.recovery}
-    by_reason: dict[str, list[str]] = {}
-    for name in result.not_decided:
-        if name in partly_proved:
-            reason = "these properties, which are proved only for the cluster sizes listed above:"
-        elif kinds.get(name) in (*LIVENESS_KINDS, PropertyKind.REACHABLE):
-            reason = NEEDS_CHECK
-        else:
-            reason = "these properties, for which the certificate has no proof:"
-        by_reason.setdefault(reason, []).append(name)
-    for reason, names in by_reason.items():
-        yield reason
-        yield from (f"  {describe_property(spec, name)}" for name in names)
-
-
-def _list_claim(claim: Claim, describe: Callable[[str], str]) -> Iterator[str]:
-    restriction = f", without {', '.join(claim.without)}" if claim.without else ""
-    yield f"for {join_sizes(claim.sizes)}{restriction}:"
-    yield from (f"  {describe(name)}" for name in claim.properties)

@@ -2,53 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import assert_never
 
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.layers import claims
-from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.networks import covers_unlisted_partitions, includes_own_network
 from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS, find_unsupported
 from oneleader.modelcheck.proof.result import Proof, RecoveryGap
-from oneleader.modelcheck.proof.wording import describe_restriction, list_claim_names, name_counters
+from oneleader.modelcheck.proof.wording import (
+    NEEDS_CHECK,
+    PARTITIONS,
+    describe_restriction,
+    list_claim_names,
+    name_counters,
+)
 from oneleader.modelcheck.render.environment import state_faults, state_timing
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.labels import describe_property, list_property_names, summarize_properties
 from oneleader.modelcheck.render.report import describe_network, time_to_json
 from oneleader.spec.constants import describe_assumptions
 from oneleader.spec.protocol import OnInput, PropertyKind, Protocol
-
-NEEDS_CHECK = "these liveness properties and sanity checks, which need `oneleader check`:"
-PARTITIONS = "partitions: covered for safety, because any message may be lost or delayed"
-RUN_TIME_SUMMARIES = dict(
-    zip(
-        (assumption for assumptions in claims.ASSUMPTIONS.values() for assumption in assumptions),
-        (
-            "all run with `exclusive` and within `clock-drift`",
-            "leaders stop within `cleanup`, which a paused one may not",
-            *["an emptied or restored node meets peers that remember its writes within 1 s"] * 2,
-            "no name is in use twice",
-        ),
-        strict=True,
-    )
-)
-"""The short form of each assumption of the runtime's guarantees."""
-
-
-def list_guarantees(results: Sequence[GuaranteeResult]) -> Iterator[tuple[Fact, list[Fact]]]:
-    """Yield each guarantee of generated nodes that is proved, with its assumptions."""
-    proved = claims.map_proved_sizes(results)
-    for result in results:
-        if not result.unmet:
-            limit = f"up to {result.largest} " if result.largest else ""
-            claim = Fact(
-                f"among generated nodes, {claims.describe_claim(result.guarantee, result.largest)}",
-                f"{claims.TITLES[result.guarantee]} among {limit}generated nodes",
-            )
-            assumptions = claims.list_assumptions(result.guarantee, proved)
-            yield claim, [Fact(text, RUN_TIME_SUMMARIES.get(text, "")) for text in assumptions]
 
 
 def list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[Fact]:

@@ -33,12 +33,13 @@ from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.satisfiable import require_satisfiable_sizes
 from oneleader.modelcheck.proof.findings import Announcement, Diagnosis
 from oneleader.modelcheck.proof.inferred_clauses import FoundClauses
+from oneleader.modelcheck.proof.json_parts import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE, expand_size
 from oneleader.modelcheck.proof.solvers import MissingSolverError
-from oneleader.modelcheck.proof.verdict_json import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED, proof_to_json
+from oneleader.modelcheck.proof.verdict_json import proof_to_json
 from oneleader.modelcheck.render.layout import COLUMNS
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.background import check_source, check_source_beside

@@ -12,13 +12,7 @@ from typing import Any
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.proof.as_text import (
-    FOR_OTHER_SPEC,
-    NOTHING_CHECKED,
-    describe_proof,
-    describe_recheck,
-)
-from oneleader.modelcheck.proof.caveats import PARTITIONS
+from oneleader.modelcheck.proof.as_text import describe_proof
 from oneleader.modelcheck.proof.certificate.consistency import is_about, verify_file_hashes
 from oneleader.modelcheck.proof.certificate.directory import replace_directory_atomically
 from oneleader.modelcheck.proof.certificate.layout import MANIFEST, digest
@@ -28,6 +22,8 @@ from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options
 from oneleader.modelcheck.proof.certificate.write import save_certificate
 from oneleader.modelcheck.proof.clauses import INFERRED_HEADING
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.recheck_text import FOR_OTHER_SPEC, NOTHING_CHECKED, describe_recheck
+from oneleader.modelcheck.proof.wording import PARTITIONS
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
