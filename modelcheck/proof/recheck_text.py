@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from functools import partial
 
-from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
+from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, CertifiedClaims
 from oneleader.modelcheck.proof.json_parts import HOLDS, NOT_CONFIRMED, WRONG
 from oneleader.modelcheck.proof.recheck_json import recheck_answer
 from oneleader.modelcheck.proof.wording import (
@@ -91,7 +91,7 @@ def _list_unclaimed(result: CertificateVerdict) -> Iterator[str]:
         yield from (f"  {describe_property(spec, name)}" for name in names)
 
 
-def _list_claim(claim: Claim, describe: Callable[[str], str]) -> Iterator[str]:
+def _list_claim(claim: CertifiedClaims, describe: Callable[[str], str]) -> Iterator[str]:
     restriction = f", without {', '.join(claim.without)}" if claim.without else ""
     yield f"for {join_sizes(claim.sizes)}{restriction}:"
     yield from (f"  {describe(name)}" for name in claim.properties)

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.encode.claims import Claim
+from oneleader.modelcheck.proof.encode.claims import StatePredicate
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.recovery.goals import prove_goal
@@ -43,9 +43,9 @@ def prove_recovery(pair: Pair, sizes: Sequence[int], seconds: float, run: RunCon
     protocol = _add_stored_clauses(pair.full)
     # A definition can expand to a costly hypothesis, so an invariant that uses one is left to the induction.
     inherited = [claim.name for claim in list_shared_invariants(pair) if not contains_node(claim.expression, Apply)]
-    instances: dict[int | None, tuple[Setting, Sequence[Claim]]] = {}
+    instances: dict[int | None, tuple[Setting, Sequence[StatePredicate]]] = {}
 
-    def instantiate(size: int | None) -> tuple[Setting, Sequence[Claim]]:
+    def instantiate(size: int | None) -> tuple[Setting, Sequence[StatePredicate]]:
         if size not in instances:
             run.report(f"proving that {size} nodes can recover")
             instances[size] = _build_invariant(make_untimed_setting(protocol, size), inherited)
@@ -61,7 +61,7 @@ def prove_recovery(pair: Pair, sizes: Sequence[int], seconds: float, run: RunCon
     return tuple(results)
 
 
-def _build_invariant(setting: Setting, inherited: list[str]) -> tuple[Setting, Sequence[Claim]]:
+def _build_invariant(setting: Setting, inherited: list[str]) -> tuple[Setting, Sequence[StatePredicate]]:
     """Return the inherited invariants, and those of the others that are inductive."""
     quantified = replace(setting, quantified=True)
     others = [claim.name for claim in setting.protocol.properties if claim.name not in inherited]

@@ -11,7 +11,7 @@ from hypothesis import assume, event, given, settings
 from pysat import solvers
 
 from oneleader.modelcheck.proof.encode.claims import (
-    Claim,
+    StatePredicate,
     list_declared_claims,
     list_standard_claims,
     list_well_formedness_claims,
@@ -38,7 +38,7 @@ def formulas(found: Encoded, dice: random.Random) -> Iterator[list[Term]]:
     base = base_view(setting)
     about_states = (PropertyKind.SAFETY, PropertyKind.INVARIANT)
     history = make_history_claim(setting)
-    claims: list[Claim] = [
+    claims: list[StatePredicate] = [
         *list_declared_claims(setting, about_states),
         *list_standard_claims(setting),
         *list_well_formedness_claims(setting),

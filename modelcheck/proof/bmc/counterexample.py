@@ -16,7 +16,7 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.bmc.evaluate_claims import ClaimEvaluator
 from oneleader.modelcheck.proof.bmc.search import with_messages
 from oneleader.modelcheck.proof.bmc.step_templates import columns_sorts
-from oneleader.modelcheck.proof.encode.claims import Claim
+from oneleader.modelcheck.proof.encode.claims import StatePredicate
 from oneleader.modelcheck.proof.encode.concrete_states import Raw, decode_arguments, decode_state, state_to_cells
 from oneleader.modelcheck.proof.encode.fixed_size import Grounder
 from oneleader.modelcheck.proof.encode.logic import BOOL, NUMERIC, POSITION
@@ -209,7 +209,7 @@ def decode_counterexample(
     model: z3.ModelRef,
     unit: Unit | None,
     invariant: Invariant,
-    properties: Sequence[Claim] = (),
+    properties: Sequence[StatePredicate] = (),
 ) -> Counterexample:
     """Decode a fixed-size model into a minimal counterexample.
 
@@ -236,7 +236,7 @@ def find_induction_counterexample(
     setting: Setting,
     obligation: Obligation,
     invariant: Invariant,
-    properties: Sequence[Claim] = (),
+    properties: Sequence[StatePredicate] = (),
     seconds: float | None = None,
     texts: dict[object, str] | None = None,
     run: RunContext = DEFAULT_RUN,
@@ -295,7 +295,9 @@ def _make_step_filter(reader: _ModelReader, unit: Unit) -> Callable[[Step], bool
 # Minimization --------------------------------------------------------------------------------------------------------
 
 
-def _minimize_state_counterexample(judge: ClaimEvaluator, state: State, properties: Sequence[Claim]) -> Counterexample:
+def _minimize_state_counterexample(
+    judge: ClaimEvaluator, state: State, properties: Sequence[StatePredicate]
+) -> Counterexample:
     broken = next((claim for claim in properties if not judge.holds(claim, state)), None)
     if broken is None:
         raise DecodeError("the state that the solver found violates nothing")
@@ -318,7 +320,7 @@ def _minimize_state_counterexample(judge: ClaimEvaluator, state: State, properti
 
 
 def _minimize_step_counterexample(
-    judge: ClaimEvaluator, state: State, step: Step, name: str, properties: Sequence[Claim]
+    judge: ClaimEvaluator, state: State, step: Step, name: str, properties: Sequence[StatePredicate]
 ) -> Counterexample:
     def take_step(before: State, step: Step) -> Successor | None:
         return next((offer.taken() for offer in iter_candidate_steps(judge.model, before) if offer.step == step), None)

@@ -8,7 +8,7 @@ from itertools import product
 from weakref import WeakKeyDictionary
 
 from oneleader.modelcheck.proof.bmc.unroll import iter_relation_entries
-from oneleader.modelcheck.proof.encode.claims import Claim
+from oneleader.modelcheck.proof.encode.claims import StatePredicate
 from oneleader.modelcheck.proof.encode.concrete_states import Raw, evaluate_ground_term, state_to_cells
 from oneleader.modelcheck.proof.encode.fixed_size import BEFORE, Entry, Grounder, cell_name
 from oneleader.modelcheck.proof.encode.logic import Term, conjunction, disjunction, equal, rebuild, subterms
@@ -26,7 +26,7 @@ from oneleader.modelcheck.traces.explain import explain, explain_failure, explai
 from oneleader.modelcheck.traces.trace import Violation
 from oneleader.spec.protocol import Property, PropertyKind
 
-_ground_formulas: WeakKeyDictionary[Claim, tuple[Term, tuple[str, ...]]] = WeakKeyDictionary()
+_ground_formulas: WeakKeyDictionary[StatePredicate, tuple[Term, tuple[str, ...]]] = WeakKeyDictionary()
 """Each claim's ground formula, and the names of the cells and relations in it.
 
 A claim belongs to one setting, so all evaluators can share them."""
@@ -53,7 +53,7 @@ class ClaimEvaluator:
             if item.declared is None and not item.in_step
         }
 
-    def holds(self, claim: Claim, state: State) -> bool:
+    def holds(self, claim: StatePredicate, state: State) -> bool:
         if claim.expression is not None:
             item = CheckedProperty(claim.name, True, False, as_property(claim))
             return not is_hit_in_state(self.model, item, state)
@@ -68,7 +68,7 @@ class ClaimEvaluator:
                 return False
         return True
 
-    def find_violated_claim(self, before: State, after: Successor, properties: Sequence[Claim]) -> str | None:
+    def find_violated_claim(self, before: State, after: Successor, properties: Sequence[StatePredicate]) -> str | None:
         """Return the name of what a step violates (`failure`, a step property, a clause or a property), or None."""
         if after.state is None:
             return FAILURE
@@ -79,7 +79,7 @@ class ClaimEvaluator:
         return next((claim.name for claim in claims if not self.holds(claim, after.state)), None)
 
     def explain_violation(
-        self, name: str, states: Sequence[State], last: Successor | None, claims: Sequence[Claim]
+        self, name: str, states: Sequence[State], last: Successor | None, claims: Sequence[StatePredicate]
     ) -> Violation:
         """Explain why the claim `name` is false at the end of `states`."""
         if last is not None and last.failure is not None:
@@ -94,7 +94,7 @@ class ClaimEvaluator:
             return explain(self.model, as_property(claim), states[-1])
         return Violation(name, claim.text, (f"`{claim.text}` is false",))
 
-    def _formula_holds(self, claim: Claim, state: State) -> bool:
+    def _formula_holds(self, claim: StatePredicate, state: State) -> bool:
         """Evaluate a claim's formula, unless its value is known from a state that agrees on all that it reads."""
         if claim not in _ground_formulas:
             formula = self.speller.ground(claim.holds(base_view(self.setting)))
@@ -128,7 +128,7 @@ def _encode_state(setting: Setting, speller: Grounder, state: State) -> tuple[di
     return entries_by_relation(setting, speller, state), cells
 
 
-def as_property(claim: Claim) -> Property:
+def as_property(claim: StatePredicate) -> Property:
     """Convert a clause to a property, as if the spec had declared it."""
     assert claim.expression is not None
     return Property(PropertyKind.INVARIANT, claim.name, claim.text, claim.about, claim.expression)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Annotated, Any, Literal, assert_never
 
-from oneleader.modelcheck.proof.bmc.search import BmcStatus, Outcome
+from oneleader.modelcheck.proof.bmc.search import BmcResult, BmcStatus
 from oneleader.modelcheck.render.json_parts import (
     Count,
     FaultPart,
@@ -63,7 +63,7 @@ class Instance:
     """
 
     model: Model
-    outcome: Outcome | None
+    outcome: BmcResult | None
     reason: str = ""
     violated: str = ""
     induction: bool = False

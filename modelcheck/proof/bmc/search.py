@@ -18,12 +18,12 @@ from enum import Enum
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
-from oneleader.modelcheck.proof.bmc.step_templates import Choice
+from oneleader.modelcheck.proof.bmc.step_templates import GroundStep
 from oneleader.modelcheck.proof.bmc.unroll import Unrolling
 from oneleader.modelcheck.proof.bmc.z3_session import Reply, Session
 from oneleader.modelcheck.proof.encode.claims import (
     MINORITY_CANNOT_ELECT,
-    Claim,
+    StatePredicate,
     StepClaim,
     list_declared_claims,
     list_declared_step_claims,
@@ -80,7 +80,7 @@ class BmcStatus(Enum):
 
 
 @immutable
-class Outcome:
+class BmcResult:
     """The result of a search.
 
     `steps` is the depth up to which there is no violation, or -1 if no depth was completed. `k` is the depth of the
@@ -106,7 +106,7 @@ class Limits:
     run: RunContext = DEFAULT_RUN
 
 
-def state_claims(setting: Setting, only: frozenset[str] | None) -> tuple[Claim, ...]:
+def state_claims(setting: Setting, only: frozenset[str] | None) -> tuple[StatePredicate, ...]:
     """Return the state properties to check: the spec's own and the standard ones."""
     claims = (*list_declared_claims(setting, IN_EVERY_STATE), *list_standard_claims(setting))
     return tuple(c for c in claims if c.name != MINORITY_CANNOT_ELECT and (only is None or c.name in only))
@@ -116,7 +116,7 @@ def step_claims(setting: Setting, only: frozenset[str] | None) -> tuple[StepClai
     return tuple(c for c in list_declared_step_claims(setting) if only is None or c.name in only)
 
 
-def search(setting: Setting, limits: Limits, only: frozenset[str] | None = None) -> Outcome:
+def search(setting: Setting, limits: Limits, only: frozenset[str] | None = None) -> BmcResult:
     """Search for a shortest violation of at most `limits.depth` steps.
 
     Args:
@@ -139,7 +139,7 @@ class _UnrolledSolver:
     def __init__(
         self,
         unrolling: Unrolling,
-        claims: tuple[Claim, ...],
+        claims: tuple[StatePredicate, ...],
         steps: tuple[StepClaim, ...],
         session: Session,
         cache: ResultCache,
@@ -201,7 +201,7 @@ class _Search:
         self.tried = 0
         self.sessions: list[Session] = []
 
-    def run(self) -> Outcome:
+    def run(self) -> BmcResult:
         try:
             return self._run()
         except KeyboardInterrupt:
@@ -209,7 +209,7 @@ class _Search:
         except OutOfTimeError:
             return self._outcome(BmcStatus.TIME)
 
-    def _run(self) -> Outcome:
+    def _run(self) -> BmcResult:
         for kind in self.setting.protocol.kinds:
             for variable in kind.variables:
                 if variable.given is not None:  # The search would cover only one of the initial states.
@@ -251,10 +251,10 @@ class _Search:
 
     def _outcome(
         self, ended: BmcStatus, *, trace: Trace | None = None, k: int | None = None, reason: str = ""
-    ) -> Outcome:
+    ) -> BmcResult:
         queries = sum(session.queries for session in self.sessions)
         seconds = time.monotonic() - self.began
-        return Outcome(
+        return BmcResult(
             ended, self.clean, queries, seconds, self.solver, trace=trace, k=k, tried=self.tried, reason=reason
         )
 
@@ -309,7 +309,7 @@ class _TraceDecoder:
             f"step {moment + 1}: the reference semantics does not take `{chosen.unit.name}` as found"
         )
 
-    def _decode_step(self, chosen: Choice, moment: int) -> Step:
+    def _decode_step(self, chosen: GroundStep, moment: int) -> Step:
         """Decode the step of a choice, omitting input arguments and partition sides, which the next state implies."""
         unit = chosen.unit
         process = Name(unit.actor, chosen.processes["actor"]) if "actor" in chosen.processes else None
@@ -324,7 +324,7 @@ class _TraceDecoder:
             name = event.name
         return Step(unit.step, process, name, (), packet)
 
-    def _decode_packet(self, chosen: Choice, moment: int) -> Packet:
+    def _decode_packet(self, chosen: GroundStep, moment: int) -> Packet:
         sent = chosen.message
         assert sent is not None
         symbol, _, places = sent.name.partition(BEFORE)

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import product
 
-from oneleader.modelcheck.proof.encode.claims import Claim, StepClaim, encode_unchanged
+from oneleader.modelcheck.proof.encode.claims import StatePredicate, StepClaim, encode_unchanged
 from oneleader.modelcheck.proof.encode.expressions import encode_leadership
 from oneleader.modelcheck.proof.encode.fixed_size import BEFORE, LATER, Grounder, GroundTermWriter, cell_name
 from oneleader.modelcheck.proof.encode.logic import (
@@ -51,7 +51,7 @@ class GroundSend:
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class GroundStep:
     """A unit with the indices of its participating processes.
 
     `takes` is the link from which its message is removed, or None if it has no message or the message stays in flight.
@@ -83,9 +83,9 @@ class Choice:
         return apply(self.name, BOOL)
 
 
-def list_choices(setting: Setting, speller: Grounder) -> list[Choice]:
+def list_choices(setting: Setting, speller: Grounder) -> list[GroundStep]:
     """List every possible choice for a step. Raises UnprovableError."""
-    result: list[Choice] = []
+    result: list[GroundStep] = []
     for unit in encode_steps(setting, base_view(setting)):
         acting = [constant for constant in unit.constants if constant.name in PARTICIPANT_CONSTANTS]
         for processes in product(
@@ -100,7 +100,7 @@ def list_choices(setting: Setting, speller: Grounder) -> list[Choice]:
 
 def _make_choice(
     setting: Setting, speller: Grounder, index: int, unit: Unit, values: dict[Term, Term], enabled: Term
-) -> Choice:
+) -> GroundStep:
     numbers = {
         term.name: setting.processes[term.sort.removeprefix("process/")].index(value) for term, value in values.items()
     }
@@ -119,7 +119,7 @@ def _make_choice(
         takes = numbers["sender"], numbers["receiver" if unit.step is StepKind.LOSE else "actor"]
     fails = speller.ground(unit.fails, values)
     sent = tuple(_iter_sends(setting, speller, unit, values, numbers))
-    return Choice(index, unit, numbers, enabled, fails, changes, sent, takes)
+    return GroundStep(index, unit, numbers, enabled, fails, changes, sent, takes)
 
 
 def _iter_sends(
@@ -180,7 +180,7 @@ class _TemplateBuilder:
         return Template(self.writer.names, self.open, (*self.writer.definitions, *assertions, *self.lines))
 
 
-def step_template(setting: Setting, speller: Grounder, all_choices: list[Choice], *, symmetric: bool) -> Template:
+def step_template(setting: Setting, speller: Grounder, all_choices: list[GroundStep], *, symmetric: bool) -> Template:
     """Build the template of the transition relation."""
     builder = _TemplateBuilder(speller, "step")
     roots: list[Term] = [implication(option.chosen, option.enabled) for option in all_choices]
@@ -223,9 +223,9 @@ def _assert_exactly_one(names: list[str]) -> str:
     return f"(assert (or {each}))\n(assert ((_ at-most 1) {each}))" if len(names) > 1 else f"(assert {each})"
 
 
-def group_sends(all_choices: list[Choice]) -> dict[tuple[str, int, int, int], list[tuple[Choice, GroundSend]]]:
+def group_sends(all_choices: list[GroundStep]) -> dict[tuple[str, int, int, int], list[tuple[GroundStep, GroundSend]]]:
     """Group the sends of all choices by message, sender, receiver and index within the handler."""
-    result: dict[tuple[str, int, int, int], list[tuple[Choice, GroundSend]]] = {}
+    result: dict[tuple[str, int, int, int], list[tuple[GroundStep, GroundSend]]] = {}
     for option in all_choices:
         for sent in option.sent:
             key = (sent.message, sent.sender, sent.receiver, sent.number)
@@ -244,7 +244,7 @@ def iter_links(setting: Setting) -> Iterator[tuple[Name, Name]]:
                 yield sender, receiver
 
 
-def link_of(setting: Setting, taking: Choice) -> tuple[Name, Name]:
+def link_of(setting: Setting, taking: GroundStep) -> tuple[Name, Name]:
     assert taking.takes is not None
     sender = next(c for c in taking.unit.constants if c.name == "sender").sort.removeprefix("process/")
     return Name(sender, taking.takes[0]), Name(taking.unit.actor, taking.takes[1])
@@ -274,7 +274,7 @@ def list_state_cells(setting: Setting) -> dict[str, str]:
     return result
 
 
-def _break_symmetry(setting: Setting, all_choices: list[Choice]) -> Iterator[Term]:
+def _break_symmetry(setting: Setting, all_choices: list[GroundStep]) -> Iterator[Term]:
     """Require interchangeable processes to take their first steps in index order.
 
     This is symmetry breaking: every run equals such a run up to a renaming of the processes.
@@ -307,7 +307,7 @@ def acted_names(setting: Setting) -> list[str]:
     ]
 
 
-def order_template(setting: Setting, speller: Grounder, all_choices: list[Choice]) -> Template:
+def order_template(setting: Setting, speller: Grounder, all_choices: list[GroundStep]) -> Template:
     """Build the partial-order reduction constraint on two consecutive steps.
 
     The process with the lower index acts first, unless the second step handles a message that only the first one sends.
@@ -330,7 +330,7 @@ def order_template(setting: Setting, speller: Grounder, all_choices: list[Choice
     return builder.asserted(roots)
 
 
-def _was_in_flight_before(option: Choice) -> Term:
+def _was_in_flight_before(option: GroundStep) -> Term:
     """Return the formula that the second step's message was already in flight before the first step."""
     sent = option.message
     if sent is None:
@@ -347,7 +347,7 @@ class StateTemplate:
     claims: Template
 
 
-def state_template(setting: Setting, speller: Grounder, claims: tuple[Claim, ...]) -> StateTemplate:
+def state_template(setting: Setting, speller: Grounder, claims: tuple[StatePredicate, ...]) -> StateTemplate:
     leading = _TemplateBuilder(speller, "lead")
     roots = []
     leader = setting.protocol.leader

@@ -22,7 +22,7 @@ from oneleader.modelcheck.proof.bmc.step_templates import (
     take_symbol,
 )
 from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.claims import Claim, StepClaim
+from oneleader.modelcheck.proof.encode.claims import StatePredicate, StepClaim
 from oneleader.modelcheck.proof.encode.concrete_states import raw_to_term, state_to_cells, value_to_columns
 from oneleader.modelcheck.proof.encode.fixed_size import (
     BEFORE,
@@ -49,7 +49,7 @@ class Unrolling:
     def __init__(
         self,
         setting: Setting,
-        claims: tuple[Claim, ...],
+        claims: tuple[StatePredicate, ...],
         step_claims: tuple[StepClaim, ...],
         start: State | None,
         *,

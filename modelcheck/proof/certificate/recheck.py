@@ -57,7 +57,7 @@ ERRATA = (
 
 
 @immutable
-class Claim:
+class CertifiedClaims:
     """The properties, sizes and timing assumptions that a certificate claims for one set of excluded faults."""
 
     without: tuple[str, ...]
@@ -92,7 +92,7 @@ class CertificateVerdict:
     counted: RecheckCounts
     wrong: tuple[str, ...]
     open: tuple[str, ...]
-    claims: tuple[Claim, ...]
+    claims: tuple[CertifiedClaims, ...]
     left_open: tuple[str, ...]
     """Descriptions of the spec's properties that the certificate does not claim."""
     not_decided: tuple[str, ...]
@@ -305,9 +305,9 @@ def _covers_partitions(claimed: CertificateContents, original: Protocol) -> bool
     return covers_unlisted_partitions(original, claimed.network, claimed.faults, excluded)
 
 
-def _iter_claims(claimed: CertificateContents) -> Iterator[Claim]:
+def _iter_claims(claimed: CertificateContents) -> Iterator[CertifiedClaims]:
     for group in claimed.groups:
         claims = group.told
         if sizes := tuple(size.description for size in claims.sizes if size.size in claims.proved):
             without = tuple(without_to_json(group.assumptions.without))
-            yield Claim(without, sizes, tuple(extract_claim_names(claims.properties)), claims.time)
+            yield CertifiedClaims(without, sizes, tuple(extract_claim_names(claims.properties)), claims.time)

@@ -74,7 +74,7 @@ MINORITY_TEXT = "a partition that contains no quorum cannot elect a leader on it
 
 
 @immutable
-class Claim:
+class StatePredicate:
     """A predicate that must hold in every state.
 
     `text` states it in the spec's language or in prose. `expression` is its source, if it has one, and applies to every
@@ -100,7 +100,7 @@ class StepClaim:
 
 def claim_from_expression(
     setting: Setting, name: str, expression: Expression, about: str | None, text: str = ""
-) -> Claim:
+) -> StatePredicate:
     """Build a claim from a state condition, quantified over the processes of type `about` if that is given."""
 
     def holds(view: View) -> Term:
@@ -108,13 +108,13 @@ def claim_from_expression(
             return encode_condition(expression, Scope(setting, view, None, {}))
         return setting.every(about, lambda p: encode_condition(expression, Scope(setting, view, p, {})), "self")
 
-    return Claim(name, text or show(expression), holds, expression, about)
+    return StatePredicate(name, text or show(expression), holds, expression, about)
 
 
 # The spec's properties -----------------------------------------------------------------------------------------------
 
 
-def list_declared_claims(setting: Setting, kinds: tuple[PropertyKind, ...]) -> tuple[Claim, ...]:
+def list_declared_claims(setting: Setting, kinds: tuple[PropertyKind, ...]) -> tuple[StatePredicate, ...]:
     """Return the spec's state properties of the given kinds."""
     return tuple(
         claim_from_expression(setting, p.name, p.expression, p.about)
@@ -174,18 +174,18 @@ def _quantify_universally(setting: Setting, variables: tuple[Term, ...], body: T
 # Standard properties -------------------------------------------------------------------------------------------------
 
 
-def list_standard_claims(setting: Setting) -> tuple[Claim, ...]:
+def list_standard_claims(setting: Setting) -> tuple[StatePredicate, ...]:
     """Return the standard properties that every protocol with a leader must satisfy."""
     leader = setting.protocol.leader
     if leader is None:
         return ()
     claims = [
-        Claim(
+        StatePredicate(
             ONE_LEADER_PER_TOKEN,
             STANDARD_TEXTS[ONE_LEADER_PER_TOKEN],
             lambda v: _encode_one_leader_per_token(setting, v),
         ),
-        Claim(
+        StatePredicate(
             TOKEN_NEVER_GOES_BACKWARDS,
             STANDARD_TEXTS[TOKEN_NEVER_GOES_BACKWARDS],
             lambda v: _encode_monotonic_tokens(setting, v),
@@ -193,7 +193,7 @@ def list_standard_claims(setting: Setting) -> tuple[Claim, ...]:
     ]
     if leader.elected_by is not None:
         claims.append(
-            Claim(
+            StatePredicate(
                 LEADER_HOLDS_QUORUM,
                 STANDARD_TEXTS[LEADER_HOLDS_QUORUM],
                 lambda v: _encode_leader_holds_quorum(setting, v),
@@ -201,12 +201,14 @@ def list_standard_claims(setting: Setting) -> tuple[Claim, ...]:
         )
         if find_local_quorum(setting.protocol) is None:
             claims.append(
-                Claim(MINORITY_CANNOT_ELECT, MINORITY_TEXT, lambda v: _encode_minority_cannot_elect(setting, v))
+                StatePredicate(
+                    MINORITY_CANNOT_ELECT, MINORITY_TEXT, lambda v: _encode_minority_cannot_elect(setting, v)
+                )
             )
     return tuple(claims)
 
 
-def make_history_claim(setting: Setting) -> Claim | None:
+def make_history_claim(setting: Setting) -> StatePredicate | None:
     """Return the claim that every current leader is in the history. It holds by construction, but is still proved."""
     leader = setting.protocol.leader
     if leader is None:
@@ -219,7 +221,9 @@ def make_history_claim(setting: Setting) -> Claim | None:
 
         return setting.every(leader.kind, holds_for, "leader")
 
-    return Claim(LEADERS_ARE_RECORDED, "every current leader is recorded in the history of leaders and tokens", holds)
+    return StatePredicate(
+        LEADERS_ARE_RECORDED, "every current leader is recorded in the history of leaders and tokens", holds
+    )
 
 
 def _encode_one_leader_per_token(setting: Setting, view: View) -> Term:
@@ -297,13 +301,13 @@ def make_minority_set(kind: str) -> Members:
 # Well-formedness ---------------------------------------------------------------------------------------------------
 
 
-def list_well_formedness_claims(setting: Setting) -> tuple[Claim, ...]:
+def list_well_formedness_claims(setting: Setting) -> tuple[StatePredicate, ...]:
     """Return the well-formedness conditions that hold in every reachable state by construction of the encoding.
 
     For example, numbers are within their types, an optional process has at most one member, and the messages on a link
     have distinct positions. Every proof assumes these conditions, so each is proved like a clause of the invariant.
     """
-    claims: dict[str, Claim] = {}
+    claims: dict[str, StatePredicate] = {}
     for claim in _iter_well_formedness_claims(setting):
         if claim.holds(_make_probe_view(setting)) is not TRUE:
             name = claim.name
@@ -313,7 +317,7 @@ def list_well_formedness_claims(setting: Setting) -> tuple[Claim, ...]:
     return tuple(claims.values())
 
 
-def list_constant_claims(setting: Setting) -> tuple[Claim, ...]:
+def list_constant_claims(setting: Setting) -> tuple[StatePredicate, ...]:
     """Return the well-formedness conditions on `given` constants, which are assumed of the initial
     state.
     """
@@ -333,7 +337,7 @@ def _make_probe_view(setting: Setting) -> View:
     return lambda symbol, arguments: apply(symbol, symbols[symbol].result, *arguments)
 
 
-def _iter_well_formedness_claims(setting: Setting) -> Iterator[Claim]:
+def _iter_well_formedness_claims(setting: Setting) -> Iterator[StatePredicate]:
     for kind in setting.protocol.kinds:
         for variable in kind.variables:
             name = f"{kind.name}.{variable.name}"
@@ -343,7 +347,9 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[Claim]:
                     kind, lambda p: _encode_well_formed(setting, read_variable(setting, view, name, type_, (p,)), type_)
                 )
 
-            yield Claim(f"type_of_{kind.name}_{variable.name}", f"{name} is a value of `{variable.type}`", of_variable)
+            yield StatePredicate(
+                f"type_of_{kind.name}_{variable.name}", f"{name} is a value of `{variable.type}`", of_variable
+            )
             if variable.given is GivenConstraint.DISTINCT:
 
                 def are_distinct(
@@ -357,12 +363,12 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[Claim]:
 
                     return setting.every(kind, lambda p: setting.every(kind, lambda q: differ(p, q)))
 
-                yield Claim(
+                yield StatePredicate(
                     f"distinct_{kind.name}_{variable.name}", f"no two {kind.name}s have the same {name}", are_distinct
                 )
     yield from _iter_usable_assumptions(setting)
     for clock in setting.protocol.clocks.timers if setting.protocol.clocks is not None else ():
-        yield Claim(
+        yield StatePredicate(
             f"clock_of_{clock.kind}_{clock.timer}",
             f"the clock of a {clock.kind}'s {clock.timer} runs exactly while the timer is armed",
             lambda view, c=clock: setting.every(c.kind, lambda p: encode_clock_matches_timer(view, c, p)),  # type: ignore[misc]
@@ -370,27 +376,27 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[Claim]:
     yield from _iter_age_claims(setting)
     for message in setting.protocol.messages:
         if message.parameters:
-            yield Claim(
+            yield StatePredicate(
                 f"types_in_{message.name}",
                 f"the arguments of {message.name} have their declared types",
                 lambda view, name=message.name: _encode_message_types(setting, view, name),  # type: ignore[misc]
             )
     if setting.has_positions:
         for link in setting.links:
-            yield Claim(
+            yield StatePredicate(
                 f"positions_{link[0]}_{link[1]}",
                 f"messages from a {link[0]} to a {link[1]} have distinct positions before the end of the queue",
                 lambda view, link=link: _encode_distinct_positions(setting, view, link),  # type: ignore[misc]
             )
     for fault in setting.counted:
-        yield Claim(
+        yield StatePredicate(
             f"times_of_{fault.kind.value.replace(' ', '_')}",
             f"{fault.kind.value} has happened at most {fault.up_to} times",
             lambda view, f=fault: _encode_in_range(setting, view(spent_symbol(f), ()), 0, f.up_to or 0),  # type: ignore[misc]
         )
     first = setting.protocol.kinds[0].name
     if setting.splits and first in setting.processes:
-        yield Claim(
+        yield StatePredicate(
             "first_is_not_cut_off",
             f"in a partition, the first {first} is on the side that is not marked as cut off",
             lambda view: negation(view(cut_symbol(first), (setting.processes[first][0],))),
@@ -405,16 +411,16 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[Claim]:
             )
             return for_all((token,), led)
 
-        yield Claim("tokens_are_numbers", "tokens are natural numbers", tokens)
+        yield StatePredicate("tokens_are_numbers", "tokens are natural numbers", tokens)
         if _tokens_are_ballots(setting):
-            yield Claim(
+            yield StatePredicate(
                 "tokens_are_their_own",
                 f"a {leader.kind} has led only with its own ballots",
                 lambda view: _encode_token_ownership(setting, leader.kind, view),
             )
 
 
-def list_assumption_claims(setting: Setting) -> tuple[Claim, ...]:
+def list_assumption_claims(setting: Setting) -> tuple[StatePredicate, ...]:
     """Return a claim for each `assume` declaration."""
     return tuple(
         claim_from_expression(setting, ASSUMED_PREFIX + item.name, item.expression, None)
@@ -422,7 +428,7 @@ def list_assumption_claims(setting: Setting) -> tuple[Claim, ...]:
     )
 
 
-def _iter_usable_assumptions(setting: Setting) -> Iterator[Claim]:
+def _iter_usable_assumptions(setting: Setting) -> Iterator[StatePredicate]:
     """Yield the assumptions that a proof may rely on. Leaving one out is sound, because it covers more assignments.
 
     For any number of processes, those that the encoding cannot express are left out. At a fixed size, all are left out
@@ -440,7 +446,7 @@ def _iter_usable_assumptions(setting: Setting) -> Iterator[Claim]:
         yield claim
 
 
-def _iter_age_claims(setting: Setting) -> Iterator[Claim]:
+def _iter_age_claims(setting: Setting) -> Iterator[StatePredicate]:
     clocks = setting.protocol.clocks
     if clocks is None or clocks.delay is None:
         return
@@ -449,7 +455,7 @@ def _iter_age_claims(setting: Setting) -> Iterator[Claim]:
         for age in range(timed.delay + 1) if is_mentioned(setting.protocol, timed) else ():
             text = f"the sender of a {message} message of age {age} has reset its {timer} timer since then"
             bound = claim_from_expression(setting, "", make_clock_bound(timed, age, has_age=True), None)
-            yield Claim(f"{timer}_at_age_{age}_of_{message}", text, bound.holds)
+            yield StatePredicate(f"{timer}_at_age_{age}_of_{message}", text, bound.holds)
 
 
 def _tokens_are_ballots(setting: Setting) -> bool:

@@ -23,7 +23,7 @@ from oneleader.modelcheck.proof.encode.alternation import has_quorum_alternation
 from oneleader.modelcheck.proof.encode.ballots import kinds_with_ballots
 from oneleader.modelcheck.proof.encode.claims import (
     MINORITY_CANNOT_ELECT,
-    Claim,
+    StatePredicate,
     StepClaim,
     encode_unchanged,
     list_constant_claims,
@@ -102,11 +102,11 @@ class ObligationFile:
 class Invariant:
     """The well-formedness conditions of the encoding, and the clauses of the invariant."""
 
-    assumed: tuple[Claim, ...]
-    clauses: tuple[Claim, ...]
+    assumed: tuple[StatePredicate, ...]
+    clauses: tuple[StatePredicate, ...]
 
     @property
-    def claims(self) -> tuple[Claim, ...]:
+    def claims(self) -> tuple[StatePredicate, ...]:
         return (*self.assumed, *self.clauses)
 
 
@@ -118,12 +118,12 @@ def build_invariant(setting: Setting, names: Iterable[str]) -> Invariant:
     return Invariant((*list_well_formedness_claims(setting), *((history,) if history is not None else ())), clauses)
 
 
-def list_state_properties(setting: Setting) -> tuple[Claim, ...]:
+def list_state_properties(setting: Setting) -> tuple[StatePredicate, ...]:
     """Return the state properties: the spec's own, then the standard ones."""
     return (*list_declared_claims(setting, IN_EVERY_STATE), *list_standard_claims(setting))
 
 
-def list_state_goals(setting: Setting) -> tuple[Claim, ...]:
+def list_state_goals(setting: Setting) -> tuple[StatePredicate, ...]:
     """Return the state properties that this setting has to prove."""
     return tuple(claim for claim in list_state_properties(setting) if setting.is_goal(claim.name))
 
@@ -133,14 +133,14 @@ def list_step_goals(setting: Setting) -> tuple[StepClaim, ...]:
     return tuple(claim for claim in list_declared_step_claims(setting) if setting.is_goal(claim.name))
 
 
-def _make_goals(claims: tuple[Claim, ...], view: View) -> tuple[Goal, ...]:
+def _make_goals(claims: tuple[StatePredicate, ...], view: View) -> tuple[Goal, ...]:
     return tuple(Goal(claim.name, claim.text, claim.holds(view)) for claim in claims)
 
 
 class _EncodedClaim:
     """A claim's formulas before and after each step. Steps that change the same symbols of it share one formula."""
 
-    def __init__(self, setting: Setting, claim: Claim) -> None:
+    def __init__(self, setting: Setting, claim: StatePredicate) -> None:
         self._setting, self._claim = setting, claim
         self._reads: set[str] = set()
         self._goals: dict[frozenset[str], Goal | None] = {frozenset(): None}

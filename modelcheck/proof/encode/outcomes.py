@@ -17,7 +17,7 @@ from oneleader.modelcheck.proof.encode.logic import (
     number,
 )
 from oneleader.modelcheck.proof.encode.setting import View
-from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState, Outcome
+from oneleader.modelcheck.proof.encode.units import Changes, HandlerEffects, IntermediateState
 from oneleader.modelcheck.proof.encode.values import Symbolic, encode_column_equality, extract_cell
 from oneleader.spec.protocol import Handler, OnStart
 from oneleader.spec.types import Type
@@ -32,14 +32,14 @@ def run_start_handler(began: IntermediateState, kind: str, me: Term) -> tuple[Ha
     return run, None
 
 
-def build_outcome(run: HandlerState, began: IntermediateState, handler: Handler | None) -> Outcome:
+def build_outcome(run: HandlerState, began: IntermediateState, handler: Handler | None) -> HandlerEffects:
     """Collect all effects of a handler.
 
     `began` is the state in which the handler began. It includes the immediate effects of the step, such as disarming a
     timer or removing a message.
     """
     changes = {**encode_local_changes(run, began.view), **encode_network_changes(run, began.view)}
-    return Outcome(handler, {**changes, **_record_leader(run, began.after(changes))}, run.fails, run.sent)
+    return HandlerEffects(handler, {**changes, **_record_leader(run, began.after(changes))}, run.fails, run.sent)
 
 
 def encode_local_changes(run: HandlerState, before: View) -> Changes:

@@ -20,7 +20,14 @@ from oneleader.modelcheck.proof.encode.logic import BOOL, TRUE, Term, apply, con
 from oneleader.modelcheck.proof.encode.outcomes import build_outcome
 from oneleader.modelcheck.proof.encode.setting import Setting, View, default_term
 from oneleader.modelcheck.proof.encode.sorts import process_sort
-from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState, Outcome, Unit, actor_term, make_unit
+from oneleader.modelcheck.proof.encode.units import (
+    Changes,
+    HandlerEffects,
+    IntermediateState,
+    Unit,
+    actor_term,
+    make_unit,
+)
 from oneleader.modelcheck.proof.encode.values import Members, Symbolic, as_members, encode_in_range, from_columns
 from oneleader.modelcheck.proof.encode.world import encode_environment_steps
 from oneleader.modelcheck.semantics.model import StepKind
@@ -68,7 +75,7 @@ def _iter_units(before: IntermediateState) -> Iterator[Unit]:
             kind=protocol.kinds[0].name,
             constants=(),
             enabled=(conditions,),
-            outcome=Outcome(None, changes),
+            outcome=HandlerEffects(None, changes),
         )
 
 
@@ -116,7 +123,7 @@ def _dispatch_event(
         yield make_unit(before, name, event.step, event.kind, constants, (*enabled, guard, *conditions), outcome)
         enabled = (*enabled, negation(guard))
     if event.unhandled:
-        outcome = Outcome(None, event.at_once)
+        outcome = HandlerEffects(None, event.at_once)
         yield make_unit(before, event.unhandled, event.step, event.kind, event.constants, enabled, outcome)
 
 
@@ -182,7 +189,7 @@ def _encode_loss(before: IntermediateState, message: Message, step: MessageStep)
     in_flight = make_in_flight_message(setting, message, receiver, tuple(str(i + 1) for i in range(count)))
     constants = (in_flight.sender, receiver, *in_flight.position, *in_flight.columns)
     name = f"{message.name} is lost"
-    lost = Outcome(None, in_flight.encode_removal(before))
+    lost = HandlerEffects(None, in_flight.encode_removal(before))
     return make_unit(
         before, name, StepKind(step.name), message.receiver, constants, (in_flight.is_in_flight(before.view),), lost
     )

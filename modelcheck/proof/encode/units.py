@@ -89,7 +89,7 @@ class IntermediateState:
 
 
 @immutable
-class Outcome:
+class HandlerEffects:
     """The effects of a handler: its changes, its failure condition and its sends."""
 
     handler: Handler | None
@@ -110,7 +110,7 @@ def make_unit(
     kind: str,
     constants: tuple[Term, ...],
     enabled: tuple[Term, ...],
-    outcome: Outcome,
+    outcome: HandlerEffects,
     functions: Functions = (),
 ) -> Unit:
     """Build the unit for a step of a process of type `kind`, omitting the changes that have no effect."""

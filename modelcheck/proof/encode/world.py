@@ -10,7 +10,14 @@ from oneleader.modelcheck.proof.encode.flags import encode_flag_changes, encode_
 from oneleader.modelcheck.proof.encode.outcomes import build_outcome, run_start_handler
 from oneleader.modelcheck.proof.encode.setting import cut_symbol, spent_symbol
 from oneleader.modelcheck.proof.encode.sorts import process_sort
-from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState, Outcome, Unit, actor_term, make_unit
+from oneleader.modelcheck.proof.encode.units import (
+    Changes,
+    HandlerEffects,
+    IntermediateState,
+    Unit,
+    actor_term,
+    make_unit,
+)
 from oneleader.modelcheck.proof.encode.values import convert_for_storage, extract_cell, from_constant
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec.environment import (
@@ -66,13 +73,15 @@ def _encode_process_step(
         **encode_state_loss(before, kind, me, step.forgets),
         **encode_flag_changes(before, kind.name, me, step.sets),
     }
-    outcome = Outcome(None, {})
+    outcome = HandlerEffects(None, {})
     if step.starts:
         began = before.after(at_once)
         run, handler = run_start_handler(began, kind.name, me)
         outcome = build_outcome(run, began, handler)
     enabled = (encode_flags_match(before, kind.name, me, step.needs), has_budget)
-    effects = Outcome(outcome.handler, {**at_once, **outcome.changes, **budget_changes}, outcome.fails, outcome.sent)
+    effects = HandlerEffects(
+        outcome.handler, {**at_once, **outcome.changes, **budget_changes}, outcome.fails, outcome.sent
+    )
     return make_unit(before, f"a {kind.name} {step.words}", StepKind(step.name), kind.name, (me,), enabled, effects)
 
 
@@ -137,7 +146,7 @@ def _encode_partition(before: IntermediateState, step: NetworkStep, fault: Fault
     else:
         is_canonical = logic.conjunction((logic.disjunction(some_connected), logic.disjunction(some_stayed)))
     enabled = (has_budget, logic.disjunction(some_cut_off), logic.disjunction(some_moved), is_canonical)
-    effects = Outcome(None, {**changes, **budget_changes})
+    effects = HandlerEffects(None, {**changes, **budget_changes})
     return make_unit(
         before,
         step.words,
@@ -164,5 +173,5 @@ def _encode_heal(before: IntermediateState) -> Unit:
         kinds[0].name,
         constants=(),
         enabled=(is_partitioned,),
-        outcome=Outcome(None, healed),
+        outcome=HandlerEffects(None, healed),
     )

@@ -14,7 +14,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.claims import (
-    Claim,
+    StatePredicate,
     claim_from_expression,
     encode_unchanged,
     list_declared_claims,
@@ -274,7 +274,7 @@ class _LossProof:
             if self._is_affected(claim, unit):
                 yield Gap(f"`{claim.text}` holds ({where or 'after the loss'})", clause=name), claim.holds(after)
 
-    def _is_affected(self, claim: Claim, unit: Unit | None) -> bool:
+    def _is_affected(self, claim: StatePredicate, unit: Unit | None) -> bool:
         reads = set[str]()
 
         def record(symbol: str, arguments: tuple[logic.Term, ...]) -> logic.Term:

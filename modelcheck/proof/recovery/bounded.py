@@ -13,7 +13,7 @@ from functools import lru_cache
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.survivors import list_crashable_groups
-from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
+from oneleader.modelcheck.proof.encode.claims import StatePredicate, claim_from_expression
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.encode.setting import Setting
@@ -53,7 +53,7 @@ def prove_recovers(
 
     seconds = QUERY_SECONDS if find_local_quorum(model.protocol) is None else OWN_QUORUM_SECONDS
 
-    def is_proved(invariant: tuple[Claim, ...]) -> bool:
+    def is_proved(invariant: tuple[StatePredicate, ...]) -> bool:
         return is_provable(setting, invariant, claim.name, seconds, run)
 
     def attempt() -> bool:
@@ -130,18 +130,18 @@ def _list_results(*_: Hashable) -> dict[str, bool]:
 
 
 @lru_cache(maxsize=1)
-def _encode_verified(setting: Setting, verified: tuple[str, ...]) -> tuple[Claim, ...]:
+def _encode_verified(setting: Setting, verified: tuple[str, ...]) -> tuple[StatePredicate, ...]:
     return build_invariant(setting, verified).claims
 
 
 @lru_cache(maxsize=1)
-def _encode_lemmas(setting: Setting, verified: tuple[str, ...], run: RunContext) -> tuple[Claim, ...]:
+def _encode_lemmas(setting: Setting, verified: tuple[str, ...], run: RunContext) -> tuple[StatePredicate, ...]:
     quantified = replace(setting, quantified=True)
     lemmas = derive_lemmas(quantified, build_invariant(quantified, verified), about_tokens=False, run=run)
     return tuple(to_claim(setting, lemma) for lemma in lemmas)
 
 
-def _encode_bounds(setting: Setting, model: Model) -> Iterator[Claim]:
+def _encode_bounds(setting: Setting, model: Model) -> Iterator[StatePredicate]:
     """Yield a claim for each bound that the check declares on a `nat` variable."""
     for kind in model.protocol.kinds:
         for variable in kind.variables:

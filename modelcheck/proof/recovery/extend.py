@@ -11,7 +11,7 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContex
 from oneleader.modelcheck.proof.attempts import ProofOptions, count_proved_sizes
 from oneleader.modelcheck.proof.clauses import ClauseDeclaration, append_clauses
 from oneleader.modelcheck.proof.discharge import discharge
-from oneleader.modelcheck.proof.encode.claims import Claim
+from oneleader.modelcheck.proof.encode.claims import StatePredicate
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.encode.setting import Setting
@@ -102,7 +102,7 @@ def is_election_promising(protocol: Protocol) -> bool:
     return False
 
 
-def instantiate(proof: Proof, size: int | None) -> tuple[Setting, Sequence[Claim]]:
+def instantiate(proof: Proof, size: int | None) -> tuple[Setting, Sequence[StatePredicate]]:
     """Return the setting and the invariant of a proof for one size."""
     return _instantiate(proof.protocol, proof.clauses, proof.assumptions, size)
 
@@ -110,7 +110,7 @@ def instantiate(proof: Proof, size: int | None) -> tuple[Setting, Sequence[Claim
 @lru_cache(maxsize=8)
 def _instantiate(
     protocol: Protocol, clauses: tuple[str, ...], assumptions: Assumptions, size: int | None
-) -> tuple[Setting, Sequence[Claim]]:
+) -> tuple[Setting, Sequence[StatePredicate]]:
     """Return the same claims for every goal and for the certificate, so that they are encoded only once."""
     setting = make_proof_setting(protocol, expand_size(protocol, size), assumptions)
     return setting, build_invariant(setting, clauses).claims

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.proof.encode.claims import Claim
+from oneleader.modelcheck.proof.encode.claims import StatePredicate
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation, list_sides
@@ -15,7 +15,7 @@ from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof, Schedule
 from oneleader.modelcheck.proof.recovery.synthesis import minimize, synthesize
 from oneleader.modelcheck.proof.solvers import UNSAT, z3_values
 
-Instantiate = Callable[[int | None], tuple[Setting, Sequence[Claim]]]
+Instantiate = Callable[[int | None], tuple[Setting, Sequence[StatePredicate]]]
 """Returns the setting and the invariant for a cluster size."""
 
 TEMPLATE_SIZE = 5
@@ -51,7 +51,7 @@ def prove_goal(
 
 
 def is_provable(
-    setting: Setting, invariant: Sequence[Claim], goal: str, seconds: float, run: RunContext = DEFAULT_RUN
+    setting: Setting, invariant: Sequence[StatePredicate], goal: str, seconds: float, run: RunContext = DEFAULT_RUN
 ) -> bool:
     """Return whether a goal is proved for one fixed size. This is quicker than `prove_goal`, which shortens proofs."""
     with suppress(UnprovableError):
@@ -61,7 +61,7 @@ def is_provable(
 
 def _prove_fixed_size(
     setting: Setting,
-    invariant: Sequence[Claim],
+    invariant: Sequence[StatePredicate],
     goal: str,
     hints: Sequence[Schedule],
     seconds: float,

@@ -13,7 +13,7 @@ from functools import partial
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.reference_recovers import holds
-from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
+from oneleader.modelcheck.proof.encode.claims import StatePredicate, claim_from_expression
 from oneleader.modelcheck.proof.encode.logic import conjunction, disjunction, subterms
 from oneleader.modelcheck.proof.encode.obligations import (
     Goal,
@@ -59,7 +59,9 @@ def derive_lemmas(
     return tuple(lemma for lemma in candidates if lemma.name in names)
 
 
-def select_inductive(setting: Setting, invariant: Invariant, candidates: Sequence[Claim]) -> list[Claim]:
+def select_inductive(
+    setting: Setting, invariant: Invariant, candidates: Sequence[StatePredicate]
+) -> list[StatePredicate]:
     """Return the candidates that are inductive together, relative to an invariant that is known to hold.
 
     Unlike a safety proof, this assumes that there is at least one founder, as every check and configuration requires.
@@ -70,7 +72,7 @@ def select_inductive(setting: Setting, invariant: Invariant, candidates: Sequenc
         return _run_houdini(pool, setting, invariant, list(candidates), (Goal("has-founder", "", founded),))
 
 
-def to_claim(setting: Setting, lemma: Property) -> Claim:
+def to_claim(setting: Setting, lemma: Property) -> StatePredicate:
     return claim_from_expression(setting, lemma.name, lemma.expression, lemma.about)
 
 
@@ -119,16 +121,21 @@ def _drop_refuted(setting: Setting, lemmas: list[Property]) -> list[Property]:
     return lemmas
 
 
-def _mentions_messages(setting: Setting, claim: Claim) -> bool:
+def _mentions_messages(setting: Setting, claim: StatePredicate) -> bool:
     return any(part.name.startswith("sent/") for part in subterms(claim.holds(base_view(setting))))
 
 
 def _drop_implied(
-    pool: Z3Pool, setting: Setting, known: Sequence[Claim], lemmas: Sequence[Claim], *, keeps_earlier: bool = False
-) -> list[Claim]:
+    pool: Z3Pool,
+    setting: Setting,
+    known: Sequence[StatePredicate],
+    lemmas: Sequence[StatePredicate],
+    *,
+    keeps_earlier: bool = False,
+) -> list[StatePredicate]:
     """Remove the lemmas that follow from the known clauses and, with `keeps_earlier`, from the lemmas before them."""
 
-    def to_goal(claim: Claim) -> Goal:
+    def to_goal(claim: StatePredicate) -> Goal:
         return Goal(claim.name, claim.text, claim.holds(base_view(setting)))
 
     hypotheses = [to_goal(claim) for claim in known]
@@ -143,8 +150,8 @@ def _drop_implied(
 
 
 def _run_houdini(
-    pool: Z3Pool, setting: Setting, invariant: Invariant, lemmas: list[Claim], initially: tuple[Goal, ...] = ()
-) -> list[Claim]:
+    pool: Z3Pool, setting: Setting, invariant: Invariant, lemmas: list[StatePredicate], initially: tuple[Goal, ...] = ()
+) -> list[StatePredicate]:
     """Return the largest subset of the lemmas that is inductive relative to the invariant."""
     texts: dict[object, str] = {}
     while lemmas:

@@ -8,7 +8,7 @@ from itertools import combinations
 from weakref import WeakKeyDictionary
 
 from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
+from oneleader.modelcheck.proof.encode.claims import StatePredicate, claim_from_expression
 from oneleader.modelcheck.proof.encode.constant_quorums import has_only_proper_quorums
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.expressions import (
@@ -118,7 +118,7 @@ def _find_compared_number(condition: ir.Expression) -> ir.Read | None:
 class RecoveryObligation:
     """The formulas for one goal and one group of survivors. All survivors are assumed to be up."""
 
-    def __init__(self, setting: Setting, invariant: Iterable[Claim], goal: str, side: Side) -> None:
+    def __init__(self, setting: Setting, invariant: Iterable[StatePredicate], goal: str, side: Side) -> None:
         """Encode the invariant, which must hold in every state that the proof is to cover.
 
         Raises:
@@ -224,7 +224,7 @@ class RecoveryObligation:
         scope = Scope(setting, self.rounds.before, process, {})
         return logic.conjunction(encode_condition(ir.Member(me, members), scope) for members in member_sets)
 
-    def _encode_facts(self, setting: Setting, invariant: Iterable[Claim]) -> Iterator[logic.Term]:
+    def _encode_facts(self, setting: Setting, invariant: Iterable[StatePredicate]) -> Iterator[logic.Term]:
         """Yield what is known about the state in which a schedule starts."""
         before = base_view(setting)
         last_leader = logic.apply("last-leader", self.rounds.sort)
@@ -320,11 +320,11 @@ def _build_fixed_rounds(setting: Setting, side: tuple[int, ...]) -> SymbolicRoun
     )
 
 
-_clauses_by_claim: WeakKeyDictionary[Claim, tuple[logic.Term, ...]] = WeakKeyDictionary()
+_clauses_by_claim: WeakKeyDictionary[StatePredicate, tuple[logic.Term, ...]] = WeakKeyDictionary()
 """A claim belongs to one setting, so all goals and groups of survivors can share its clauses."""
 
 
-def _encode_clauses(setting: Setting, claim: Claim, last_leader: logic.Term) -> tuple[logic.Term, ...]:
+def _encode_clauses(setting: Setting, claim: StatePredicate, last_leader: logic.Term) -> tuple[logic.Term, ...]:
     """Return the clauses that do not mention messages, with those about past leaders applied to the last one."""
     if _mentions_messages_throughout(claim.expression):
         return ()  # Expanding it for every pair of links can take a minute, and none of its clauses would remain.

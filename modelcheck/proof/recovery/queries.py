@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 
-from oneleader.modelcheck.proof.encode.claims import Claim
+from oneleader.modelcheck.proof.encode.claims import StatePredicate
 from oneleader.modelcheck.proof.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation, Side, list_sides
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof, Strategy
 
 
-def write_queries(setting: Setting, invariant: Sequence[Claim], proof: RecoveryProof) -> Iterator[tuple[str, str]]:
+def write_queries(
+    setting: Setting, invariant: Sequence[StatePredicate], proof: RecoveryProof
+) -> Iterator[tuple[str, str]]:
     """Yield the name and the SMT-LIB text of each query that must be unsatisfiable for a proof to be valid.
 
     Raises:
@@ -26,5 +28,7 @@ def write_queries(setting: Setting, invariant: Sequence[Claim], proof: RecoveryP
 
 
 @lru_cache(maxsize=32)  # A certificate repeats the queries for any number of nodes, which are slow to write.
-def write_query(setting: Setting, invariant: tuple[Claim, ...], goal: str, side: Side, strategy: Strategy) -> str:
+def write_query(
+    setting: Setting, invariant: tuple[StatePredicate, ...], goal: str, side: Side, strategy: Strategy
+) -> str:
     return RecoveryObligation(setting, invariant, goal, side).write(strategy)
