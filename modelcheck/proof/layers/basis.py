@@ -14,12 +14,13 @@ from oneleader.modelcheck.proof.layers.roles import (
     find_election_roles,
     find_token_variable,
     list_flags,
+    list_stored,
 )
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.show import show
-from oneleader.spec.traversal import walk_with_callees
+from oneleader.spec.traversal import find_nodes, find_reads, walk_nodes, walk_with_callees
 from oneleader.spec.types import NatType, ProcessType
 
 T = TypeVar("T")
@@ -121,3 +122,23 @@ def select_clauses(candidates: Mapping[str, T], names: Sequence[str]) -> dict[st
         if name not in candidates:
             raise UnmetError(f"{name!r} is a clause on which the proof can rely")
     return {name: candidates[name] for name in names}
+
+
+def list_terms(protocol: Protocol) -> list[str]:
+    """Return the values that `Basis.term` can have: the token, and the durable numbers that it may stand for.
+
+    Those are the ones that are assigned together with the token, or that messages carry.
+    """
+    token = find_token_variable(protocol)
+    stored = [variable.name for variable in list_stored(protocol) if isinstance(variable.type, NatType)]
+    sends = (node for node in walk_nodes(protocol.routines) if isinstance(node, ir.Send | ir.Broadcast))
+    sources = set[str]()
+    companions = {name for _, name in find_reads(protocol, tuple(send.arguments for send in sends))}
+    for routine in protocol.routines:
+        assignments = list(find_nodes(routine.body, ir.Assign))
+        if own := tuple(assignment.value for assignment in assignments if assignment.variable == token):
+            sources |= {name for _, name in find_reads(protocol, own)}
+            companions |= {assignment.variable for assignment in assignments}
+    others = [name for name in stored if name != token and name in sources | companions]
+    is_copy = token not in stored and not sources.isdisjoint(others)
+    return others if is_copy else ["", *others]

@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import replace
 from itertools import product
 
-from oneleader.modelcheck.proof.layers.basis import PLAIN, Basis, list_local_clauses
+from oneleader.modelcheck.proof.layers.basis import PLAIN, Basis, list_local_clauses, list_terms
 from oneleader.modelcheck.proof.layers.gaps import UnmetError
 from oneleader.modelcheck.proof.layers.roles import (
     find_election_roles,
@@ -19,9 +19,7 @@ from oneleader.modelcheck.proof.layers.roles import (
     list_flags,
     list_stored,
 )
-from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import find_nodes, find_reads, walk_nodes
 from oneleader.spec.types import NatType, OptionType, ProcessType
 
 
@@ -60,26 +58,6 @@ def _iter_rejoin_guesses(protocol: Protocol, elected: tuple[str, ...]) -> Iterat
     guesses = [Basis(*guess, elected=elected) for guess in product(terms, ("", *votes), flags)]
     yield from (guess for guess in guesses if not guess.term)
     yield from _add_invariants(protocol, guesses)
-
-
-def list_terms(protocol: Protocol) -> list[str]:
-    """Return the values that `Basis.term` can have: the token, and the durable numbers that it may stand for.
-
-    Those are the ones that are assigned together with the token, or that messages carry.
-    """
-    token = find_token_variable(protocol)
-    stored = [variable.name for variable in list_stored(protocol) if isinstance(variable.type, NatType)]
-    sends = (node for node in walk_nodes(protocol.routines) if isinstance(node, ir.Send | ir.Broadcast))
-    sources = set[str]()
-    companions = {name for _, name in find_reads(protocol, tuple(send.arguments for send in sends))}
-    for routine in protocol.routines:
-        assignments = list(find_nodes(routine.body, ir.Assign))
-        if own := tuple(assignment.value for assignment in assignments if assignment.variable == token):
-            sources |= {name for _, name in find_reads(protocol, own)}
-            companions |= {assignment.variable for assignment in assignments}
-    others = [name for name in stored if name != token and name in sources | companions]
-    is_copy = token not in stored and not sources.isdisjoint(others)
-    return others if is_copy else ["", *others]
 
 
 def _add_invariants(protocol: Protocol, guesses: Sequence[Basis]) -> Iterator[Basis]:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import lru_cache, partial
 
-from oneleader.modelcheck.proof.layers.basis import PLAIN, find_roles
+from oneleader.modelcheck.proof.layers.basis import PLAIN, find_roles, list_terms
 from oneleader.modelcheck.proof.layers.gaps import Gap, Query, UnmetError
 from oneleader.modelcheck.proof.layers.guarantees import (
     BUILDERS,
@@ -19,7 +19,7 @@ from oneleader.modelcheck.proof.layers.guarantees import (
     require_form,
     require_meaningful_limit,
 )
-from oneleader.modelcheck.proof.layers.guesses import list_lease_guesses, list_rejoin_guesses, list_terms
+from oneleader.modelcheck.proof.layers.guesses import list_lease_guesses, list_rejoin_guesses
 from oneleader.modelcheck.proof.layers.lost_variables import build_loss_queries, list_lemmas, list_lost_variables
 from oneleader.modelcheck.proof.layers.roles import list_stored
 from oneleader.modelcheck.proof.layers.search import SECONDS, Attempt, Search, iter_gaps

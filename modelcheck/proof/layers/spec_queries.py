@@ -36,9 +36,8 @@ from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import Functions, IntermediateState, Unit, actor_term
 from oneleader.modelcheck.proof.encode.values import Members, at_most_one
 from oneleader.modelcheck.proof.encode.world import encode_state_loss
-from oneleader.modelcheck.proof.layers.basis import Basis, find_roles, list_local_clauses, select_clauses
+from oneleader.modelcheck.proof.layers.basis import Basis, find_roles, list_local_clauses, list_terms, select_clauses
 from oneleader.modelcheck.proof.layers.gaps import Gap, Query, UnmetError
-from oneleader.modelcheck.proof.layers.guesses import list_terms
 from oneleader.modelcheck.proof.layers.membership_obligations import MembershipStep, is_stamped_consistently
 from oneleader.modelcheck.proof.layers.membership_roles import MembershipRoles, find_membership_roles
 from oneleader.modelcheck.proof.layers.roles import ElectionRoles, find_token_variable
