@@ -14,10 +14,10 @@ from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.attempts import Attempts, discharge_sizes, list_open_goals, make_proof, make_setting
 from oneleader.modelcheck.proof.clauses import append_clauses
 from oneleader.modelcheck.proof.discharge import discharge
+from oneleader.modelcheck.proof.effects import list_effects
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.atom import equality
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
-from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
 from oneleader.modelcheck.proof.inference.relational.fact import Form, list_fact_types
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.modelcheck.proof.inference.search import Invariant

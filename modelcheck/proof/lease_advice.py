@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects, list_quorum_tests
+from oneleader.modelcheck.proof.effects import list_effects
+from oneleader.modelcheck.proof.inference.relational.data_flow import list_quorum_tests
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collecting_sets, list_matched_fields
 from oneleader.modelcheck.proof.inference.relational.lease_timers import (
     TimerPair,

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
-from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects
+from oneleader.modelcheck.proof.effects import Effect, list_effects
 from oneleader.modelcheck.proof.layers.gaps import UnmetError
 from oneleader.modelcheck.proof.layers.roles import (
     ElectionRoles,

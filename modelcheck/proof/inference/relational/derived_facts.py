@@ -14,13 +14,8 @@ from functools import lru_cache
 from itertools import product
 from math import prod
 
-from oneleader.modelcheck.proof.inference.relational.data_flow import (
-    Effect,
-    is_ghost,
-    iter_atoms,
-    list_effects,
-    list_quorum_tests,
-)
+from oneleader.modelcheck.proof.effects import Effect, list_effects
+from oneleader.modelcheck.proof.inference.relational.data_flow import is_ghost, iter_atoms, list_quorum_tests
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
     Fact,

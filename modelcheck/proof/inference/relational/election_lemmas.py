@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from itertools import product
 
+from oneleader.modelcheck.proof.effects import list_effects
 from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
-from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types, list_collections
 from oneleader.modelcheck.proof.inference.relational.electorates import build_weakest_test
 from oneleader.modelcheck.proof.inference.relational.fact import (

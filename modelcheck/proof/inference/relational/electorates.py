@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import lru_cache, reduce
 
-from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
+from oneleader.modelcheck.proof.effects import list_effects
 from oneleader.modelcheck.proof.set_sizes import match_majority_of
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol

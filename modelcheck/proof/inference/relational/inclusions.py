@@ -13,9 +13,9 @@ from itertools import combinations
 
 import numpy as np
 
+from oneleader.modelcheck.proof.effects import Effect, list_effects
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
 from oneleader.modelcheck.proof.inference.printing.clause_order import negate_condition
-from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.fact import (
     NONE,

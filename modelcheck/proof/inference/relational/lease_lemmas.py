@@ -9,10 +9,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product
 
+from oneleader.modelcheck.proof.effects import list_effects
 from oneleader.modelcheck.proof.encode.message_ages import list_timed_messages, make_clock_bound
 from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
-from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects, list_quorum_tests
+from oneleader.modelcheck.proof.inference.relational.data_flow import list_quorum_tests
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types, list_collecting_sets
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from functools import lru_cache
 
+from oneleader.modelcheck.proof.effects import list_effects
 from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
-from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects, list_quorum_tests
+from oneleader.modelcheck.proof.inference.relational.data_flow import list_quorum_tests
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol

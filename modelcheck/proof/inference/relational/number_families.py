@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 from itertools import starmap
 
-from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
+from oneleader.modelcheck.proof.effects import list_effects
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_request_joins
 from oneleader.modelcheck.proof.inference.relational.fact import Fact, Form
 from oneleader.spec import protocol as ir

@@ -9,9 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import product
 
+from oneleader.modelcheck.proof.effects import Effect, list_effects
 from oneleader.modelcheck.proof.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
-from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects, list_quorum_tests
+from oneleader.modelcheck.proof.inference.relational.data_flow import list_quorum_tests
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages, list_collections
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
