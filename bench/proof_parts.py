@@ -15,15 +15,15 @@ from pathlib import Path
 from typing import Any
 
 from bench.measure import run_process
-from oneleader.modelcheck.proof.certificate.cnf import obligation_to_cnf
-from oneleader.modelcheck.proof.certificate.drup import check_refutation, read_drup, write_dimacs, write_drup
-from oneleader.modelcheck.proof.certificate.layout import MANIFEST, digest, iter_propositional_goals
-from oneleader.modelcheck.proof.certificate.refutations import refute
-from oneleader.modelcheck.proof.encode.obligations import render_obligation
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.scope import ANY, make_untimed_setting
-from oneleader.modelcheck.proof.size_problem import build_size_obligations, render_obligation_files
-from oneleader.modelcheck.proof.solvers import UNSAT, cvc5_answers, cvc5_version, z3_answers, z3_version
+from oneleader.modelcheck.proof.search.drup.refutations import refute
+from oneleader.modelcheck.proof.trusted.certificate.drup import check_refutation, read_drup, write_dimacs, write_drup
+from oneleader.modelcheck.proof.trusted.certificate.layout import MANIFEST, digest, iter_propositional_goals
+from oneleader.modelcheck.proof.trusted.encode.grounding.cnf import obligation_to_cnf
+from oneleader.modelcheck.proof.trusted.encode.obligations import render_obligation
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.scope import ANY, make_untimed_setting
+from oneleader.modelcheck.proof.trusted.solvers import UNSAT, cvc5_answers, cvc5_version, z3_answers, z3_version
+from oneleader.modelcheck.proof.trusted.solving.size_problem import build_size_obligations, render_obligation_files
 from oneleader.spec.typecheck import load
 
 Figures = dict[str, float]

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, Survives
-from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER, RecoveryProof
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER, RecoveryProof
 from oneleader.modelcheck.semantics.properties import is_quorum
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.immutable import immutable

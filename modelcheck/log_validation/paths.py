@@ -17,7 +17,7 @@ import networkx as nx
 from pysat.solvers import Solver
 
 from oneleader.modelcheck.log_validation.graph import Edge, Excuse, Graph, Vertex, list_needs
-from oneleader.modelcheck.proof.solvers import solve_with_budget
+from oneleader.modelcheck.proof.trusted.solvers import solve_with_budget
 
 CONFLICTS_PER_POLL = 500
 MERGE_CYCLES = 0

@@ -21,7 +21,7 @@ class Core:
     def explain_failure(self, full: Protocol, run: RunContext = DEFAULT_RUN) -> str | None:
         """Return why refinement is not proved for `full`: an empty string if it is proved, or None if undecided."""
         # These modules load the solver, which is slow.
-        from oneleader.modelcheck.proof.encode.errors import UnprovableError
+        from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
         from oneleader.modelcheck.refinement.pair import RefinementMappingError, build_refinement_mapping
         from oneleader.modelcheck.refinement.smt_check import check_refinement_at_size
 

@@ -13,29 +13,29 @@ from itertools import islice
 
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
-from oneleader.modelcheck.proof.attempts import (
+from oneleader.modelcheck.proof.explain.counterexamples import FailedProof, ProofFailure
+from oneleader.modelcheck.proof.explain.findings import Diagnosis, Finding
+from oneleader.modelcheck.proof.explain.suggestions import suggest_clauses
+from oneleader.modelcheck.proof.other_properties import PROVABLE_KINDS, Prover, prove_without
+from oneleader.modelcheck.proof.search.attempts import (
     TRIAL_SECONDS,
     ProofOptions,
     count_proved_sizes,
     list_open_goals,
     make_setting,
 )
-from oneleader.modelcheck.proof.clauses import append_clauses
-from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
-from oneleader.modelcheck.proof.discharge import discharge
-from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.obligations import list_state_properties, list_step_goals
-from oneleader.modelcheck.proof.findings import Diagnosis, Finding
-from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
-from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, merge_clauses
-from oneleader.modelcheck.proof.networks import holds_on_any_network
-from oneleader.modelcheck.proof.observer import Observer
-from oneleader.modelcheck.proof.other_properties import PROVABLE_KINDS, Prover, prove_without
-from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.scope import resolve_assumptions
-from oneleader.modelcheck.proof.stored_invariants import list_stored_invariants
-from oneleader.modelcheck.proof.suggestions import suggest_clauses
+from oneleader.modelcheck.proof.search.inference.clause_source import FIRST_SIZE
+from oneleader.modelcheck.proof.search.inferred_clauses import FoundClauses, merge_clauses
+from oneleader.modelcheck.proof.search.observer import Observer
+from oneleader.modelcheck.proof.search.stored_invariants import list_stored_invariants
+from oneleader.modelcheck.proof.trusted.clauses import append_clauses
+from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.obligations import list_state_properties, list_step_goals
+from oneleader.modelcheck.proof.trusted.networks import holds_on_any_network
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
+from oneleader.modelcheck.proof.trusted.solving.discharge import discharge
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import PropertyKind, Protocol
 

@@ -17,8 +17,8 @@ from dataclasses import replace
 from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.run import RunContext, is_only_thread
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
-from oneleader.modelcheck.proof.findings import Diagnosis, Finding, Findings
-from oneleader.modelcheck.proof.parallel import Mailbox, can_run_ahead
+from oneleader.modelcheck.proof.explain.findings import Diagnosis, Finding, Findings
+from oneleader.modelcheck.proof.trusted.parallel import Mailbox, can_run_ahead
 
 EXAMINE_AFTER_SECONDS, SHOW_AFTER_SECONDS = 20.0, 50.0
 """When an unfinished proof is examined, and when its state is shown. Most proofs have ended before."""

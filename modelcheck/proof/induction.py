@@ -13,8 +13,9 @@ from functools import partial
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
-from oneleader.modelcheck.proof import own_clauses, searches
-from oneleader.modelcheck.proof.attempts import (
+from oneleader.modelcheck.proof.prove_counters import prove_with_counters, shorten_search
+from oneleader.modelcheck.proof.search import own_clauses, searches
+from oneleader.modelcheck.proof.search.attempts import (
     Attempts,
     ProofOptions,
     count_proved_sizes,
@@ -22,14 +23,13 @@ from oneleader.modelcheck.proof.attempts import (
     list_unfinished_sizes,
     make_unattempted_proof,
 )
-from oneleader.modelcheck.proof.changing_members import add_own_clauses, changes_members, try_theorem
-from oneleader.modelcheck.proof.counters.prove import prove_with_counters, shorten_search
-from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.scope import resolve_assumptions
-from oneleader.modelcheck.proof.searches import plan_searches
-from oneleader.modelcheck.proof.solvers import z3_version
-from oneleader.modelcheck.proof.statements import format_fault_kinds
-from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant
+from oneleader.modelcheck.proof.search.changing_members import add_own_clauses, changes_members, try_theorem
+from oneleader.modelcheck.proof.search.searches import plan_searches
+from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
+from oneleader.modelcheck.proof.trusted.solvers import z3_version
+from oneleader.modelcheck.proof.trusted.statements import format_fault_kinds
 from oneleader.spec.protocol import Protocol
 
 Refuter = Callable[[RunContext], bool]

@@ -8,9 +8,9 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
-from oneleader.modelcheck.proof.attempts import ProofOptions, count_proved_sizes, make_unattempted_proof
-from oneleader.modelcheck.proof.observer import Observer
-from oneleader.modelcheck.proof.result import Proof
+from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes, make_unattempted_proof
+from oneleader.modelcheck.proof.search.observer import Observer
+from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.parser import parse

@@ -16,32 +16,33 @@ from functools import partial
 
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
-from oneleader.modelcheck.proof import counterexamples, own_clauses
-from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
-from oneleader.modelcheck.proof.attempts import count_proved_sizes, make_unattempted_proof
-from oneleader.modelcheck.proof.clauses import format_clauses
-from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.diagnosis import Examination, try_clauses
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.explanations import explain_failed_proof
-from oneleader.modelcheck.proof.findings import Announcement, Diagnosis, Finding, Findings
+from oneleader.modelcheck.proof.explain import counterexamples
+from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure
+from oneleader.modelcheck.proof.explain.explanations import explain_failed_proof
+from oneleader.modelcheck.proof.explain.findings import Announcement, Diagnosis, Finding, Findings
+from oneleader.modelcheck.proof.explain.suggestions import suggest_clauses
 from oneleader.modelcheck.proof.handover import Handover
 from oneleader.modelcheck.proof.induction import prove as prove
-from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.other_properties import prove_other_properties
-from oneleader.modelcheck.proof.recovery.extend import try_recovery
-from oneleader.modelcheck.proof.recovery.schedule import list_recovers
-from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.solvers import MissingSolverError, require_solvers
-from oneleader.modelcheck.proof.stored_attempt import StoredAttempt
-from oneleader.modelcheck.proof.stored_invariants import (
+from oneleader.modelcheck.proof.search import own_clauses
+from oneleader.modelcheck.proof.search.attempts import ProofOptions as ProofOptions
+from oneleader.modelcheck.proof.search.attempts import count_proved_sizes, make_unattempted_proof
+from oneleader.modelcheck.proof.search.recovery.extend import try_recovery
+from oneleader.modelcheck.proof.search.stored_invariants import (
     SolverHints,
     load_previous_invariant,
     may_reuse,
     save_hints,
     save_invariant,
 )
-from oneleader.modelcheck.proof.suggestions import suggest_clauses
+from oneleader.modelcheck.proof.stored_attempt import StoredAttempt
+from oneleader.modelcheck.proof.trusted.clauses import format_clauses
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
+from oneleader.modelcheck.proof.trusted.recovery.schedule import list_recovers
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, require_solvers
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol

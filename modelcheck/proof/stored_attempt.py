@@ -7,19 +7,19 @@ from contextlib import ExitStack, closing
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof import own_clauses
-from oneleader.modelcheck.proof.attempts import (
+from oneleader.modelcheck.proof.search import own_clauses
+from oneleader.modelcheck.proof.search.attempts import (
     ProofOptions,
 )
-from oneleader.modelcheck.proof.clauses import ClauseDeclaration
-from oneleader.modelcheck.proof.observer import Observer
-from oneleader.modelcheck.proof.parallel import Mailbox, can_run_ahead, run_ahead
-from oneleader.modelcheck.proof.recovery.extend import try_recovery
-from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.solvers import require_solvers
-from oneleader.modelcheck.proof.stored_invariants import (
+from oneleader.modelcheck.proof.search.observer import Observer
+from oneleader.modelcheck.proof.search.recovery.extend import try_recovery
+from oneleader.modelcheck.proof.search.stored_invariants import (
     list_stored_invariants,
 )
+from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
+from oneleader.modelcheck.proof.trusted.parallel import Mailbox, can_run_ahead, run_ahead
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.solvers import require_solvers
 from oneleader.spec.protocol import Protocol
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import assert_never
 
-from oneleader.modelcheck.proof.recovery.claims import DISCLAIMER
+from oneleader.modelcheck.proof.trusted.recovery.claims import DISCLAIMER
 from oneleader.modelcheck.refinement.inheritance import find_inherited_properties
 from oneleader.modelcheck.refinement.pair import Pair
 from oneleader.modelcheck.refinement.reference import UnmatchedStep, embed_process

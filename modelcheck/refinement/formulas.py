@@ -13,11 +13,11 @@ from typing import Any, assert_never
 
 import z3
 
-from oneleader.modelcheck.proof.encode.logic import BOOL, Term, apply
-from oneleader.modelcheck.proof.encode.quorums import encode_set_predicate
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.encode.sorts import process_sort
-from oneleader.modelcheck.proof.encode.values import Entries, Maybe, Members, Symbolic, coerce_to_type
+from oneleader.modelcheck.proof.trusted.encode.logic import BOOL, Term, apply
+from oneleader.modelcheck.proof.trusted.encode.quorums import encode_set_predicate
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
+from oneleader.modelcheck.proof.trusted.encode.values import Entries, Maybe, Members, Symbolic, coerce_to_type
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec import types
 from oneleader.spec.founders import FOUNDERS

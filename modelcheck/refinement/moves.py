@@ -10,12 +10,17 @@ from typing import assert_never
 
 import z3
 
-from oneleader.modelcheck.proof.encode.expressions import encode_condition, encode_expression, encode_leadership, is_up
-from oneleader.modelcheck.proof.encode.handler_paths import HandlerState, begin_handler, execute
-from oneleader.modelcheck.proof.encode.logic import FALSE, TRUE, Term, apply, conjunction, negation, truth
-from oneleader.modelcheck.proof.encode.setting import base_view
-from oneleader.modelcheck.proof.encode.sorts import process_sort
-from oneleader.modelcheck.proof.encode.values import (
+from oneleader.modelcheck.proof.trusted.encode.expressions import (
+    encode_condition,
+    encode_expression,
+    encode_leadership,
+    is_up,
+)
+from oneleader.modelcheck.proof.trusted.encode.logic import FALSE, TRUE, Term, apply, conjunction, negation, truth
+from oneleader.modelcheck.proof.trusted.encode.setting import base_view
+from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
+from oneleader.modelcheck.proof.trusted.encode.transitions.handler_paths import HandlerState, begin_handler, execute
+from oneleader.modelcheck.proof.trusted.encode.values import (
     Symbolic,
     as_members,
     from_columns,

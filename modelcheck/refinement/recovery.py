@@ -11,13 +11,13 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.encode.claims import StatePredicate
-from oneleader.modelcheck.proof.encode.obligations import build_invariant
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.recovery.goals import prove_goal
-from oneleader.modelcheck.proof.recovery.lemmas import select_inductive
-from oneleader.modelcheck.proof.recovery.schedule import find_unschedulable, list_recovers
-from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.proof.search.recovery.goals import prove_goal
+from oneleader.modelcheck.proof.search.recovery.lemmas import select_inductive
+from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate
+from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unschedulable, list_recovers
+from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.refinement.inheritance import list_shared_invariants
 from oneleader.modelcheck.refinement.pair import Pair
 from oneleader.modelcheck.refinement.verdict import Recovery

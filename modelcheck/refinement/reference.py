@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import field, replace
 
-from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.refinement.pair import Pair
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.handlers import EventEffect, on_start

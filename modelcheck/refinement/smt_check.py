@@ -9,7 +9,7 @@ from functools import cached_property, partial
 import z3
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.refinement.formulas import FlatValue, Formula, NonLocalFormulaError, TermTranslator
 from oneleader.modelcheck.refinement.moves import FIRST, UP, Move, Own, Process, SymbolicSend, name_timer_flag
 from oneleader.modelcheck.refinement.pair import Pair

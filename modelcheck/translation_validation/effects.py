@@ -6,9 +6,17 @@ import ast
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from oneleader.modelcheck.proof.encode.logic import FALSE, TRUE, Term, choice, conjunction, disjunction, negation
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.encode.values import Members
+from oneleader.modelcheck.proof.trusted.encode.logic import (
+    FALSE,
+    TRUE,
+    Term,
+    choice,
+    conjunction,
+    disjunction,
+    negation,
+)
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.values import Members
 from oneleader.modelcheck.translation_validation.source import UnsupportedSourceError
 from oneleader.modelcheck.translation_validation.values import (
     MessageValue,

@@ -5,12 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from oneleader.modelcheck.proof.encode.handler_paths import begin_handler
-from oneleader.modelcheck.proof.encode.logic import TRUE, Term, apply
-from oneleader.modelcheck.proof.encode.obligations import Goal, Obligation
-from oneleader.modelcheck.proof.encode.setting import Setting, base_view
-from oneleader.modelcheck.proof.encode.sorts import process_sort
-from oneleader.modelcheck.proof.encode.values import Members, Symbolic, at_most_one, encode_in_range, from_columns
+from oneleader.modelcheck.proof.trusted.encode.logic import TRUE, Term, apply
+from oneleader.modelcheck.proof.trusted.encode.obligations import Goal, Obligation
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
+from oneleader.modelcheck.proof.trusted.encode.transitions.handler_paths import begin_handler
+from oneleader.modelcheck.proof.trusted.encode.values import (
+    Members,
+    Symbolic,
+    at_most_one,
+    encode_in_range,
+    from_columns,
+)
 from oneleader.modelcheck.translation_validation.effects import Effects
 from oneleader.modelcheck.translation_validation.expressions import Module
 from oneleader.modelcheck.translation_validation.obligations import (

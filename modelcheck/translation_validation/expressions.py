@@ -1,6 +1,6 @@
 """Evaluate expressions of generated Python symbolically.
 
-A value is either one from `modelcheck.proof.encode.values`, where processes and numbers are terms and sets are
+A value is either one from `modelcheck.proof.trusted.encode.values`, where processes and numbers are terms and sets are
 membership predicates, or one of a few Python-only values.
 """
 
@@ -11,10 +11,10 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.setting import Setting, base_view
-from oneleader.modelcheck.proof.encode.sorts import process_sort
-from oneleader.modelcheck.proof.encode.values import Entries, Maybe, Members, Symbolic, read_variable
+from oneleader.modelcheck.proof.trusted.encode import logic
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
+from oneleader.modelcheck.proof.trusted.encode.values import Entries, Maybe, Members, Symbolic, read_variable
 from oneleader.modelcheck.translation_validation.effects import Effects
 from oneleader.modelcheck.translation_validation.operators import (
     PYTHONS,

@@ -5,9 +5,8 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator, Mapping
 
-from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, encode_leadership
-from oneleader.modelcheck.proof.encode.handler_paths import HandlerState, SendEffect
-from oneleader.modelcheck.proof.encode.logic import (
+from oneleader.modelcheck.proof.trusted.encode.expressions import Scope, encode_condition, encode_leadership
+from oneleader.modelcheck.proof.trusted.encode.logic import (
     BOOL,
     FALSE,
     TRUE,
@@ -21,10 +20,11 @@ from oneleader.modelcheck.proof.encode.logic import (
     negation,
     number,
 )
-from oneleader.modelcheck.proof.encode.obligations import Goal
-from oneleader.modelcheck.proof.encode.setting import base_view
-from oneleader.modelcheck.proof.encode.sorts import process_sort
-from oneleader.modelcheck.proof.encode.values import (
+from oneleader.modelcheck.proof.trusted.encode.obligations import Goal
+from oneleader.modelcheck.proof.trusted.encode.setting import base_view
+from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
+from oneleader.modelcheck.proof.trusted.encode.transitions.handler_paths import HandlerState, SendEffect
+from oneleader.modelcheck.proof.trusted.encode.values import (
     Members,
     Symbolic,
     encode_columns,

@@ -5,10 +5,10 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Sequence
 
-from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.encode.sorts import process_sort
-from oneleader.modelcheck.proof.encode.values import Entries, Maybe, Members, make_founders_set
+from oneleader.modelcheck.proof.trusted.encode import logic
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
+from oneleader.modelcheck.proof.trusted.encode.values import Entries, Maybe, Members, make_founders_set
 from oneleader.modelcheck.translation_validation.source import UnsupportedSourceError
 from oneleader.modelcheck.translation_validation.values import (
     AllProcesses,

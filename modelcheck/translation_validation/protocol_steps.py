@@ -5,11 +5,24 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.proof.encode.expressions import encode_condition
-from oneleader.modelcheck.proof.encode.handler_paths import HandlerState, SendEffect, begin_handler, execute
-from oneleader.modelcheck.proof.encode.logic import FALSE, TRUE, Term, choice, conjunction, disjunction, negation
-from oneleader.modelcheck.proof.encode.setting import Setting, base_view
-from oneleader.modelcheck.proof.encode.values import Symbolic, merge_values
+from oneleader.modelcheck.proof.trusted.encode.expressions import encode_condition
+from oneleader.modelcheck.proof.trusted.encode.logic import (
+    FALSE,
+    TRUE,
+    Term,
+    choice,
+    conjunction,
+    disjunction,
+    negation,
+)
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.trusted.encode.transitions.handler_paths import (
+    HandlerState,
+    SendEffect,
+    begin_handler,
+    execute,
+)
+from oneleader.modelcheck.proof.trusted.encode.values import Symbolic, merge_values
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol

@@ -7,7 +7,15 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from oneleader.modelcheck.proof.encode.logic import FALSE, TRUE, Term, choice, conjunction, disjunction, negation
+from oneleader.modelcheck.proof.trusted.encode.logic import (
+    FALSE,
+    TRUE,
+    Term,
+    choice,
+    conjunction,
+    disjunction,
+    negation,
+)
 from oneleader.modelcheck.translation_validation.effects import Effects
 from oneleader.modelcheck.translation_validation.expressions import Evaluation, Module
 from oneleader.modelcheck.translation_validation.source import UnsupportedSourceError, is_taken, parameters_of

@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 
-from oneleader.modelcheck.proof.encode.logic import TRUE
-from oneleader.modelcheck.proof.encode.obligations import render_obligation
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.solvers import UNSAT, SolverResponse, open_z3_pool, z3_answers
+from oneleader.modelcheck.proof.trusted.encode.logic import TRUE
+from oneleader.modelcheck.proof.trusted.encode.obligations import render_obligation
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.solvers import UNSAT, SolverResponse, open_z3_pool, z3_answers
 from oneleader.modelcheck.translation_validation.events import Case, iter_cases
 from oneleader.modelcheck.translation_validation.package import MESSAGES, check_package
 from oneleader.modelcheck.translation_validation.source import UnsupportedSourceError, parse_module

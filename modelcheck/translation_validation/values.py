@@ -10,10 +10,10 @@ import ast
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.encode.sorts import enum_sort, process_sort, sort_of
-from oneleader.modelcheck.proof.encode.values import (
+from oneleader.modelcheck.proof.trusted.encode import logic
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorts import enum_sort, process_sort, sort_of
+from oneleader.modelcheck.proof.trusted.encode.values import (
     Entries,
     Maybe,
     Members,

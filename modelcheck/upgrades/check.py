@@ -10,7 +10,7 @@ from functools import cache, partial
 from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.liveness.needs import Need, merge_needs, rename_inputs
-from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.background import BackgroundExplorer
 from oneleader.modelcheck.search.checks import Options, explore, plan_models, recall_check, run_check
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict, collect_needs

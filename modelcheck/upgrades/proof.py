@@ -12,10 +12,10 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.proof.clauses import append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
-from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
+from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, format_clauses
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.modelcheck.upgrades.renaming import apply_renaming

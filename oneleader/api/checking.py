@@ -18,7 +18,7 @@ from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.needs import describe_needs
 from oneleader.modelcheck.native.precompile import allow_precompilation
-from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.summary import Findings, describe_findings
 from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
 from oneleader.modelcheck.search.checks import Options, open_background, recall_check, run_check

@@ -23,9 +23,9 @@ from oneleader.codegen.python.package import Follows, generate_package
 from oneleader.codegen.python.vendored import vendor_runtime
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.base.system_files import has_user_files
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.scope import describe_sizes, make_untimed_setting
-from oneleader.modelcheck.proof.solvers import MissingSolverError, z3_version
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.scope import describe_sizes, make_untimed_setting
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, z3_version
 from oneleader.modelcheck.source_check.background import check_source_beside
 from oneleader.modelcheck.translation_validation.validate import SIZES, Difference, find_differences
 from oneleader.modelcheck.translation_validation.wiring import Names

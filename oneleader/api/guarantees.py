@@ -8,16 +8,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from oneleader.modelcheck.proof.layers.basis import find_roles
-from oneleader.modelcheck.proof.layers.claims import describe_missing_node
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
-from oneleader.modelcheck.proof.layers.prove_guarantees import prove_guarantees
-from oneleader.modelcheck.proof.layers.roles import find_token_variable
+from oneleader.modelcheck.proof.search.guarantees.prove import prove_guarantees
+from oneleader.modelcheck.proof.trusted.runtime_models.basis import find_roles
+from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_missing_node
+from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee, GuaranteeResult
+from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_token_variable
 from oneleader.spec.protocol import Protocol
 
 if TYPE_CHECKING:
     from oneleader.codegen.python.template_values import RuntimeSupport
-    from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict
+    from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict
 
 UPGRADE_UNMET = "the invariant of the durable variables holds for those that an upgrade takes over"
 UPGRADE_REMEDY = "keep the term in a single durable variable, or copy it to the others in `on start`"

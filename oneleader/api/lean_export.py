@@ -8,9 +8,13 @@ from pathlib import Path
 
 from oneleader.codegen.lean.module import export_lean
 from oneleader.codegen.lean.theorems import ProofHints
-from oneleader.modelcheck.proof.certificate.layout import digest
-from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, InvalidCertificateError, read_manifest
-from oneleader.modelcheck.proof.scope import find_singleton_kinds
+from oneleader.modelcheck.proof.trusted.certificate.layout import digest
+from oneleader.modelcheck.proof.trusted.certificate.manifest import (
+    CertificateContents,
+    InvalidCertificateError,
+    read_manifest,
+)
+from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.spec.instance import Caps, Instance
 from oneleader.spec.protocol import Fault, Protocol

@@ -22,24 +22,28 @@ from oneleader.api.errors import (
 from oneleader.api.guarantees import prove_node_guarantees
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof import counterexamples
-from oneleader.modelcheck.proof.as_text import describe_proof
-from oneleader.modelcheck.proof.attempts import count_proved_sizes
-from oneleader.modelcheck.proof.certificate.consistency import verify_only_invariants_added
-from oneleader.modelcheck.proof.certificate.write import CertificateOptions, check_output_directory, save_certificate
-from oneleader.modelcheck.proof.clauses import append_user_clauses, format_clauses
-from oneleader.modelcheck.proof.counterexamples import ProofFailure
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.satisfiable import require_satisfiable_sizes
-from oneleader.modelcheck.proof.findings import Announcement, Diagnosis
-from oneleader.modelcheck.proof.inferred_clauses import FoundClauses
-from oneleader.modelcheck.proof.json_parts import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED
+from oneleader.modelcheck.proof.explain import counterexamples
+from oneleader.modelcheck.proof.explain.as_text import describe_proof
+from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure
+from oneleader.modelcheck.proof.explain.findings import Announcement, Diagnosis
+from oneleader.modelcheck.proof.explain.json_parts import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED
+from oneleader.modelcheck.proof.explain.verdict_json import proof_to_json
+from oneleader.modelcheck.proof.explain.write_certificate import (
+    CertificateOptions,
+    check_output_directory,
+    save_certificate,
+)
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute
-from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
-from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE, expand_size
-from oneleader.modelcheck.proof.solvers import MissingSolverError
-from oneleader.modelcheck.proof.verdict_json import proof_to_json
+from oneleader.modelcheck.proof.search.attempts import count_proved_sizes
+from oneleader.modelcheck.proof.search.inferred_clauses import FoundClauses
+from oneleader.modelcheck.proof.trusted.certificate.consistency import verify_only_invariants_added
+from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, format_clauses
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisfiable_sizes
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
+from oneleader.modelcheck.proof.trusted.scope import ANY, MAX_SIZE, expand_size
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.render.layout import COLUMNS
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.background import check_source, check_source_beside

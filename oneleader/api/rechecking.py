@@ -18,14 +18,14 @@ from oneleader.api.errors import (
 from oneleader.api.guarantees import withdraw_vacuous_guarantees
 from oneleader.api.results import Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
-from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict
-from oneleader.modelcheck.proof.certificate.recheck import recheck as recheck_directory
-from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult
-from oneleader.modelcheck.proof.json_parts import EXIT_STATUS
-from oneleader.modelcheck.proof.recheck_json import recheck_answer, recheck_to_json
-from oneleader.modelcheck.proof.recheck_text import describe_recheck
-from oneleader.modelcheck.proof.solvers import MissingSolverError
+from oneleader.modelcheck.proof.explain.json_parts import EXIT_STATUS
+from oneleader.modelcheck.proof.explain.recheck_json import recheck_answer, recheck_to_json
+from oneleader.modelcheck.proof.explain.recheck_text import describe_recheck
+from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCertificateError
+from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict
+from oneleader.modelcheck.proof.trusted.certificate.recheck import recheck as recheck_directory
+from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.spec.protocol import Protocol
 
 

@@ -18,10 +18,10 @@ from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.bmc.report import Instance, format_bmc_report, list_undecided, to_json
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, ReplayMismatchError, search
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.scope import make_proof_setting, resolve_assumptions
-from oneleader.modelcheck.proof.solvers import MissingSolverError, z3_version
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.scope import make_proof_setting, resolve_assumptions
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, z3_version
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, find_disjoint_quorums

@@ -12,7 +12,7 @@ from oneleader.api.proving import ProofPlan, ProofResult
 from oneleader.cli.atomic_write import write_whole
 from oneleader.cli.console import write
 from oneleader.cli.options.proving import ProveOptions
-from oneleader.modelcheck.proof.clauses import USER_CLAUSES_HEADING, format_clause_prefix
+from oneleader.modelcheck.proof.trusted.clauses import USER_CLAUSES_HEADING, format_clause_prefix
 from oneleader.modelcheck.render.layout import count
 from oneleader.spec.cache import cache_directory, list_oldest
 from oneleader.spec.text_file import TextDecodeError, read_text

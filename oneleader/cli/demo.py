@@ -17,7 +17,7 @@ from oneleader.cli.preflight import list_warnings, print_warnings
 from oneleader.cli.simulation_options import parse_given_values
 from oneleader.cli.terminal import unwrap_stream
 from oneleader.codegen.python.names import attribute_name
-from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.founders import find_founder_variables
 from oneleader.tools.demo.cluster import NodeStartError

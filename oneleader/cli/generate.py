@@ -20,7 +20,7 @@ from oneleader.cli.unattended import warn_about_requests
 from oneleader.cli.upgrade_options import VerifiedUpgrade, print_upgrade_advice, verify_upgrade
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
-from oneleader.modelcheck.proof.layers.claims import describe_unmet
+from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_unmet
 from oneleader.spec.protocol import Check, Protocol
 
 EXIT_UNKNOWN = 3

@@ -27,7 +27,7 @@ from oneleader.modelcheck.mutations.as_json import survey_to_json
 from oneleader.modelcheck.mutations.as_text import report
 from oneleader.modelcheck.mutations.classify import MutantResult, SurvivingMutant, UnclassifiedMutant
 from oneleader.modelcheck.mutations.survey import OriginalViolatedError, Survey, SurveyRun
-from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import EngineUnavailableError

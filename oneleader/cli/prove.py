@@ -38,9 +38,9 @@ from oneleader.cli.formats import CHART, TRACES
 from oneleader.cli.options.proving import ProveOptions
 from oneleader.cli.resume import open_run, refuse_inside
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.as_text import describe_announcement, describe_interim, summarize_proof
-from oneleader.modelcheck.proof.findings import Announcement
-from oneleader.modelcheck.proof.json_parts import UNKNOWN, VIOLATED
+from oneleader.modelcheck.proof.explain.as_text import describe_announcement, describe_interim, summarize_proof
+from oneleader.modelcheck.proof.explain.findings import Announcement
+from oneleader.modelcheck.proof.explain.json_parts import UNKNOWN, VIOLATED
 
 
 def run(request: ProveOptions) -> None:

@@ -8,7 +8,7 @@ from oneleader.api.rechecking import run_recheck
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, print_json, read
 from oneleader.cli.options.proving import RecheckOptions
 from oneleader.cli.resume import open_run, refuse_inside
-from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError, read_manifest
+from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCertificateError, read_manifest
 
 
 def run(request: RecheckOptions) -> None:

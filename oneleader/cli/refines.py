@@ -12,7 +12,7 @@ from oneleader.cli.console import fail, find_abstract_spec, handle_output_errors
 from oneleader.cli.options.proving import RefinesOptions
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.refinement.as_json import refinement_to_json
 from oneleader.modelcheck.refinement.as_text import report
 from oneleader.modelcheck.refinement.pair import RefinementMappingError, build_refinement_mapping

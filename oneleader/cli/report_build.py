@@ -18,7 +18,7 @@ from oneleader.cli.report_sections import (
     validate_given,
 )
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.solvers import MissingSolverError
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import Protocol

@@ -12,7 +12,7 @@ from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.module import find_given_constant
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.requirements import find_objection

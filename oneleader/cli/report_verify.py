@@ -17,8 +17,8 @@ from oneleader.cli.report_build import build_report
 from oneleader.cli.report_sections import try_generate_node, try_generate_node_for_format_1
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.layers.claims import TITLES
-from oneleader.modelcheck.proof.solvers import MissingSolverError
+from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.render import sanitize_line

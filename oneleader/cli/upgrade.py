@@ -35,8 +35,8 @@ from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.build import OPTIMISED, QUICKLY_COMPILED
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.solvers import MissingSolverError
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions

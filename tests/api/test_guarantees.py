@@ -17,7 +17,7 @@ from oneleader.cli.generate import warn_about_guarantees
 from oneleader.tools.report.archive import unpack
 from oneleader.tools.report.verify import parse_report
 from tests.golden import assert_golden
-from tests.modelcheck.proof.layers.edits_support import EDITS, NEAR_MISSES, edit
+from tests.modelcheck.proof.trusted.runtime_models.edits_support import EDITS, NEAR_MISSES, edit
 from tests.paths import ROOT
 from tests.released.places import V0_3_0
 from tests.released.proofs_support import check_report, read_report

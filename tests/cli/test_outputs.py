@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.cli.atomic_write import write_whole
-from oneleader.modelcheck.proof.certificate.directory import replace_directory_atomically
+from oneleader.modelcheck.proof.trusted.certificate.directory import replace_directory_atomically
 from tests.paths import PYTHONPATH, ROOT
 from tests.support.commands import cli_command
 

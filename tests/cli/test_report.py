@@ -21,7 +21,7 @@ from oneleader.tools.report.build import COMPARISON, SIMULATION
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.verify import parse_report
 from tests.golden import assert_golden
-from tests.modelcheck.proof.certificate.write_support import SPEC, changed
+from tests.modelcheck.proof.trusted.certificate.write_support import SPEC, changed
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 

@@ -19,7 +19,7 @@ from oneleader.tools.report.model import Report, state
 from oneleader.tools.report.pdf import render_pdf
 from oneleader.tools.report.verify import ReceivedReport, compare_reports, parse_report
 from tests.golden import assert_golden
-from tests.modelcheck.proof.certificate.write_support import SPEC
+from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 from tests.paths import ROOT
 from tests.released.proofs_support import check_report
 from tests.support.commands import run_cli

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof import caveats as proof_caveats
-from oneleader.modelcheck.proof.as_text import summarize_proof
+from oneleader.modelcheck.proof.explain import caveats as proof_caveats
+from oneleader.modelcheck.proof.explain.as_text import summarize_proof
 from oneleader.modelcheck.render.caveats import list_assumptions, list_conditions, list_gaps
 from oneleader.modelcheck.render.columns import group_by_column, merge_sizes
 from oneleader.modelcheck.render.environment import state_timing

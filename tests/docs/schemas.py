@@ -12,8 +12,8 @@ from oneleader.modelcheck.diff.as_json import DifferenceFile
 from oneleader.modelcheck.log_validation.verdict import LogVerdict
 from oneleader.modelcheck.mutations.as_json import MutatedFile
 from oneleader.modelcheck.proof.bmc.report import BoundedFile
-from oneleader.modelcheck.proof.recheck_json import RecheckFile
-from oneleader.modelcheck.proof.verdict_json import ProofFile
+from oneleader.modelcheck.proof.explain.recheck_json import RecheckFile
+from oneleader.modelcheck.proof.explain.verdict_json import ProofFile
 from oneleader.modelcheck.refinement.as_json import RefinesFile
 from oneleader.modelcheck.render import verdict_schema
 from oneleader.modelcheck.trace_validation.as_json import ValidatedFile

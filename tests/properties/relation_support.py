@@ -12,19 +12,28 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis import strategies as st
 from hypothesis.vendor.pretty import RepresentationPrinter
 
-from oneleader.modelcheck.proof.encode.claims import (
+from oneleader.modelcheck.proof.trusted.encode.claims import (
     claim_from_expression,
     encode_unchanged,
     list_declared_step_claims,
     list_standard_claims,
 )
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.initial import initial_view
-from oneleader.modelcheck.proof.encode.logic import BOOL, FALSE, NUMBER, POSITION, TRUE, Term, disjunction, number
-from oneleader.modelcheck.proof.encode.setting import Setting, base_view, is_message_symbol
-from oneleader.modelcheck.proof.encode.steps import encode_steps
-from oneleader.modelcheck.proof.encode.units import Unit
-from oneleader.modelcheck.proof.encode.values import founders_name
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.logic import (
+    BOOL,
+    FALSE,
+    NUMBER,
+    POSITION,
+    TRUE,
+    Term,
+    disjunction,
+    number,
+)
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view, is_message_symbol
+from oneleader.modelcheck.proof.trusted.encode.transitions.initial import initial_view
+from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
+from oneleader.modelcheck.proof.trusted.encode.transitions.units import Unit
+from oneleader.modelcheck.proof.trusted.encode.values import founders_name
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import (
     Link,
@@ -65,7 +74,7 @@ from oneleader.spec.types import (
     Type,
     Value,
 )
-from tests.modelcheck.proof.encode.concrete_view import (
+from tests.modelcheck.proof.trusted.encode.concrete_view import (
     Evaluation,
     InFormOfAnyNumber,
     Place,

@@ -10,16 +10,16 @@ import pytest
 from hypothesis import event, given, reject
 from hypothesis import strategies as st
 
-from oneleader.modelcheck.proof.encode.ballots import iter_ballot_axioms
-from oneleader.modelcheck.proof.encode.claims import claim_from_expression
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.logic import NUMBER, TRUE, number
-from oneleader.modelcheck.proof.encode.setting import base_view
-from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.proof.trusted.encode.ballots import iter_ballot_axioms
+from oneleader.modelcheck.proof.trusted.encode.claims import claim_from_expression
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.logic import NUMBER, TRUE, number
+from oneleader.modelcheck.proof.trusted.encode.setting import base_view
+from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
-from tests.modelcheck.proof.encode.concrete_view import Evaluation, structure, tables_of
+from tests.modelcheck.proof.trusted.encode.concrete_view import Evaluation, structure, tables_of
 from tests.properties.relation_support import drawn, perturbed, reference_holds
 
 RANKED = """protocol ranked

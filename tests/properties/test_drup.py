@@ -8,7 +8,8 @@ from collections.abc import Callable, Sequence
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from oneleader.modelcheck.proof.certificate.drup import (
+from oneleader.modelcheck.proof.search.drup.trim import trim
+from oneleader.modelcheck.proof.trusted.certificate.drup import (
     Clause,
     ProofError,
     ProofStep,
@@ -18,8 +19,7 @@ from oneleader.modelcheck.proof.certificate.drup import (
     write_dimacs,
     write_drup,
 )
-from oneleader.modelcheck.proof.certificate.trim import trim
-from tests.modelcheck.proof.certificate.formulas import accepts, allows, has_model, search_proof
+from tests.modelcheck.proof.trusted.certificate.formulas import accepts, allows, has_model, search_proof
 from tests.support.profiles import examples
 
 LITERALS = st.integers(1, 5).flatmap(lambda name: st.sampled_from((name, -name)))

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.in_memory import load_modules
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.semantics.explore import list_valid_targets
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step

@@ -13,8 +13,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from oneleader.generated.raft.node import PROCESS
-from oneleader.modelcheck.proof.certificate.layout import MANIFEST
-from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError, read_manifest
+from oneleader.modelcheck.proof.trusted.certificate.layout import MANIFEST
+from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCertificateError, read_manifest
 from oneleader.modelcheck.replay.run import ReplayError, replay
 from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import TraceError, write_trace

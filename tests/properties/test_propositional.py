@@ -10,20 +10,23 @@ import z3
 from hypothesis import assume, event, given, settings
 from pysat import solvers
 
-from oneleader.modelcheck.proof.encode.claims import (
+from oneleader.modelcheck.proof.trusted.encode.claims import (
     StatePredicate,
     list_declared_claims,
     list_standard_claims,
     list_well_formedness_claims,
     make_history_claim,
 )
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.instantiation import collect_ground_numbers, instantiate_numbers
-from oneleader.modelcheck.proof.encode.logic import NUMERIC, Term, apply, negation, subterms, unfold_definitions
-from oneleader.modelcheck.proof.encode.obligations import render_function_declaration
-from oneleader.modelcheck.proof.encode.propositional import CnfBuilder, define_exact_quorums
-from oneleader.modelcheck.proof.encode.setting import Setting, base_view
-from oneleader.modelcheck.proof.encode.smtlib import Printer, render_preamble
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.grounding.instantiation import (
+    collect_ground_numbers,
+    instantiate_numbers,
+)
+from oneleader.modelcheck.proof.trusted.encode.grounding.propositional import CnfBuilder, define_exact_quorums
+from oneleader.modelcheck.proof.trusted.encode.logic import NUMERIC, Term, apply, negation, subterms, unfold_definitions
+from oneleader.modelcheck.proof.trusted.encode.obligations import render_function_declaration
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.trusted.encode.smtlib import Printer, render_preamble
 from oneleader.spec.protocol import PropertyKind
 from tests.properties.relation_support import Encoded, drawn, protocols
 from tests.support.profiles import examples

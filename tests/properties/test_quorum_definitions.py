@@ -7,9 +7,9 @@ from itertools import product
 from hypothesis import event, given, reject
 from hypothesis import strategies as st
 
-from oneleader.modelcheck.proof.encode.logic import truth
-from oneleader.modelcheck.proof.encode.quorums import encode_set_predicate
-from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.proof.trusted.encode.logic import truth
+from oneleader.modelcheck.proof.trusted.encode.quorums import encode_set_predicate
+from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.semantics.properties import is_quorum
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol

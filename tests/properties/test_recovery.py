@@ -11,16 +11,16 @@ from oneleader import api
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.liveness.reference_recovers import crash_and_heal
-from oneleader.modelcheck.proof.encode.concrete_states import raw_to_term, state_to_cells
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.logic import conjunction, equal, negation, truth
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.recovery.bounded import prove_recovers
-from oneleader.modelcheck.proof.recovery.rounds import SymbolicRounds
-from oneleader.modelcheck.proof.recovery.schedule import find_unsupported
-from oneleader.modelcheck.proof.recovery.smtlib import write_query
-from oneleader.modelcheck.proof.recovery.synthesis import ConcreteRounds
-from oneleader.modelcheck.proof.solvers import UNSAT, z3_values
+from oneleader.modelcheck.proof.search.recovery.bounded import prove_recovers
+from oneleader.modelcheck.proof.search.recovery.synthesis import ConcreteRounds
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.grounding.concrete_states import raw_to_term, state_to_cells
+from oneleader.modelcheck.proof.trusted.encode.logic import conjunction, equal, negation, truth
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.recovery.rounds import SymbolicRounds
+from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unsupported
+from oneleader.modelcheck.proof.trusted.recovery.smtlib import write_query
+from oneleader.modelcheck.proof.trusted.solvers import UNSAT, z3_values
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step

@@ -10,7 +10,7 @@ import re
 from collections import Counter
 from random import Random
 
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.refinement.as_text import describe_unmatched_step
 from oneleader.modelcheck.refinement.pair import build_refinement_mapping
 from oneleader.modelcheck.refinement.reference import ModelPair, build_model_pair, find_unmatched_step

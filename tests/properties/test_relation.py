@@ -10,17 +10,17 @@ from dataclasses import replace
 import pytest
 from hypothesis import event, given, reject, settings
 
-from oneleader.modelcheck.proof.encode.claims import (
+from oneleader.modelcheck.proof.trusted.encode.claims import (
     list_standard_claims,
     list_well_formedness_claims,
     make_history_claim,
 )
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.initial import initial_view
-from oneleader.modelcheck.proof.encode.obligations import render_step
-from oneleader.modelcheck.proof.encode.setting import base_view
-from oneleader.modelcheck.proof.encode.smtlib import Printer
-from tests.modelcheck.proof.encode.concrete_view import (
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.obligations import render_step
+from oneleader.modelcheck.proof.trusted.encode.setting import base_view
+from oneleader.modelcheck.proof.trusted.encode.smtlib import Printer
+from oneleader.modelcheck.proof.trusted.encode.transitions.initial import initial_view
+from tests.modelcheck.proof.trusted.encode.concrete_view import (
     Evaluation,
     state_of,
     state_of_tables,

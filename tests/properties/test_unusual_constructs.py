@@ -18,13 +18,13 @@ from oneleader.modelcheck.analysis.reductions import ALL, Reductions, compute_re
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.native.engine import NumberOverflowError, build_explorer
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
-from oneleader.modelcheck.proof.counters.analysis import find_counters
-from oneleader.modelcheck.proof.counters.rewrite import Rewriting, rewrite_counters
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.initial import initial_view
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.majorities import declare_majorities
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.transitions.initial import initial_view
+from oneleader.modelcheck.proof.trusted.rewrites.counter_sets import Rewriting, rewrite_counters
+from oneleader.modelcheck.proof.trusted.rewrites.majorities import declare_majorities
+from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import find_counters
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.properties import is_hit_in_state, is_hit_in_step, list_checked_properties
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
@@ -36,8 +36,8 @@ from oneleader.spec.typecheck import check
 from oneleader.spec.types import NAT
 from tests.compiler import needs_compiler
 from tests.modelcheck.proof.bmc.test_search import compare_violations
-from tests.modelcheck.proof.counters import specs
-from tests.modelcheck.proof.counters.test_rewrite import walk_together
+from tests.modelcheck.proof.search.counters import specs
+from tests.modelcheck.proof.trusted.rewrites.test_counter_sets import walk_together
 from tests.properties import protocols, relation_support
 from tests.properties.declarations import Tape
 from tests.properties.engines_support import everything, lengths

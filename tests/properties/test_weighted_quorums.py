@@ -3,10 +3,10 @@
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
-from oneleader.modelcheck.proof.scope import make_untimed_setting
-from oneleader.modelcheck.proof.solvers import z3_answer
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.quorums import build_quorum_obligations
+from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
+from oneleader.modelcheck.proof.trusted.solvers import z3_answer
 from oneleader.modelcheck.semantics.properties import find_disjoint_quorums, is_quorum
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check

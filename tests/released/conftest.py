@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 import pytest
 
-from oneleader.modelcheck.proof import solvers
-from oneleader.modelcheck.proof.certificate import verify_size
+from oneleader.modelcheck.proof.trusted import solvers
+from oneleader.modelcheck.proof.trusted.certificate import verify_size
 from tests.support.records import ToolResult, recall
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from oneleader.modelcheck.proof.certificate.recheck import ERRATA
+from oneleader.modelcheck.proof.trusted.certificate.recheck import ERRATA
 from tests.released.places import V0_3_0, extract
 from tests.released.proofs_support import check_report, recheck
 

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
 from oneleader.tools.report.verify import ASSET, TOTAL_SECONDS, parse_report
-from tests.modelcheck.proof.certificate.write_support import changed
+from tests.modelcheck.proof.trusted.certificate.write_support import changed
 from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 

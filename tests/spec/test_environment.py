@@ -16,8 +16,8 @@ from oneleader.codegen.murphi.program import export_murphi
 from oneleader.codegen.tla.module import export_tla
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.proof.encode.setting import Setting, base_view
-from oneleader.modelcheck.proof.encode.steps import encode_steps
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
 from oneleader.modelcheck.render.report import describe_model_faults
 from oneleader.modelcheck.semantics.model import Model, StepKind
 from oneleader.modelcheck.semantics.reference import take_initial_step

@@ -11,7 +11,7 @@ from oneleader.codegen.murphi.program import export_murphi
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict

@@ -16,13 +16,18 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.bmc.evaluate_claims import ClaimEvaluator
 from oneleader.modelcheck.proof.bmc.search import with_messages
 from oneleader.modelcheck.proof.bmc.step_templates import columns_sorts
-from oneleader.modelcheck.proof.encode.claims import StatePredicate
-from oneleader.modelcheck.proof.encode.concrete_states import Raw, decode_arguments, decode_state, state_to_cells
-from oneleader.modelcheck.proof.encode.fixed_size import Grounder
-from oneleader.modelcheck.proof.encode.logic import BOOL, NUMERIC, POSITION
-from oneleader.modelcheck.proof.encode.obligations import Invariant, Obligation, render_combined_query
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.encode.units import Unit
+from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate
+from oneleader.modelcheck.proof.trusted.encode.grounding.concrete_states import (
+    Raw,
+    decode_arguments,
+    decode_state,
+    state_to_cells,
+)
+from oneleader.modelcheck.proof.trusted.encode.grounding.fixed_size import Grounder
+from oneleader.modelcheck.proof.trusted.encode.logic import BOOL, NUMERIC, POSITION
+from oneleader.modelcheck.proof.trusted.encode.obligations import Invariant, Obligation, render_combined_query
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.transitions.units import Unit
 from oneleader.modelcheck.semantics.model import Name, Packet, ProcessState, State, Step, Successor
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, iter_candidate_steps, take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
@@ -249,7 +254,7 @@ def find_induction_counterexample(
         DecodeError: Z3 gave up, or its model could not be decoded.
         MissingSolverError: Z3 is not installed.
     """
-    from oneleader.modelcheck.proof.solvers import check_interruptibly, z3_version
+    from oneleader.modelcheck.proof.trusted.solvers import check_interruptibly, z3_version
 
     z3_version()
     import z3

@@ -8,12 +8,16 @@ from itertools import product
 from weakref import WeakKeyDictionary
 
 from oneleader.modelcheck.proof.bmc.unroll import iter_relation_entries
-from oneleader.modelcheck.proof.encode.claims import StatePredicate
-from oneleader.modelcheck.proof.encode.concrete_states import Raw, evaluate_ground_term, state_to_cells
-from oneleader.modelcheck.proof.encode.fixed_size import BEFORE, Entry, Grounder, cell_name
-from oneleader.modelcheck.proof.encode.logic import Term, conjunction, disjunction, equal, rebuild, subterms
-from oneleader.modelcheck.proof.encode.obligations import Invariant
-from oneleader.modelcheck.proof.encode.setting import Setting, base_view, is_link_end_symbol
+from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate
+from oneleader.modelcheck.proof.trusted.encode.grounding.concrete_states import (
+    Raw,
+    evaluate_ground_term,
+    state_to_cells,
+)
+from oneleader.modelcheck.proof.trusted.encode.grounding.fixed_size import BEFORE, Entry, Grounder, cell_name
+from oneleader.modelcheck.proof.trusted.encode.logic import Term, conjunction, disjunction, equal, rebuild, subterms
+from oneleader.modelcheck.proof.trusted.encode.obligations import Invariant
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view, is_link_end_symbol
 from oneleader.modelcheck.semantics.model import Name, State, Successor
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,

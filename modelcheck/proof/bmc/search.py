@@ -21,7 +21,7 @@ from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
 from oneleader.modelcheck.proof.bmc.step_templates import GroundStep
 from oneleader.modelcheck.proof.bmc.unroll import Unrolling
 from oneleader.modelcheck.proof.bmc.z3_session import Reply, Session
-from oneleader.modelcheck.proof.encode.claims import (
+from oneleader.modelcheck.proof.trusted.encode.claims import (
     MINORITY_CANNOT_ELECT,
     StatePredicate,
     StepClaim,
@@ -31,12 +31,17 @@ from oneleader.modelcheck.proof.encode.claims import (
     list_well_formedness_claims,
     make_history_claim,
 )
-from oneleader.modelcheck.proof.encode.concrete_states import Raw, decode_arguments, decode_state, evaluate_ground_term
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.fixed_size import BEFORE, cell_name, insert_step_number
-from oneleader.modelcheck.proof.encode.logic import Term
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.solvers import z3_version
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.grounding.concrete_states import (
+    Raw,
+    decode_arguments,
+    decode_state,
+    evaluate_ground_term,
+)
+from oneleader.modelcheck.proof.trusted.encode.grounding.fixed_size import BEFORE, cell_name, insert_step_number
+from oneleader.modelcheck.proof.trusted.encode.logic import Term
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.solvers import z3_version
 from oneleader.modelcheck.semantics.model import (
     Link,
     Model,

@@ -10,10 +10,16 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import product
 
-from oneleader.modelcheck.proof.encode.claims import StatePredicate, StepClaim, encode_unchanged
-from oneleader.modelcheck.proof.encode.expressions import encode_leadership
-from oneleader.modelcheck.proof.encode.fixed_size import BEFORE, LATER, Grounder, GroundTermWriter, cell_name
-from oneleader.modelcheck.proof.encode.logic import (
+from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate, StepClaim, encode_unchanged
+from oneleader.modelcheck.proof.trusted.encode.expressions import encode_leadership
+from oneleader.modelcheck.proof.trusted.encode.grounding.fixed_size import (
+    BEFORE,
+    LATER,
+    Grounder,
+    GroundTermWriter,
+    cell_name,
+)
+from oneleader.modelcheck.proof.trusted.encode.logic import (
     BOOL,
     FALSE,
     NUMBER,
@@ -28,9 +34,15 @@ from oneleader.modelcheck.proof.encode.logic import (
     negation,
     rebuild,
 )
-from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view, is_link_end_symbol, is_message_symbol
-from oneleader.modelcheck.proof.encode.steps import encode_steps
-from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX, Unit
+from oneleader.modelcheck.proof.trusted.encode.setting import (
+    Setting,
+    View,
+    base_view,
+    is_link_end_symbol,
+    is_message_symbol,
+)
+from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
+from oneleader.modelcheck.proof.trusted.encode.transitions.units import POST_STATE_PREFIX, Unit
 from oneleader.modelcheck.semantics.model import Name, StepKind
 from oneleader.spec.immutable import immutable
 

@@ -21,10 +21,14 @@ from oneleader.modelcheck.proof.bmc.step_templates import (
     step_template,
     take_symbol,
 )
-from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.claims import StatePredicate, StepClaim
-from oneleader.modelcheck.proof.encode.concrete_states import raw_to_term, state_to_cells, value_to_columns
-from oneleader.modelcheck.proof.encode.fixed_size import (
+from oneleader.modelcheck.proof.trusted.encode import logic
+from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate, StepClaim
+from oneleader.modelcheck.proof.trusted.encode.grounding.concrete_states import (
+    raw_to_term,
+    state_to_cells,
+    value_to_columns,
+)
+from oneleader.modelcheck.proof.trusted.encode.grounding.fixed_size import (
     BEFORE,
     LATER,
     Entry,
@@ -33,7 +37,7 @@ from oneleader.modelcheck.proof.encode.fixed_size import (
     cell_name,
     insert_step_number,
 )
-from oneleader.modelcheck.proof.encode.setting import Setting, is_link_end_symbol
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting, is_link_end_symbol
 from oneleader.modelcheck.semantics.model import Name, Packet, State, StepKind, packet_order
 
 POSITIONS_PER_STEP = 1 << 10

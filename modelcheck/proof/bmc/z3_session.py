@@ -7,13 +7,13 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.proof.encode.concrete_states import Raw
-from oneleader.modelcheck.proof.encode.logic import BOOL, NUMERIC
+from oneleader.modelcheck.proof.trusted.encode.grounding.concrete_states import Raw
+from oneleader.modelcheck.proof.trusted.encode.logic import BOOL, NUMERIC
 
 if TYPE_CHECKING:
     import z3
 
-from oneleader.modelcheck.proof.solvers import check_interruptibly, z3_version
+from oneleader.modelcheck.proof.trusted.solvers import check_interruptibly, z3_version
 
 Z3_OPTIONS = {"smt.arith.solver": 2, "smt.phase_selection": 0}
 """The fastest options tried on Raft's election, by a factor of four. Numbers there are only compared and incremented.

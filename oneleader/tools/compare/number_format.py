@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 
 from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, describe_group
-from oneleader.modelcheck.proof.scope import find_singleton_kinds
+from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.result import SizeResult

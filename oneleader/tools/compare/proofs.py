@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.own_clauses import prove_from_stored
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
-from oneleader.modelcheck.proof.recovery.extend import add_recovery, is_election_promising
-from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
-from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.rewrite_checks import check_proof_against_text
-from oneleader.modelcheck.proof.solvers import MissingSolverError
-from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, may_reuse, was_proved
+from oneleader.modelcheck.proof.search.own_clauses import prove_from_stored
+from oneleader.modelcheck.proof.search.recovery.extend import add_recovery, is_election_promising
+from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant, may_reuse, was_proved
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.result import NOT_PROVED, PROVED, ProofStatus

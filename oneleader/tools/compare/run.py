@@ -13,7 +13,7 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.proved import ProvedTolerance
-from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.verdict import Answer

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.scenarios import Survives, describe_scenario
-from oneleader.modelcheck.proof.scope import find_singleton_kinds
+from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.search.checks import Options
 from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare.check_results import check_size

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
-from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT
 from oneleader.spec.immutable import immutable
 from oneleader.tools.compare.advice import describe_condition, describe_safety, recommend
 from oneleader.tools.compare.as_table import NOTHING, wrap

@@ -12,7 +12,7 @@ from importlib.metadata import version as installed
 import msgspec
 
 from oneleader.build_id import describe_build
-from oneleader.modelcheck.proof.solvers import z3_version
+from oneleader.modelcheck.proof.trusted.solvers import z3_version
 from oneleader.modelcheck.render.layout import count
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.tools.report.archive import ENDING

@@ -10,20 +10,24 @@ from pathlib import Path
 from oneleader import __version__
 from oneleader.api.guarantees import find_generation_obstacle, prove_node_guarantees
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, InvalidCertificateError, read_manifest
-from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, recheck
-from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult
-from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.layers.claims import TITLES
-from oneleader.modelcheck.proof.networks import includes_own_network
-from oneleader.modelcheck.proof.own_clauses import prove_from_stored
+from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
-from oneleader.modelcheck.proof.recovery.extend import add_recovery
-from oneleader.modelcheck.proof.recovery.schedule import find_unsupported
-from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.scope import Assumptions
-from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, may_reuse
+from oneleader.modelcheck.proof.search.own_clauses import prove_from_stored
+from oneleader.modelcheck.proof.search.recovery.extend import add_recovery
+from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant, may_reuse
+from oneleader.modelcheck.proof.trusted.certificate.manifest import (
+    CertificateContents,
+    InvalidCertificateError,
+    read_manifest,
+)
+from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict, recheck
+from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.networks import includes_own_network
+from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unsupported
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
+from oneleader.modelcheck.proof.trusted.scope import Assumptions
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source

@@ -11,9 +11,9 @@ from itertools import groupby
 from oneleader.modelcheck.liveness.bounded_response_model import has_stricter_timing, list_omitted_causes
 from oneleader.modelcheck.liveness.model_preparation import is_channel_bound
 from oneleader.modelcheck.liveness.results import BoundedResponseResult
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee
-from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS
-from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER
+from oneleader.modelcheck.proof.trusted.recovery.claims import ELECTION_CLAIMS
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER
+from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.search.verdict import Exploration, Result, collect_needs
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,

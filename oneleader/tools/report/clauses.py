@@ -12,10 +12,10 @@ from functools import partial
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.bmc.counterexample import Counterexample, DecodeError, find_induction_counterexample
-from oneleader.modelcheck.proof.certificate.manifest import ClaimedSize, ClaimGroup
-from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
-from oneleader.modelcheck.proof.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.encode.obligations import (
+from oneleader.modelcheck.proof.trusted.certificate.manifest import ClaimedSize, ClaimGroup
+from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.obligations import (
     IMPLIED_PREFIX,
     Invariant,
     Obligation,
@@ -23,9 +23,9 @@ from oneleader.modelcheck.proof.encode.obligations import (
     build_obligations,
     list_state_goals,
 )
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.parallel import map_forked
-from oneleader.modelcheck.proof.scope import ANY, describe_sizes
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.parallel import map_forked
+from oneleader.modelcheck.proof.trusted.scope import ANY, describe_sizes
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import PropertyKind, Protocol
 

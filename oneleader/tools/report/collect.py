@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterator, Mapping
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.certificate.manifest import CertificateContents
-from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
-from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents
+from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import describe_sizes

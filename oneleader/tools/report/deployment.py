@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee
+from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.search.verdict import collect_needs
 from oneleader.runtime.configuration.durations import format_duration_range

@@ -6,7 +6,7 @@ from typing import Any
 
 import msgspec
 
-from oneleader.modelcheck.proof.certificate.legacy_v4 import list_earlier_formulas
+from oneleader.modelcheck.proof.trusted.certificate.legacy_v4 import list_earlier_formulas
 from oneleader.spec.protocol import NO_ERRORS_SUFFIX, Protocol
 from oneleader.spec.show import show
 

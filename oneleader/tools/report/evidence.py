@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee
-from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
+from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
+from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from oneleader.modelcheck.proof.certificate.legacy_v2 import describe_time
+from oneleader.modelcheck.proof.trusted.certificate.legacy_v2 import describe_time
 from oneleader.modelcheck.semantics.handlers import UNREACHABLE_REACHED
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.spec.protocol import Protocol

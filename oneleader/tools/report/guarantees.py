@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee
-from oneleader.modelcheck.proof.layers.roles import find_heartbeat_timer
-from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
+from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
+from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
+from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_heartbeat_timer
 from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
 from oneleader.spec.protocol import Fault, FaultKind
 from oneleader.tools.report.evidence import Evidence

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, ClaimedSize, ClaimGroup
-from oneleader.modelcheck.proof.scope import ANY, expand_size
-from oneleader.modelcheck.proof.statements import extract_claim_names, format_fault_kinds
+from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents, ClaimedSize, ClaimGroup
+from oneleader.modelcheck.proof.trusted.scope import ANY, expand_size
+from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, format_fault_kinds
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.evidence import ProvedProperties
 from oneleader.tools.report.model import Clause, Obligation, ProofPart, ProvedSize, Text, state

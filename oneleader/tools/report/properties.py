@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.liveness.results import LeadsToResult
-from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, collect_needs
 from oneleader.modelcheck.semantics.properties import FAILURE, STANDARD_TEXTS
 from oneleader.spec.protocol import LIVENESS_KINDS, Property, PropertyKind, Protocol

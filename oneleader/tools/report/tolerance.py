@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from itertools import combinations
 
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee
-from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS
-from oneleader.modelcheck.proof.scope import find_singleton_kinds
+from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
+from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
+from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
 from oneleader.modelcheck.semantics.initial_states import find_given_values
 from oneleader.modelcheck.semantics.model import Model, Name

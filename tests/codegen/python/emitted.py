@@ -10,7 +10,7 @@ from typing import Any
 
 from oneleader.codegen.python.module import map_python_names
 from oneleader.codegen.python.package import generate_package
-from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.semantics.model import Model, Name, ProcessState, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import (
     attempt_all_steps,

@@ -15,7 +15,7 @@ import pytest
 from oneleader.modelcheck.base import executor
 from oneleader.modelcheck.base.executor import process_pool
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.proof.parallel import map_forked
+from oneleader.modelcheck.proof.trusted.parallel import map_forked
 from tests.paths import ROOT
 
 ORPHANS = """

@@ -15,7 +15,7 @@ from oneleader.modelcheck.checkpoint.result_cache import (
     ResultCache,
     open_result_cache,
 )
-from oneleader.modelcheck.proof.parallel import map_forked
+from oneleader.modelcheck.proof.trusted.parallel import map_forked
 
 SECRET = b"mine"
 

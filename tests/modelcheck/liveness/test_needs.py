@@ -17,7 +17,7 @@ from oneleader.modelcheck.liveness.bounded_response import check_bounded_respons
 from oneleader.modelcheck.liveness.needs import OLD_MESSAGES, Attempt, Need, find_needs, merge_needs
 from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.liveness.results import GoalResult
-from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check

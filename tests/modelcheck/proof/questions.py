@@ -7,17 +7,17 @@ from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, replace
 from itertools import combinations
 
-from oneleader.modelcheck.proof.encode.obligations import (
+from oneleader.modelcheck.proof.trusted.encode.obligations import (
     Invariant,
     Obligation,
     build_invariant,
     build_obligations,
     render_obligation,
 )
-from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.scope import make_untimed_setting
-from oneleader.modelcheck.proof.solvers import strip_push_pop, z3_answer
+from oneleader.modelcheck.proof.trusted.encode.quorums import build_quorum_obligations
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
+from oneleader.modelcheck.proof.trusted.solvers import strip_push_pop, z3_answer
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.spec.protocol import PropertyKind, Protocol
 

@@ -20,16 +20,18 @@ from oneleader.api import proving
 from oneleader.cli import prove as command
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.base.scheduler import Reason
-from oneleader.modelcheck.proof import diagnosis, discharge, explanations, handover, induction
+from oneleader.modelcheck.proof import diagnosis, handover, induction
 from oneleader.modelcheck.proof import prove as driver
-from oneleader.modelcheck.proof.attempts import ProofOptions
 from oneleader.modelcheck.proof.diagnosis import find_inductive_subset
-from oneleader.modelcheck.proof.findings import Findings
-from oneleader.modelcheck.proof.inference.backward_search import BackwardSearch
-from oneleader.modelcheck.proof.inferred_clauses import FoundClauses, keep_well_typed, merge_clauses
-from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
-from oneleader.modelcheck.proof.parallel import Mailbox
-from oneleader.modelcheck.proof.stored_invariants import _parse_clauses
+from oneleader.modelcheck.proof.explain import explanations
+from oneleader.modelcheck.proof.explain.findings import Findings
+from oneleader.modelcheck.proof.search.attempts import ProofOptions
+from oneleader.modelcheck.proof.search.inference.backward_search import BackwardSearch
+from oneleader.modelcheck.proof.search.inferred_clauses import FoundClauses, keep_well_typed, merge_clauses
+from oneleader.modelcheck.proof.search.stored_invariants import _parse_clauses
+from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
+from oneleader.modelcheck.proof.trusted.parallel import Mailbox
+from oneleader.modelcheck.proof.trusted.solving import discharge
 from tests.golden import assert_golden
 from tests.support.commands import run_cli
 
@@ -242,7 +244,7 @@ def test_more_time_is_not_advised_after_a_shortened_search(monkeypatch):
         report("the counter is not supported")
 
     monkeypatch.setattr(induction, "prove_with_counters", report_limit)
-    monkeypatch.setattr("oneleader.modelcheck.proof.counters.prove.UNPROMISING_SHARE", -1.0)
+    monkeypatch.setattr("oneleader.modelcheck.proof.prove_counters.UNPROMISING_SHARE", -1.0)
     result = api.prove(api.parse(STAGES), sizes=["any"])
     assert (result.answer, result.proof.was_out_of_time) == ("unknown", True)
     assert "--search-time" not in result.to_text()

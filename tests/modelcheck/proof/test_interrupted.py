@@ -12,8 +12,8 @@ import z3
 from oneleader.cli import prove
 from oneleader.cli.options.proving import ProveOptions
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
-from oneleader.modelcheck.proof import solvers
-from oneleader.modelcheck.proof.solvers import check_interruptibly, open_z3_pool, z3_answers
+from oneleader.modelcheck.proof.trusted import solvers
+from oneleader.modelcheck.proof.trusted.solvers import check_interruptibly, open_z3_pool, z3_answers
 from oneleader.modelcheck.search import exploration
 
 HOLES = 30

@@ -3,8 +3,8 @@
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof import searches
-from oneleader.modelcheck.proof.result import RecoveryGap
+from oneleader.modelcheck.proof.search import searches
+from oneleader.modelcheck.proof.trusted.result import RecoveryGap
 from tests.support.commands import HOLDS, run_cli
 
 ELECTION = """protocol election

@@ -7,10 +7,11 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof import explanations, induction, other_properties
-from oneleader.modelcheck.proof.as_text import describe_proof
+from oneleader.modelcheck.proof import induction, other_properties
+from oneleader.modelcheck.proof.explain import explanations
+from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove, prove_or_refute
-from oneleader.modelcheck.proof.searches import plan_searches
+from oneleader.modelcheck.proof.search.searches import plan_searches
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
@@ -60,7 +61,7 @@ def test_unprovable_property_does_not_withhold_the_others(monkeypatch) -> None:
     monkeypatch.setattr(induction, "plan_searches", lambda *given: plan_searches(*given)[:1])
     monkeypatch.setattr(explanations, "EXPLANATIONS", explanations.EXPLANATIONS[-1:])
     monkeypatch.setattr(other_properties, "MAX_SECONDS", 3600.0)
-    text = Path(__file__).with_name("rounds").joinpath("vote_terms.elect").read_text(encoding="utf-8")
+    text = Path(__file__).with_name("idioms").joinpath("rounds/vote_terms.elect").read_text(encoding="utf-8")
     protocol = check(Source("late_bug", text.replace("\nleader if", f"{LATE_BUG}\nleader if")))[0]
     task = ProofTask(protocol, protocol, ProofOptions((3,), search_seconds=3600.0), use_stored=False)
     proof, failure = prove_or_refute(task, RunContext())

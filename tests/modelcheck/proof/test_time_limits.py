@@ -14,18 +14,21 @@ from pysat.examples.genhard import PHP
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
 from oneleader.modelcheck.base.scheduler import Reason
-from oneleader.modelcheck.proof import attempts, counterexamples, discharge, explanations, induction, searches
+from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof import prove as driver
-from oneleader.modelcheck.proof.explanations import explain_failed_proof
-from oneleader.modelcheck.proof.inference.search import Invariant
-from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant
-from oneleader.modelcheck.proof.parallel import map_forked
+from oneleader.modelcheck.proof.explain import counterexamples, explanations
+from oneleader.modelcheck.proof.explain.explanations import explain_failed_proof
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
-from oneleader.modelcheck.proof.scope import resolve_assumptions
-from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
+from oneleader.modelcheck.proof.search import attempts, searches
+from oneleader.modelcheck.proof.search.inference.search import Invariant
+from oneleader.modelcheck.proof.search.inferred_clauses import ProposedInvariant
+from oneleader.modelcheck.proof.trusted.parallel import map_forked
+from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
+from oneleader.modelcheck.proof.trusted.solvers import create_sat_solver, is_satisfiable
+from oneleader.modelcheck.proof.trusted.solving import discharge
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typecheck import load
-from tests.modelcheck.proof.test_previous_invariant import SPEC as STAGES
+from tests.modelcheck.proof.search.test_previous_invariant import SPEC as STAGES
 
 
 @pytest.mark.parametrize("solver_name", ["glucose4", "cadical153"])
@@ -109,7 +112,9 @@ def test_goal_that_is_false_at_a_fixed_size_is_not_solved_for_any_number(monkeyp
     assumptions = resolve_assumptions(spec, None, None)
 
     def give_up_from_now_on(_):
-        monkeypatch.setattr("oneleader.modelcheck.proof.solver_queue.z3_answers", lambda *_: [("unknown", ())])
+        monkeypatch.setattr(
+            "oneleader.modelcheck.proof.trusted.solving.solver_queue.z3_answers", lambda *_: [("unknown", ())]
+        )
 
     sizes = attempts.discharge_sizes(spec, ["in_order"], options, assumptions, DEFAULT_RUN, {}, give_up_from_now_on)
     fixed, general = ([result.file.name for result in size.answers if result.answer == "sat"] for size in sizes)

@@ -11,18 +11,18 @@ from typing import Any
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.proof.certificate import write
-from oneleader.modelcheck.proof.certificate.layout import MANIFEST
-from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
-from oneleader.modelcheck.proof.certificate.write import save_certificate
+from oneleader.modelcheck.proof.explain import write_certificate as write
+from oneleader.modelcheck.proof.explain.verdict_json import proof_to_json
+from oneleader.modelcheck.proof.explain.write_certificate import save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
-from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
-from oneleader.modelcheck.proof.verdict_json import proof_to_json
+from oneleader.modelcheck.proof.trusted.certificate.layout import MANIFEST
+from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCertificateError
+from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
-from tests.modelcheck.proof.certificate.write_support import changed, rechecked
+from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 
 WATCHDOG = """protocol watchdog
 

@@ -6,7 +6,7 @@ from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.refinement.pair import build_refinement_mapping
 from oneleader.modelcheck.refinement.recovery import prove_recovery
 from oneleader.modelcheck.refinement.verdict import Recovery

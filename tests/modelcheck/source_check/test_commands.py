@@ -11,16 +11,17 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof import majorities, rewrite_checks
-from oneleader.modelcheck.proof.counters import lockstep, rewrite
-from oneleader.modelcheck.proof.counters.analysis import find_counters
-from oneleader.modelcheck.proof.encode import expressions as encoding
+from oneleader.modelcheck.proof.trusted import rewrite_checks
+from oneleader.modelcheck.proof.trusted.encode import expressions as encoding
+from oneleader.modelcheck.proof.trusted.rewrites import counter_sets as rewrite
+from oneleader.modelcheck.proof.trusted.rewrites import lockstep, majorities
+from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import find_counters
 from oneleader.modelcheck.source_check import background, compare
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec import expressions
 from oneleader.spec.protocol import Comparison
-from tests.modelcheck.proof.certificate.write_support import changed
-from tests.modelcheck.proof.counters import specs
+from tests.modelcheck.proof.search.counters import specs
+from tests.modelcheck.proof.trusted.certificate.write_support import changed
 from tests.support.commands import HOLDS, UNKNOWN, VIOLATED, run_cli
 
 pytestmark = pytest.mark.usefixtures("quickly_compiled")

@@ -5,8 +5,8 @@ from __future__ import annotations
 import z3
 
 from oneleader.codegen.python.module import map_python_names
-from oneleader.modelcheck.proof.scope import make_untimed_setting
-from oneleader.modelcheck.proof.solvers import z3_answers
+from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
+from oneleader.modelcheck.proof.trusted.solvers import z3_answers
 from oneleader.modelcheck.translation_validation.validate import find_differences
 from oneleader.modelcheck.translation_validation.wiring import Names
 from tests.codegen.python.emitted import protocol_of, texts_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.proof.recovery.bounded import add_verified_lemmas
+from oneleader.modelcheck.proof.search.recovery.bounded import add_verified_lemmas
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer

@@ -8,7 +8,7 @@ from oneleader.modelcheck.upgrades.proof import prove_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import parse_initializers
-from tests.modelcheck.proof.counters.specs import ONE_REQUEST
+from tests.modelcheck.proof.search.counters.specs import ONE_REQUEST
 from tests.modelcheck.upgrades.specs import CHOICES, VOTES, protocol
 
 

@@ -12,7 +12,7 @@ from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.module import map_python_names
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.wheel import Wheel
-from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.translation_validation.validate import find_differences
 from oneleader.modelcheck.translation_validation.wiring import Names
 from oneleader.runtime.config import ConfigError, load_settings

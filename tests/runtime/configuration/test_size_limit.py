@@ -12,7 +12,7 @@ from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.config import ConfigError, load_settings
 from oneleader.runtime.lifecycle.state_file import can_rejoin
 from oneleader.tools.simulate.runs import load_processes
-from tests.modelcheck.proof.layers.edits_support import edit
+from tests.modelcheck.proof.trusted.runtime_models.edits_support import edit
 from tests.runtime.lease.cluster_support import open_cluster
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually_async

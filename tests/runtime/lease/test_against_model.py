@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from oneleader.modelcheck.proof.layers.formulas import FiniteUniverse
-from oneleader.modelcheck.proof.layers.lease import Lease
+from oneleader.modelcheck.proof.trusted.runtime_models.formulas import FiniteUniverse
+from oneleader.modelcheck.proof.trusted.runtime_models.lease import Lease
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
 from oneleader.runtime.lease import machine
 from oneleader.runtime.lease.layer import NOTES, LeaseLayer, LeaseOwner, LeaseWorld, Release

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from oneleader.modelcheck.proof.layers.formulas import FiniteUniverse
-from oneleader.modelcheck.proof.layers.rejoin import MEMBER, Rejoin
+from oneleader.modelcheck.proof.trusted.runtime_models.formulas import FiniteUniverse
+from oneleader.modelcheck.proof.trusted.runtime_models.rejoin import MEMBER, Rejoin
 from oneleader.runtime.rejoin import machine
 
 STEP_COUNT = 400

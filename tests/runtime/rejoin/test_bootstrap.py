@@ -8,7 +8,7 @@ import pytest
 from oneleader.runtime.process import Name
 from oneleader.runtime.rejoin import bootstrap
 from oneleader.runtime.rejoin.bootstrap import Census, Report
-from tests.modelcheck.proof.layers.runs_support import BootstrapRun, DisabledStepError
+from tests.modelcheck.proof.trusted.runtime_models.runs_support import BootstrapRun, DisabledStepError
 
 NAMES = [Name("node", number) for number in range(3)]
 

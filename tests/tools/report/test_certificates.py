@@ -8,16 +8,16 @@ from pathlib import Path
 from msgspec import structs
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.proof.certificate.manifest import read_manifest
-from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
+from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
-from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
+from oneleader.modelcheck.proof.trusted.certificate.manifest import read_manifest
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, load
 from oneleader.tools.report.archive import pack_directory, unpack
 from oneleader.tools.report.certificates import OTHER_WORLD, _covers_spec_environment, recheck_archive
 from oneleader.tools.report.verify import parse_report
-from tests.modelcheck.proof.certificate.write_support import SPEC
+from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 from tests.released.places import V0_2_0
 from tests.released.proofs_support import read_report
 

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from oneleader.tools.report.changes import build_changes_section, find_built_in_baseline, is_authentic
 from oneleader.tools.report.model import Baseline
-from tests.modelcheck.proof.certificate.write_support import SPEC
+from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 from tests.tools.report.made import SPECS
 
 PRODUCTION = (SPECS / "protocols" / "production.elect").read_text(encoding="utf-8")

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee
-from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof
+from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Result

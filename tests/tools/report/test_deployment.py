@@ -8,7 +8,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee
+from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import FaultKind

@@ -20,7 +20,7 @@ from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
 from oneleader.tools.report.properties import group_properties
 from oneleader.tools.report.verify import ASSET, RELEASED_ASSETS, _hash_assets, parse_report
-from tests.modelcheck.proof.certificate.write_support import changed
+from tests.modelcheck.proof.trusted.certificate.write_support import changed
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 
 FORMATS = Path(__file__).parent / "formats"

@@ -13,7 +13,7 @@ from oneleader.tools.report import scenario
 from oneleader.tools.report.markdown import _render_scenario
 from oneleader.tools.report.scenario import build_scenario_section
 from tests.golden import assert_golden
-from tests.modelcheck.proof.certificate.write_support import SPEC
+from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 from tests.tools.report.made import load_built_in
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.tolerance import build_tolerance_section
 from oneleader.tools.report.wording import load_wording
-from tests.modelcheck.proof.certificate.write_support import SPEC
+from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 from tests.tools.report.made import (
     RAFT,
     RING,

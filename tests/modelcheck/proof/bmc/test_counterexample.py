@@ -10,14 +10,14 @@ import z3
 
 from oneleader.modelcheck.proof.bmc.counterexample import Counterexample, find_induction_counterexample, minimize_state
 from oneleader.modelcheck.proof.bmc.evaluate_claims import ClaimEvaluator
-from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
-from oneleader.modelcheck.proof.encode.obligations import (
+from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.trusted.encode.obligations import (
     Invariant,
     build_invariant,
     build_obligations,
     list_state_properties,
 )
-from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.render.itf import render_itf
 from oneleader.modelcheck.render.mermaid import render_mermaid

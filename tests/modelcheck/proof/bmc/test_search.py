@@ -8,8 +8,8 @@ import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, search
-from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.scope import make_proof_setting, resolve_assumptions
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.scope import make_proof_setting, resolve_assumptions
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE, is_hit_in_state, is_hit_in_step, list_checked_properties
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step

@@ -1,1 +1,0 @@
-"""Write proof certificates, and verify them independently."""

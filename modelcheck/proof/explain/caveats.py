@@ -1,0 +1,116 @@
+"""List what a result of `prove` assumes, and what it does not cover."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import assert_never
+
+from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure
+from oneleader.modelcheck.proof.explain.wording import (
+    NEEDS_CHECK,
+    PARTITIONS,
+    describe_restriction,
+    list_claim_names,
+    name_counters,
+)
+from oneleader.modelcheck.proof.trusted.networks import covers_unlisted_partitions, includes_own_network
+from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, find_unsupported
+from oneleader.modelcheck.proof.trusted.result import Proof, RecoveryGap
+from oneleader.modelcheck.proof.trusted.runtime_models import claims
+from oneleader.modelcheck.render.environment import state_faults, state_timing
+from oneleader.modelcheck.render.facts import Fact
+from oneleader.modelcheck.render.labels import describe_property, list_property_names, summarize_properties
+from oneleader.modelcheck.render.report import describe_network, time_to_json
+from oneleader.spec.constants import describe_assumptions
+from oneleader.spec.protocol import OnInput, PropertyKind, Protocol
+
+
+def list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[Fact]:
+    """Yield the assumptions of the proof, or those of the counterexample if nothing is proved."""
+    faults, clocks = proof.faults, proof.setting(None).protocol.clocks
+    if failure is not None and failure.is_real and failure.trace is not None and not proof.proved:
+        # The violated property may be stated with fewer faults.
+        faults, clocks = failure.trace.model.faults, failure.trace.model.protocol.clocks
+    own = proof.original.network
+    is_worse = includes_own_network(proof.original, replace(proof.assumptions, network=proof.claimed_network))
+    includes_own = f", which includes the spec's network ({describe_network(own)})" * is_worse
+    if is_worse and proof.recovery and not own.reordering:  # A schedule may overtake older messages.
+        includes_own += " for safety, but not for recovery"
+    yield Fact(f"network: {describe_network(proof.claimed_network)}{includes_own}")
+    if proof.counters is not None and proof.counters.lemma is not None and not proof.claimed_network.duplication:
+        counters = name_counters(proof.counters.rewriting.sets)
+        yield Fact(f"no message is duplicated, which the proof for {counters} needs", "no message is duplicated")
+    yield state_faults(faults, timed=proof.original.timed)
+    yield from map(Fact, describe_assumptions(proof.original))
+    excluded = {kind for part in proof.parts for kind in part.without}
+    if proof.proved and covers_unlisted_partitions(proof.original, proof.claimed_network, faults, excluded):
+        yield Fact(PARTITIONS, "safety also covers partitions")
+    common = time_to_json(clocks, faults)
+    yield from map(state_timing, common)
+    for part in () if failure is not None and failure.is_real and not proof.proved else proof.restricted:
+        timing = time_to_json(part.setting(None).protocol.clocks, part.assumptions.left)
+        scope = describe_restriction(part).strip(" ()")
+        yield from (state_timing(sentence, scope) for sentence in timing if sentence not in common)
+
+
+def list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[Fact]:
+    """Yield what the proof does not cover."""
+    if failure is not None and failure.is_real:
+        yield Fact("all other properties, because the command stops at the first violation")
+        return
+    spec, names = proof.original, proof.not_decided
+    # Each of these is a paragraph with a remedy, which the scope keeps on its own line.
+    for gap in claims.describe_unmet(spec, proof.guarantees):
+        scope, _, text = gap.partition(": ")
+        yield Fact(text, scope=scope) if text else Fact(gap)
+    if proof.was_interrupted:
+        yield Fact("the guarantees of generated nodes and any unfinished check, because the command was interrupted")
+    provable = set(list_claim_names(proof))
+    if unproved := [name for name in names if name in provable]:
+        short = f"{summarize_properties(spec, unproved)} (not proved for all requested sizes)"
+        yield Fact(f"not proved for all requested sizes: {list_property_names(unproved)}", short)
+    partly_proved = {recovery.goal for recovery in proof.recovery}
+    if incomplete := [name for name in names if name in partly_proved]:
+        short = f"{summarize_properties(spec, incomplete)} for other cluster sizes"
+        yield Fact(f"cluster sizes other than those listed above, for {list_property_names(incomplete)}", short)
+    electing = {recovery.size for recovery in proof.recovery if recovery.goal in ELECTION_GOALS}
+    missing = [size.description for size in proof.sizes if size.size not in electing]
+    if missing and spec.leader is not None:
+        text = "whether a surviving quorum can elect a leader" + (f", for {'; '.join(missing)}" if electing else "")
+        reason = "" if proof.recovery_gap is None else f", {_explain_recovery_gap(proof, proof.recovery_gap)}"
+        yield Fact(text + reason, text)
+    if others := [name for name in names if name not in provable | partly_proved]:
+        short = f"{summarize_properties(spec, others)} (use `oneleader check`)"
+        yield Fact(NEEDS_CHECK, short)
+        yield from (Fact(f"  {describe_property(spec, name)}", short) for name in others)
+
+
+def _explain_recovery_gap(proof: Proof, gap: RecoveryGap) -> str:
+    match gap:
+        case RecoveryGap.UNSUPPORTED:
+            if proof.ignored_counters:
+                return f"because the proof ignores the value of {name_counters(proof.ignored_counters)}"
+            # The proof may assume a weaker network than the requested one.
+            other = "properties that exclude faults" if proof.restricted else "a network that preserves message order"
+            return f"because recovery proofs do not support {find_unsupported(proof.protocol, proof.network) or other}"
+        case RecoveryGap.OUT_OF_TIME:
+            return "because the recovery proof ran out of time; allow more with --recovery-time"
+        case RecoveryGap.NO_SCHEDULE:
+            handlers = proof.original.handlers
+            has_unused_steps = any(isinstance(handler.event, OnInput) or handler.choices for handler in handlers)
+            limit = " (a recovery proof cannot use an `input` or a `choose`)" if has_unused_steps else ""
+            return (
+                "because no schedule of timeouts, actions and deliveries was proved to elect one from every state"
+                f"{limit}; to look for a dead end, {_suggest_recovery_check(proof.original)}, and raise the bounds "
+                "if it holds, because a dead end may take several elections to reach"
+            )
+        case _:
+            assert_never(gap)
+
+
+def _suggest_recovery_check(protocol: Protocol) -> str:
+    for claim in protocol.properties:
+        if claim.kind is PropertyKind.RECOVERS and claim.quorum_of is not None and not claim.one_is_enough:
+            return f"run `oneleader check` with `-p {claim.name}`"
+    return "run `oneleader check` with a `recovers NAME with a quorum` property"

@@ -1,0 +1,392 @@
+"""Look for the reason why a spec cannot be proved: a real counterexample, or a counterexample to induction."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.proof.search.attempts import ProofOptions
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
+from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant, build_obligations, list_state_goals
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.scope import (
+    MAX_SIZE,
+    describe_sizes,
+    expand_size,
+    find_singleton_kinds,
+    resolve_assumptions,
+)
+from oneleader.modelcheck.proof.trusted.solvers import FULL_CORE_SHARE, MAX_SLOWDOWN
+from oneleader.modelcheck.render.violation import format_violation
+from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.immutable import immutable
+from oneleader.spec.intervals import initial_interval
+from oneleader.spec.protocol import LIVENESS_KINDS, Bound, Check, Protocol, Row
+from oneleader.spec.types import is_nat
+
+PREFLIGHT_CHECK_SECONDS, COUNTEREXAMPLE_SEARCH_SECONDS = 5.0, 60.0
+"""The time limits for running each of the spec's checks before a proof is attempted, and after it has failed."""
+SHALLOW_SEARCH_STATES = 100_000
+"""The limit of the search with one more process before inference. It takes less time than its compilation."""
+DEEPER_SEARCH_STATES = 1_000_000
+"""The limit of the search with larger bounds after a failed proof."""
+DERIVED_CHECK_SIZE, DERIVED_CHECK_HEADROOM, DERIVED_CHECK_SECONDS = 3, 2, 10.0
+"""The number of processes in the check for a spec that has none, how far its numbers may rise, and its time limit."""
+UNSUPPORTED_SECONDS = 10.0
+"""The time spent looking for a counterexample when the only obstacle is something that the prover does not support."""
+MIN_CTI_SECONDS = 3.0
+"""The time for drawing a counterexample to induction, even if the searches have used up theirs."""
+CTI_SIZE = 3
+"""The size at which to look for a counterexample to induction if no fixed size was requested."""
+BMC_DEPTH = 8
+BMC_SECONDS = 20.0
+"""The limits of the bounded model checking that runs if the spec's checks find no violation."""
+
+
+@immutable
+class InvariantGap:
+    """The obligation that a counterexample to induction refutes.
+
+    Attributes:
+        part: The part of the proof that has the obligation.
+        size: The number of processes in the counterexample.
+        step: The name of the step, or "" if the invariant itself allows a violation.
+        broken: The name of the clause or property that is violated.
+    """
+
+    part: Proof
+    size: int
+    step: str
+    broken: str
+
+
+@immutable
+class Suggestion:
+    """Clauses that exclude a counterexample to induction, and the bounds within which they always hold."""
+
+    clauses: tuple[ClauseDeclaration, ...]
+    checked_rows: tuple[Row, ...]
+    covers_all_checks: bool
+
+
+@immutable
+class ProofFailure:
+    """The reason why a spec is not proved.
+
+    If `is_real`, `trace` is a run that violates a property. Otherwise it is a counterexample to induction (CTI): a step
+    from a state that may be unreachable. `trace` is None if the violation is not a run, as with disjoint quorums,
+    or if the run could not be reconstructed in time. `violated` names the properties that a check found to be false.
+    """
+
+    trace: Trace | None
+    reason: str
+    is_real: bool
+    violated: tuple[str, ...] = ()
+    gap: InvariantGap | None = None
+    suggestion: Suggestion | None = None
+    sizes: tuple[int, ...] = ()
+    """The number of processes of each type with which a check found the violation."""
+    is_liveness: bool = False
+    """Whether the violated property is a liveness property, so that the safety properties may still hold."""
+
+
+class FailedProof:
+    """An incomplete proof, and the ways to explain it. The searches for a violation end at `deadline`."""
+
+    def __init__(self, proof: Proof, options: ProofOptions) -> None:
+        self._proof = proof
+        self._options = options
+        self.overtime_seconds = options.overtime_seconds
+        self._check_seconds = min(COUNTEREXAMPLE_SEARCH_SECONDS, options.search_seconds)
+        # The proof may assume a weaker network, on which a violation would not refute the spec.
+        network = resolve_assumptions(proof.original, options.network, options.faults).network
+        self._requested = replace(proof, network=network)
+        sizes = [size for part in proof.parts for size in part.sizes]
+        self.open_fixed_size = next((size.size for size in sizes if not size.proved and size.size is not None), None)
+        now = time.monotonic()
+        self.deadline = options.start_clock().search_deadline if options.search else now + options.search_seconds
+        if not proof.is_searchable or all(size.proved or size.is_unsupported for size in sizes):
+            # No inferred invariant failed, so nothing suggests that the spec is wrong.
+            self.deadline = min(self.deadline, now + UNSUPPORTED_SECONDS)
+
+    def extend_deadline(self) -> float:
+        """Return the deadline for drawing a counterexample to induction."""
+        return max(self.deadline + self.overtime_seconds, time.monotonic() + MIN_CTI_SECONDS)
+
+    def run_checks(self, run: RunContext) -> ProofFailure | Reason:
+        violation = explore_requested_sizes(self._requested, self._options.sizes, self._check_seconds, run)
+        return violation or Reason.INCONCLUSIVE
+
+    def run_deeper_check(self, run: RunContext) -> ProofFailure | Reason:
+        """Run the first check with each bound raised by one. A stale reply, for example, needs a second round."""
+        checks = [raise_every_bound(check) for check in self._proof.original.checks[:1]]
+        checks = [check for check in checks if check not in self._proof.original.checks]
+        sizes, states = self._options.sizes, DEEPER_SEARCH_STATES
+        violation = explore_requested_sizes(self._requested, sizes, self._check_seconds, run, checks, max_states=states)
+        return violation or Reason.INCONCLUSIVE
+
+    def run_larger_checks(self, run: RunContext) -> ProofFailure | Reason:
+        return explore_larger_checks(self._requested, self._options, self._check_seconds, run) or Reason.INCONCLUSIVE
+
+    def run_bounded_search(self, run: RunContext) -> ProofFailure | Reason:
+        return _run_bounded_search(self._requested, self.open_fixed_size, run) or Reason.INCONCLUSIVE
+
+    def find_cti(self, run: RunContext) -> ProofFailure | Reason:
+        """Return a counterexample to induction for some fixed size, if there is one."""
+        return next(filter(None, (_find_cti(part, run) for part in self._proof.parts)), Reason.INCONCLUSIVE)
+
+
+def explore_larger_checks(proof: Proof, options: ProofOptions, seconds: float, run: RunContext) -> ProofFailure | None:
+    """Run the spec's checks with one more process each, and return the first violation."""
+    larger = list_larger_checks(proof.original, options.sizes)
+    # Together they take no longer than one original check.
+    return explore_requested_sizes(proof, options.sizes, seconds / len(larger), run, larger) if larger else None
+
+
+def list_larger_checks(protocol: Protocol, requested: Sequence[int | None]) -> list[Check]:
+    """Return the spec's checks with one more process each, up to the largest requested size.
+
+    A violation with 4 nodes is irrelevant to a user who asks about 3.
+    """
+    larger = [enlarge_check(protocol, check) for check in protocol.checks]
+    largest = MAX_SIZE if None in requested else max(size for size in requested if size is not None)
+    return [check for check in larger if all(max(row.sizes[0]) <= largest for row in check.rows)]
+
+
+def list_shallow_checks(protocol: Protocol, requested: Sequence[int | None]) -> list[Check]:
+    """Return the first of `list_larger_checks`, unless one of the spec's own checks has as many processes.
+
+    A spec without checks gets a derived one.
+    """
+    if not protocol.checks:
+        return [derive_check(protocol, min(DERIVED_CHECK_SIZE, max(size or MAX_SIZE for size in requested)))]
+    checked = {sizes for check in protocol.checks for row in check.rows for sizes in row.sizes}
+    first = list_larger_checks(protocol, requested)[:1]
+    return [check for check in first if not checked.issuperset(row.sizes[0] for row in check.rows)]
+
+
+def derive_check(protocol: Protocol, size: int) -> Check:
+    """Return a check with `size` processes of each type, in which every `nat` stays close to its initial value."""
+    bounds = tuple(
+        Bound(kind.name, variable.name, initial_interval(variable)[1] + DERIVED_CHECK_HEADROOM)
+        for kind in protocol.kinds
+        for variable in kind.variables
+        if is_nat(variable.type)
+    )
+    return Check("derived", (Row(((size,) * len(protocol.kinds),), bounds, None),))
+
+
+def enlarge_check(protocol: Protocol, check: Check) -> Check:
+    """Return `check` at its largest size plus one process of each type that is not a singleton.
+
+    Some quorum bugs appear with 4 nodes but not with 3.
+    """
+    single = find_singleton_kinds(protocol)
+    kinds = [kind.name for kind in protocol.kinds]
+
+    def enlarge_row(row: Row) -> Row:
+        largest = max(row.sizes, key=sum)
+        sizes = tuple(n if kind in single else n + 1 for kind, n in zip(kinds, largest, strict=True))
+        return replace(row, sizes=(sizes,))
+
+    return replace(check, rows=tuple(map(enlarge_row, check.rows)))
+
+
+def raise_every_bound(check: Check) -> Check:
+    """Return `check` with room for one more term, round and so on."""
+
+    def raise_bounds(row: Row) -> Row:
+        return replace(row, bounds=tuple(replace(bound, limit=bound.limit + 1) for bound in row.bounds))
+
+    return replace(check, rows=tuple(map(raise_bounds, check.rows)))
+
+
+def warn_about_dead_code(verdicts: Sequence[Verdict]) -> tuple[str, ...]:
+    """Return a vacuity warning if all checks are complete and some code of the spec runs in none of them."""
+    coverages = [verdict.coverage for verdict in verdicts]
+    if not coverages or not all(item.complete for item in coverages):
+        return ()
+    dead_code = [item for item in coverages[0].missing if all(item in other.missing for other in coverages)]
+    if not dead_code:
+        return ()
+    heading = "the proof may be vacuous, because some code never runs in the spec's checks (see `oneleader check`):"
+    return heading, *(f"  line {line} never runs: {label}" for label, line in dead_code)
+
+
+def warn_about_other_sizes(verdicts: Sequence[Verdict]) -> tuple[str, ...]:
+    """Return a warning about the first violation in checks whose sizes were not requested."""
+    reason = next((verdict.reason for verdict in verdicts if _is_refuted(verdict)), None)
+    return () if reason is None else (f"with a cluster size that was not requested, {format_violation(reason)}",)
+
+
+def warn_about_compiler() -> tuple[str, ...]:
+    """Return a warning for an undecided proof if no C compiler works, because most counterexamples then go unseen."""
+    from oneleader.modelcheck.search.no_compiler import diagnose_compiler
+
+    problem = diagnose_compiler()
+    slower = "the spec may have a bug that was missed, because the searches used the slower Python engine"
+    return () if problem is None else (f"{slower}: {problem}",)
+
+
+def _is_refuted(verdict: Verdict) -> bool:
+    return any(exploration.answer is Answer.VIOLATED for exploration in verdict.explorations)
+
+
+def explore_requested_sizes(
+    proof: Proof,
+    requested: Sequence[int | None],
+    seconds: float,
+    run: RunContext,
+    checks: Sequence[Check] | None = None,
+    on_verdict: Callable[[Verdict], None] = lambda _: None,
+    max_states: int = 0,
+) -> ProofFailure | None:
+    """Run `checks` as `explore_checks` does, but return only a violation with one of the requested sizes.
+
+    A check that fails with another size runs again with the requested ones, because most bugs affect many sizes.
+    """
+    if None in requested:
+        return explore_checks(proof, seconds, run, checks, on_verdict, max_states=max_states)
+    sizes = tuple(
+        tuple(n or 0 for n in expand_size(proof.original, size)) for size in sorted(n or 0 for n in requested)
+    )
+    for check in proof.original.checks if checks is None else checks:
+        violation = explore_checks(proof, seconds, run, [check], on_verdict, max_states=max_states)
+        if violation is not None and violation.sizes not in sizes:
+            resized = replace(check, rows=tuple(dict.fromkeys(replace(row, sizes=sizes) for row in check.rows)))
+            violation = explore_checks(proof, seconds, run, [resized])
+        if violation is not None:
+            return violation
+    return None
+
+
+def explore_checks(
+    proof: Proof,
+    seconds: float,
+    run: RunContext = DEFAULT_RUN,
+    checks: Sequence[Check] | None = None,
+    on_verdict: Callable[[Verdict], None] = lambda _: None,
+    only: frozenset[str] | None = None,
+    max_states: int = 0,
+) -> ProofFailure | None:
+    """Run `checks` (by default the spec's own) and return the first violation.
+
+    Each verdict is passed to `on_verdict`. If `only` is given, it names the properties to check.
+    With `max_states`, the searches are shallow and check only safety. Raises like `run.check`.
+    """
+    # Importing the search engines takes half a second, and not every proof needs them.
+    from oneleader.modelcheck.search.checks import Options, run_check
+    from oneleader.modelcheck.search.engines import EngineUnavailableError
+    from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions
+
+    # Override the faults only if the user did, so that a check's own restrictions otherwise apply.
+    faults = proof.faults if proof.faults != proof.original.faults else None
+    limits = Limits(threads=run.jobs, seconds=seconds, max_states=max_states, run=run.quiet())
+    choice = EngineOptions(
+        reduced_after=None if max_states else CHECK_THRESHOLD_STATES
+    )  # This shares results with `check`.
+    options = Options(limits, choice, network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver())
+    for check in proof.original.checks if checks is None else checks:
+        protocol = proof.original
+        # The proof needs the network faults that a check may disable, but liveness is not claimed under them.
+        if max_states or (proof.network == protocol.network and any(row.kept for row in check.rows)):
+            safety = tuple(claim for claim in protocol.properties if claim.kind not in LIVENESS_KINDS)
+            protocol = replace(protocol, properties=safety)
+        try:
+            began, cpu_began = time.monotonic(), _measure_cpu_seconds()
+            verdict = run_check(protocol, check, options, reuse=is_reuse_enabled())
+            share = (_measure_cpu_seconds() - cpu_began) / max(time.monotonic() - began, 1e-3)
+            # A liveness violation that a busy machine hides here is not found by any later strategy.
+            if share < FULL_CORE_SHARE and not max_states and _may_need_more_time(verdict):
+                longer = seconds / max(share, 1 / MAX_SLOWDOWN)
+                verdict = run_check(protocol, check, options.with_limits(seconds=longer), reuse=is_reuse_enabled())
+        except (EngineUnavailableError, SpecError):
+            return None
+        on_verdict(verdict)
+        verdict.raise_if_interrupted()
+        for exploration in verdict.explorations:
+            if exploration.answer is Answer.VIOLATED:
+                violated = tuple(item.name for item in exploration.properties if item.result is Result.VIOLATED)
+                return ProofFailure(
+                    exploration.trace,
+                    verdict.reason,
+                    is_real=True,
+                    violated=violated,
+                    sizes=exploration.model.sizes,
+                    is_liveness=bool(exploration.liveness),
+                )
+        run.check()
+    return None
+
+
+def _measure_cpu_seconds() -> float:
+    """Return the CPU time of this process and of its finished children, such as compilers."""
+    return sum(os.times()[:4])
+
+
+def _may_need_more_time(verdict: Verdict) -> bool:
+    """Return whether a limit left a check with liveness properties undecided."""
+    explorations = verdict.explorations
+    is_cut_short = any(
+        (item.outcome is not None and item.outcome.status is Status.TIME)
+        or any(result.reached_limit for result in item.liveness)
+        for item in explorations
+    )
+    claims = (claim for item in explorations for claim in item.model.protocol.properties)
+    return verdict.answer is Answer.UNKNOWN and is_cut_short and any(claim.kind in LIVENESS_KINDS for claim in claims)
+
+
+def _run_bounded_search(proof: Proof, size: int | None, run: RunContext) -> ProofFailure | None:
+    from oneleader.modelcheck.proof.bmc import search as bounded
+
+    for part in proof.parts:
+        setting = replace(part, protocol=proof.original, network=proof.network).setting(size)
+        only = frozenset(claim.name for claim in list_state_goals(setting)) if part.without else None
+        try:
+            outcome = bounded.search(setting, bounded.Limits(BMC_DEPTH, run=run.within(BMC_SECONDS).quiet()), only)
+        except (UnprovableError, ValueError):
+            continue
+        if outcome.ended is bounded.BmcStatus.INTERRUPTED:
+            raise KeyboardInterrupt
+        if outcome.trace is not None and outcome.ended is bounded.BmcStatus.VIOLATED:
+            property_name = outcome.trace.violation.property if outcome.trace.violation is not None else "a property"
+            reason = f"{describe_sizes(setting)}: {property_name}: violated after {len(outcome.trace)} steps"
+            return ProofFailure(outcome.trace, f"{reason}; found by {outcome.solver} with unbounded numbers", True)
+    return None
+
+
+def _find_cti(proof: Proof, run: RunContext) -> ProofFailure | None:
+    from oneleader.modelcheck.proof.bmc.counterexample import DecodeError, find_induction_counterexample
+
+    for size in proof.sizes:
+        # For any number of processes, a false obligation usually times out. A small instance of it can be drawn.
+        is_drawn_smaller = size.size is None and len(proof.sizes) == 1
+        failed = {item.file.name for item in size.answers if item.answer == "sat" or (is_drawn_smaller and item.open)}
+        if (size.size is None and not is_drawn_smaller) or not failed:
+            continue
+        setting = proof.setting(size.size or CTI_SIZE)
+        invariant = build_invariant(setting, proof.clauses)
+        properties = tuple(c for c in list_state_goals(setting) if c.name != MINORITY_CANNOT_ELECT)
+        for obligation in build_obligations(setting, invariant):
+            if obligation.name in failed and MINORITY_CANNOT_ELECT not in obligation.name:
+                try:
+                    cti = find_induction_counterexample(setting, obligation, invariant, properties, run=run)
+                except DecodeError:
+                    continue
+                if cti is not None:
+                    step = "" if obligation.unit is None else obligation.unit.name
+                    gap = InvariantGap(proof, size.size or CTI_SIZE, step, cti.broken)
+                    cause = "not inductive: a step violates" if step else "the invariant does not imply"
+                    return ProofFailure(cti.trace, f"{cause} {cti.broken}", False, gap=gap)
+    return None

@@ -1,0 +1,67 @@
+"""Explain a failed proof with the first of the `EXPLANATIONS` that has a result.
+
+A violation shows that the spec is wrong, so the searches for one come before the counterexample to induction.
+"""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
+from oneleader.modelcheck.proof.explain import counterexamples
+from oneleader.modelcheck.proof.explain.counterexamples import FailedProof, ProofFailure
+from oneleader.modelcheck.proof.explain.lease_advice import describe_lease_templates
+from oneleader.modelcheck.proof.search.attempts import ProofOptions
+from oneleader.modelcheck.proof.search.counters.obstacles import find_obstacle
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.spec.protocol import PropertyKind
+
+EXPLANATIONS: tuple[Strategy[FailedProof, ProofFailure], ...] = (
+    Strategy(
+        "the proof is incomplete; running the spec's checks to look for a violation",
+        FailedProof.run_checks,
+        deadline=lambda failed: failed.deadline,
+    ),
+    Strategy(
+        "running the spec's first check with larger bounds",
+        FailedProof.run_deeper_check,
+        deadline=lambda failed: failed.deadline + failed.overtime_seconds,
+    ),
+    Strategy(
+        "running the spec's checks with one more process",
+        FailedProof.run_larger_checks,
+        deadline=lambda failed: failed.deadline,
+    ),
+    Strategy(
+        f"searching for a violation within {counterexamples.BMC_DEPTH} steps, with unbounded numbers",
+        FailedProof.run_bounded_search,
+        applies=lambda failed: failed.open_fixed_size is not None,
+        deadline=lambda failed: failed.deadline,
+    ),
+    Strategy("looking for a counterexample to induction", FailedProof.find_cti, deadline=FailedProof.extend_deadline),
+)
+
+
+def _after_a_brief_search(failed: FailedProof) -> float:
+    return min(failed.deadline, time.monotonic() + counterexamples.PREFLIGHT_CHECK_SECONDS)
+
+
+LEASE_EXPLANATIONS = (
+    *EXPLANATIONS[:2],
+    *(replace(item, deadline=_after_a_brief_search) for item in EXPLANATIONS[2:-1]),
+)
+"""For a lease that has no invariant yet. Searches with clocks rarely finish, and its templates say more than a
+counterexample to induction.
+"""
+
+
+def explain_failed_proof(proof: Proof, options: ProofOptions, run: RunContext = DEFAULT_RUN) -> ProofFailure | None:
+    """Return the best explanation for a failed proof that is found within the time limit."""
+    is_bare = all(claim.kind is not PropertyKind.INVARIANT for claim in proof.protocol.properties)
+    has_templates = options.search and is_bare and any(describe_lease_templates(proof))
+    # The remedy for an unsupported counter is to rewrite it, which a counterexample to induction does not show.
+    explanations = EXPLANATIONS[:-1] if options.search and find_obstacle(proof.original) else EXPLANATIONS
+    failure = run_strategies(LEASE_EXPLANATIONS if has_templates else explanations, FailedProof(proof, options), run)
+    return None if isinstance(failure, Reason) else failure

@@ -1,0 +1,129 @@
+"""Explain why the search has failed on a timed spec, and write the usual lease invariants with the spec's names."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from oneleader.modelcheck.proof.search.inference.relational.data_flow import list_quorum_tests
+from oneleader.modelcheck.proof.search.inference.relational.derived_facts import (
+    list_collecting_sets,
+    list_matched_fields,
+)
+from oneleader.modelcheck.proof.search.inference.relational.lease_timers import (
+    TimerPair,
+    list_grants,
+    list_timer_pairs,
+    resets,
+)
+from oneleader.modelcheck.proof.trusted.effects import list_effects
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.rewrites.majorities import declare_majorities
+from oneleader.modelcheck.proof.trusted.statements import format_fault_kinds
+from oneleader.modelcheck.render.layout import format_section
+from oneleader.spec import protocol as ir
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.types import ProcessType, SetType
+
+PLACEHOLDERS = (
+    "Replace each <placeholder> with a condition, and delete the clauses that do not apply. <promised> states what the "
+    "grantor g keeps from doing, such as `g.granted_to == h`."
+)
+
+
+def lacks_invariant(proof: Proof) -> bool:
+    """Return whether a proof has open goals at every size. Otherwise its invariant already describes the timers."""
+    return bool(proof.was_out_of_time or proof.unproved) and not any(size.proved for size in proof.sizes)
+
+
+def iter_clock_advice(proof: Proof) -> Iterator[str]:
+    """Yield the next steps for an incomplete proof of a timed spec."""
+    clocks = proof.setting(None).protocol.clocks
+    assert clocks is not None
+    if clocks.delay is not None:
+        yield (
+            "A proof uses `delay` only to limit a timer that a sender resets whenever it sends the message. If safety "
+            "relies on `delay` in another way, use `oneleader check`."
+        )
+    if format_lease_templates(proof):
+        yield "If safety relies on the timers, fill in the templates below and pass them with --clauses FILE."
+    elif clocks.pauses:
+        yield "Clocks cannot be compared if a process may pause. If a property relies on timers, add `without pause`."
+    else:
+        yield "No timer is sure to outlast another by a whole tick, so none were compared. Try a shorter `tick`."
+
+
+def describe_lease_templates(proof: Proof) -> Iterator[str]:
+    """Yield the section with the templates for the first group of properties that is unproved and has a lease."""
+    failed = (part for part in proof.parts if not part.is_part_proved and lacks_invariant(part))
+    if templates := next(filter(None, map(format_lease_templates, failed)), ""):
+        yield from format_section("Templates", [PLACEHOLDERS])
+        yield ""
+        yield templates
+
+
+def format_lease_templates(proof: Proof) -> str:
+    """Return declarations with placeholders for the spec's most likely lease, or "" if it has none."""
+    protocol = declare_majorities(proof.setting(None).protocol)
+    pairs = list_timer_pairs(protocol)
+    if not pairs:
+        return ""
+    # The lease is more likely the longest timer, and usually follows the timer of its request.
+    pair = max(reversed(pairs), key=lambda item: (bool(list_grants(protocol, item.promise)), item.lease.longest))
+    header = f" without {format_fault_kinds(proof.without)}" if proof.without else ""
+    return "\n".join(
+        f"invariant {name}{header}:\n" + "".join(f"    {line}\n" for line in lines)
+        for name, lines in _iter_templates(protocol, pair)
+    )
+
+
+def _iter_templates(protocol: Protocol, pair: TimerPair) -> Iterator[tuple[str, list[str]]]:
+    promise, lease = pair.promise, pair.lease
+    holders, grantors = f"forall h in {lease.kind}:", f"g in {promise.kind}"
+
+    def cover(timer: str, offset: int = 0) -> str:
+        return f"<promised> and g.elapsed({promise.timer}) <= h.elapsed({timer})" + f" + {offset}" * bool(offset)
+
+    yield f"{lease.timer}_is_armed", [f"{holders} <holding> implies h.armed({lease.timer})"]
+    grant = _choose_grant(protocol, pair)
+    if grant is not None:
+        timer = _choose_round_timer(protocol, pair, grant)
+        fields = ", ".join(f"x{at + 1}" for at in range(len((protocol.written or protocol).message(grant).parameters)))
+        current = [f"x{at + 1} == h.{variable}" for at, variable in list_matched_fields(protocol, grant)]
+        yield (
+            f"{grant}_is_covered",
+            [
+                f"forall {grant}({fields}) from g to h:",
+                f"    {' and '.join([f'h.armed({timer})', *current])}",
+                f"    implies {cover(timer)}",
+            ],
+        )
+        for name in list_collecting_sets(protocol, grant):
+            lines = [f"{holders} forall g in h.{name}:", f"    <collecting> and g != h implies {cover(timer)}"]
+            yield f"{name}_are_covered", lines
+    is_covered = cover(lease.timer, pair.offsets[-1])
+    grantor_sets = SetType(ProcessType(promise.kind))
+    tests = [test for test in list_quorum_tests(protocol, protocol.routines) if test.arguments[0].type == grantor_sets]
+    backing = f"forall {grantors}: {is_covered}"
+    if tests:
+        backing = f"{tests[0].definition.partition(':')[0]}({{{grantors} if {is_covered}}})"
+    yield f"{lease.timer}_is_backed", [f"{holders} <holding>", f"    implies {backing}"]
+
+
+def _choose_grant(protocol: Protocol, pair: TimerPair) -> str | None:
+    """Return the message that grants the lease. It is more likely one whose receiver matches many fields."""
+    sent = [send.message for send in list_grants(protocol, pair.first)]
+    grants = [name for name in sent if protocol.message(name).receiver == pair.lease.kind]
+    return max(grants, key=lambda name: len(list_matched_fields(protocol, name)), default=None)
+
+
+def _choose_round_timer(protocol: Protocol, pair: TimerPair, grant: str) -> str:
+    """Return a timer of the holder that starts with the round that a grant answers, or else the lease timer."""
+    identifiers = [variable for _, variable in list_matched_fields(protocol, grant)]
+    starting = tuple(
+        effect.handler
+        for effect in list_effects(protocol)
+        if isinstance(effect.statement, ir.Assign) and effect.statement.variable in identifiers
+        if effect.handler.kind == pair.lease.kind
+    )
+    clocks = (other.lease for other in list_timer_pairs(protocol) if other.lease.kind == pair.lease.kind)
+    return next((clock for clock in clocks if resets(protocol, starting, clock)), pair.lease).timer

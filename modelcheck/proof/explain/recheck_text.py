@@ -1,0 +1,97 @@
+"""Format the result of `recheck` as lines of text."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import partial
+
+from oneleader.modelcheck.proof.explain.json_parts import HOLDS, NOT_CONFIRMED, WRONG
+from oneleader.modelcheck.proof.explain.recheck_json import recheck_answer
+from oneleader.modelcheck.proof.explain.wording import (
+    NEEDS_CHECK,
+    PARTITIONS,
+    describe_guarantees,
+    join_sizes,
+    list_recovery,
+)
+from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict, CertifiedClaims
+from oneleader.modelcheck.render.labels import (
+    describe_property,
+    name_property,
+)
+from oneleader.modelcheck.render.layout import count, format_section
+from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind
+from oneleader.spec.render import sanitize_line
+
+MAX_PROBLEMS = 20
+"""The number of problems of a certificate that are listed."""
+NOTHING_CHECKED = "The certificate was rejected before any obligation was checked."
+FOR_OTHER_SPEC = "the certificate is for another spec, and was not verified"
+RECHECK_VERDICTS = {
+    HOLDS: "the certificate holds",
+    WRONG: "the certificate does NOT hold",
+    NOT_CONFIRMED: "the certificate is not confirmed",
+}
+
+
+def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str]:
+    """Describe the verification of a certificate, and end with the verdict."""
+    counted = result.counted
+    yield f"{result.protocol} (spec {result.spec_sha256[:12]})"
+    spec = result.spec
+    describe = name_property if spec is None else partial(describe_property, spec)
+    for claim in result.claims:
+        yield from format_section("Claims", map(sanitize_line, _list_claim(claim, describe)))
+    recovery = list_recovery(result.recovery, describe)
+    yield from format_section("Recovery", map(sanitize_line, recovery))
+    yield from format_section("At run time", describe_guarantees(result.guarantees))
+    timing = (line for claim in result.claims for line in claim.time)
+    partitions = [PARTITIONS] if result.holds and result.claims and result.covers_partitions else []
+    yield from format_section("Assumptions", [result.assumptions, *partitions, *timing, *result.trusted])
+    yield from format_section("Not claimed", _list_unclaimed(result))
+    obligations, sat_proofs = count(counted.obligations, "obligation"), count(counted.refutations, "SAT proof")
+    method = [
+        f"{result.solver} checked {obligations} that were rebuilt from the spec ({seconds:.1f} s).",
+        f"Oneleader's own checker verified {sat_proofs} step by step (DRUP format).",
+        *(() if result.wrong else result.method),
+    ]
+    is_unchecked = result.wrong and not counted.obligations and not counted.refutations
+    yield from format_section("Method", [NOTHING_CHECKED] if is_unchecked else map(sanitize_line, method))
+    problems = (*result.wrong, *result.open)
+    more = [f"and {len(problems) - MAX_PROBLEMS} more"] if len(problems) > MAX_PROBLEMS else []
+    yield from format_section("Problems", [*problems[:MAX_PROBLEMS], *more])
+    verdict = f"{result.protocol}: {RECHECK_VERDICTS[recheck_answer(result)]}"
+    if result.is_for_other_spec:
+        verdict = f"{result.protocol}: {FOR_OTHER_SPEC}"
+    elif result.holds and not result.claims:
+        verdict += ", but covers none of the spec's own properties"
+    elif result.holds and result.left_open:
+        verdict += ", but covers only some properties"
+    yield verdict
+
+
+def _list_unclaimed(result: CertificateVerdict) -> Iterator[str]:
+    """List the properties that a certificate does not claim, grouped by the reason."""
+    yield from result.left_open
+    if (spec := result.spec) is None:
+        return
+    kinds = {claim.name: claim.kind for claim in spec.properties}
+    partly_proved = {goal for goal, _ in result.recovery}
+    by_reason: dict[str, list[str]] = {}
+    for name in result.not_decided:
+        if name in partly_proved:
+            reason = "these properties, which are proved only for the cluster sizes listed above:"
+        elif kinds.get(name) in (*LIVENESS_KINDS, PropertyKind.REACHABLE):
+            reason = NEEDS_CHECK
+        else:
+            reason = "these properties, for which the certificate has no proof:"
+        by_reason.setdefault(reason, []).append(name)
+    for reason, names in by_reason.items():
+        yield reason
+        yield from (f"  {describe_property(spec, name)}" for name in names)
+
+
+def _list_claim(claim: CertifiedClaims, describe: Callable[[str], str]) -> Iterator[str]:
+    restriction = f", without {', '.join(claim.without)}" if claim.without else ""
+    yield f"for {join_sizes(claim.sizes)}{restriction}:"
+    yield from (f"  {describe(name)}" for name in claim.properties)

@@ -1,0 +1,8 @@
+"""Find what a proof needs. Whatever is found here is checked by `trusted`, so a wrong guess only loses a proof.
+
+- `inference` finds inductive invariants, and `searches` chooses its sources for a spec. `own_clauses` and
+  `stored_invariants` supply the invariants that need no search, and `attempts` has each candidate proved.
+- `counters` supplies the clauses for vote counters.
+- `guarantees` and `recovery` find what the runtime's guarantees and the recovery proofs rely on.
+- `drup` obtains the refutations that a certificate contains.
+"""

@@ -1,0 +1,129 @@
+"""Prove the runtime's guarantees for a spec, by trying the guesses in order."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import lru_cache, partial
+
+from oneleader.modelcheck.proof.search.guarantees.guesses import list_lease_guesses, list_rejoin_guesses
+from oneleader.modelcheck.proof.search.guarantees.houdini import SECONDS, Attempt, Search, iter_gaps
+from oneleader.modelcheck.proof.trusted.runtime_models.basis import PLAIN, find_roles, list_terms
+from oneleader.modelcheck.proof.trusted.runtime_models.gaps import Gap, Query, UnmetError
+from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import (
+    BUILDERS,
+    Builder,
+    Guarantee,
+    GuaranteeResult,
+    build_general_obligations,
+    build_queries,
+    list_guarantees,
+    require_form,
+    require_meaningful_limit,
+)
+from oneleader.modelcheck.proof.trusted.runtime_models.lost_variables import (
+    build_loss_queries,
+    list_lemmas,
+    list_lost_variables,
+)
+from oneleader.modelcheck.proof.trusted.runtime_models.roles import list_stored
+from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import (
+    MAX_FIXED_SIZE,
+    build_rejoin_queries,
+    changes_members,
+    list_fixed_sizes,
+)
+from oneleader.modelcheck.proof.trusted.solvers import Z3Pool, open_z3_pool
+from oneleader.spec.protocol import Protocol
+
+
+def prove_guarantees(protocol: Protocol, *, with_models: bool = True) -> tuple[GuaranteeResult, ...]:
+    """Check a spec's obligations for each guarantee. Unless `with_models` is false, also prove the models.
+
+    Raises:
+        MissingSolverError: Z3 is not installed.
+    """
+    results = _check_spec(protocol, protocol.source)
+    return tuple(_prove_models(protocol, result) if with_models and not result.unmet else result for result in results)
+
+
+@lru_cache(maxsize=8)  # `report` both generates and proves. Equal specs may differ in their lines.
+def _check_spec(protocol: Protocol, _source: object) -> tuple[GuaranteeResult, ...]:
+    guarantees = list_guarantees(protocol)
+    if not guarantees:
+        return ()
+    with open_z3_pool() as pool:
+        attempts = {Guarantee.REJOIN: _try(protocol, Guarantee.REJOIN, partial(_prove_rejoin, pool, protocol))}
+        if Guarantee.EXCLUSIVE in guarantees:
+            attempts[Guarantee.EXCLUSIVE], attempts[Guarantee.REJOIN] = _prove_lease_beside(
+                pool, protocol, attempts[Guarantee.REJOIN]
+            )
+    return tuple(_summarize(protocol, guarantee, attempts[guarantee]) for guarantee in guarantees)
+
+
+def _try(protocol: Protocol, guarantee: Guarantee, prove: Callable[[], Attempt]) -> Attempt:
+    try:
+        require_form(protocol, guarantee)
+        attempt = prove()
+        if attempt.largest is not None and not attempt.gaps:
+            require_meaningful_limit(protocol)
+    except UnmetError as problem:
+        return Attempt(PLAIN, (problem.gap,))
+    return attempt
+
+
+def _summarize(protocol: Protocol, guarantee: Guarantee, attempt: Attempt) -> GuaranteeResult:
+    assert protocol.leader is not None
+    largest = MAX_FIXED_SIZE if changes_members(protocol) else attempt.largest
+    if not attempt.gaps:
+        return GuaranteeResult(guarantee, "", largest, basis=attempt.basis)
+    gap = attempt.gaps[0]
+    remedy = gap.remedy or f"follow the spec `{'production_members' if changes_members(protocol) else 'production'}`"
+    return GuaranteeResult(guarantee, gap.text, largest, line=gap.line or protocol.leader.span.line, remedy=remedy)
+
+
+def _prove_rejoin(pool: Z3Pool, protocol: Protocol) -> Attempt:
+    def search(*builders: Builder) -> Search:
+        return Search(pool, partial(build_queries, protocol, builders), list_fixed_sizes(protocol))
+
+    whole = search(*BUILDERS[Guarantee.REJOIN])
+    guesses = list(list_rejoin_guesses(protocol))
+    if not list_lost_variables(protocol, find_roles(protocol, guesses[0])):
+        return whole.prove(guesses)
+    attempt = search(build_rejoin_queries).choose(guesses)
+    if not attempt.gaps:
+        lemmas = tuple(list_lemmas(protocol, attempt.basis))
+        attempt = search(build_loss_queries).choose([replace(attempt.basis, lemmas=lemmas)])
+    return attempt if attempt.gaps else whole.generalize(attempt.basis)
+
+
+def _prove_lease_beside(pool: Z3Pool, protocol: Protocol, rejoin: Attempt) -> tuple[Attempt, Attempt]:
+    """Return the attempts for both guarantees. If only one of them can hold, it is one leader at a time."""
+    search = Search(pool, partial(build_queries, protocol, BUILDERS[Guarantee.EXCLUSIVE]), list_fixed_sizes(protocol))
+
+    def prove(terms: Sequence[str], *, needs_disk: bool = False) -> Attempt:
+        if changes_members(protocol):
+            return search.prune(PLAIN, search.sizes)
+        return search.prove(list(list_lease_guesses(protocol, terms, needs_disk=needs_disk)))
+
+    def try_with(terms: Sequence[str], *, needs_disk: bool = False) -> Attempt:
+        return _try(protocol, Guarantee.EXCLUSIVE, partial(prove, terms, needs_disk=needs_disk))
+
+    terms = list_terms(protocol) if rejoin.gaps else [rejoin.basis.term]
+    first = try_with(terms)
+    if not first.gaps or changes_members(protocol):
+        return first, rejoin
+    others = [term for term in list_terms(protocol) if term not in terms]
+    types = [variable.type for variable in list_stored(protocol)]
+    has_stored_copy = len(set(types)) < len(types)
+    for terms, needs_disk in ((others, False), (list_terms(protocol) if has_stored_copy else [], True)):
+        if terms and not (lease := try_with(terms, needs_disk=needs_disk)).gaps:
+            return lease, rejoin if rejoin.gaps else first
+    return first, rejoin
+
+
+def _prove_models(protocol: Protocol, result: GuaranteeResult) -> GuaranteeResult:
+    files = build_general_obligations(protocol, result.guarantee)
+    with open_z3_pool() as pool:
+        gap = next(iter_gaps(pool, [Query(file, tuple(map(Gap, file.goals))) for file in files], SECONDS), None)
+    return result if gap is None else replace(result, unmet=gap.text)

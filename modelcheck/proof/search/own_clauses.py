@@ -1,0 +1,240 @@
+"""Prove a spec without a search: from its own clauses, or from an invariant that is already stored."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from itertools import chain
+from typing import Any
+
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
+from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.proof.search.attempts import (
+    TRIAL_SECONDS,
+    Attempts,
+    ProofOptions,
+    count_proved_sizes,
+    discharge_sizes,
+    is_best_possible,
+    list_unfinished_sizes,
+    make_proof,
+    make_setting,
+)
+from oneleader.modelcheck.proof.search.inference.clause_source import FIRST_SIZE
+from oneleader.modelcheck.proof.search.open_obligations import (
+    guess_implied,
+    guess_inductive,
+    list_open_obligations,
+    only_implications_fail,
+)
+from oneleader.modelcheck.proof.search.stored_invariants import (
+    SolverHints,
+    is_unedited_template,
+    list_stored_invariants,
+    load_hints,
+)
+from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, append_clauses
+from oneleader.modelcheck.proof.trusted.encode.obligations import IMPLIED_PREFIX, Uses, list_state_properties
+from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK, holds_on_any_network
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.rewrites.majorities import declare_majorities
+from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
+from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof, is_hopeless
+from oneleader.modelcheck.proof.trusted.statements import describe_claims_under, extract_claim_names
+from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
+from oneleader.spec.own_quorum import QUORUM
+from oneleader.spec.protocol import IN_EVERY_STATE, Apply, PropertyKind, Protocol
+from oneleader.spec.traversal import walk_with_callees
+
+FALLBACK_SECONDS = 0.7
+"""The minimum time for trying the spec's own clauses after the search has run out of time."""
+STORED_SECONDS = 60.0
+"""The minimum time for proving a stored invariant."""
+GENERALIZED_SECONDS = 10.0
+"""The time limit if a proof for fixed sizes is extended to any number, for which a new search is often faster."""
+
+
+def prove_from_stored(
+    protocol: Protocol,
+    options: ProofOptions,
+    run: RunContext = DEFAULT_RUN,
+    previous: tuple[ClauseDeclaration, ...] = (),
+    on_partial: Callable[[Proof], None] = lambda _: None,
+) -> Proof | None:
+    """Return a proof from the `previous` invariant or that of a built-in spec, or None if none is sufficient.
+
+    `on_partial` receives each proof that leaves a size open. Raises MissingSolverError.
+    """
+    assumptions = resolve_assumptions(protocol, options.network, options.faults)
+    has_clauses = any(claim.kind is PropertyKind.INVARIANT for claim in protocol.properties)
+    if has_clauses or any(group_by_excluded_faults(protocol, assumptions.faults)):
+        return None
+    templates = () if protocol.timed else list_stored_invariants(protocol)
+    built_in = ((f"the built-in spec {name}", clauses) for name, clauses in templates)
+    candidates = chain([("the previous proof", previous)] if previous else [], built_in)
+    # The quick test only saves time if it fails, and a built-in spec passes it with its own invariant.
+    is_first_inductive = not previous and is_unedited_template(protocol)
+    is_first_inductive &= assumptions == resolve_assumptions(protocol, None, None)
+    for index, (origin, clauses) in enumerate(candidates):
+        hints = load_hints(protocol) if clauses is previous else SolverHints()
+        is_weakened = hints.is_for_any_network and holds_on_any_network(protocol, assumptions)
+        network = WEAKEST_NETWORK if is_weakened else assumptions.network
+        restore = partial(replace, original=protocol, inferred=clauses)
+        observed = replace(options, observer=options.observer.convert(restore))
+        attempts = Attempts(append_clauses(protocol, clauses), observed, replace(assumptions, network=network))
+        run.report(f"checking whether the invariant saved from {origin} is inductive")
+        if (index == 0 and is_first_inductive) or _are_own_clauses_inductive(attempts, run):
+            deadline = max(options.search_deadline, time.monotonic() + STORED_SECONDS)
+            if hints.clauses and not hints.uses and None in options.sizes:
+                deadline = time.monotonic() + GENERALIZED_SECONDS
+            try:
+                proof = restore(prove_with_own_clauses(attempts, run.until(deadline), hints))
+            except OutOfTimeError:
+                run.check()
+                return None
+            if is_best_possible(proof):
+                return proof
+            on_partial(proof)
+    return None
+
+
+def prove_with_own_clauses(attempts: Attempts, run: RunContext, hints: SolverHints | None = None) -> Proof:
+    """Prove with the spec's own clauses as the invariant, adding the standard properties that they do not imply.
+
+    `hints` are given for a stored invariant.
+    """
+    clauses = _list_own_clauses(attempts)
+    if hints is None:
+        implied = _find_implied_properties(attempts, run)
+    else:
+        implied = {name for name in clauses if IMPLIED_PREFIX + name in hints.uses}
+    hints = hints or SolverHints()
+    proof = _prove_from_clauses(attempts, tuple(name for name in clauses if name not in implied), hints, run)
+    if implied and not is_best_possible(proof) and not any(map(_is_refuted, proof.sizes)):
+        # The solver may need these properties as lemmas.
+        return max(proof, _prove_from_clauses(attempts, clauses, hints, run), key=count_proved_sizes)
+    return proof
+
+
+def _find_implied_properties(attempts: Attempts, run: RunContext) -> set[str]:
+    """Return the `safety` properties that follow from clauses about quorums, and so need not be part of the invariant.
+
+    For any number of processes, the solver often fails to show that a step preserves such a property, because it would
+    have to repeat the argument about quorums.
+    """
+    protocol = attempts.protocol
+    safety = frozenset(claim.name for claim in protocol.properties if claim.kind is PropertyKind.SAFETY)
+    invariants = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT)
+    called = (node.definition for node in walk_with_callees(protocol, invariants) if isinstance(node, Apply))
+    if None not in attempts.options.sizes or not safety or all(name.partition(":")[0] != QUORUM for name in called):
+        return set()
+    setting = make_setting(protocol, FIRST_SIZE, attempts.assumptions)
+    setting = replace(setting, goals=frozenset(filter(setting.is_goal, safety)))
+    others = tuple(name for name in _list_own_clauses(attempts) if not setting.is_goal(name))
+    return guess_implied(setting, others, min(attempts.options.seconds, 1.0), run)
+
+
+def _prove_from_clauses(attempts: Attempts, clauses: tuple[str, ...], hints: SolverHints, run: RunContext) -> Proof:
+    protocol, assumptions = attempts.protocol, attempts.assumptions
+    if hints.clauses:
+        stated = {claim.name for claim in list_state_properties(make_setting(protocol, None, assumptions))}
+        clauses = tuple(dict.fromkeys((*(name for name in hints.clauses if name in stated), *clauses)))
+
+    def solve(known_uses: Mapping[str, Uses] | None = None) -> tuple[SizeProof, ...]:
+        solved: dict[int | None, SizeProof] = {}
+
+        def record(size: SizeProof) -> None:
+            solved[size.size] = size
+            attempts.options.observer.on_proof(make_proof(protocol, clauses, tuple(solved.values()), assumptions))
+
+        return discharge_sizes(protocol, clauses, attempts.options, assumptions, run, None, record, known_uses)
+
+    sizes = solve(hints.uses)
+    if only_implications_fail(sizes) and (obligations := list_open_obligations(sizes)):
+        # These properties are not implied by the spec's clauses, but may be inductive together with them.
+        properties = [name.removeprefix(IMPLIED_PREFIX) for name in obligations]
+        run.report(f"adding {', '.join(properties)} to the invariant")
+        clauses += tuple(properties)
+        sizes = solve()
+    return make_proof(protocol, clauses, sizes, assumptions)
+
+
+def stop_if_hopeless(attempts: Attempts, run: RunContext) -> Proof | Reason:
+    """Return a quick attempt that shows the problem if no invariant could help with any size."""
+    options = attempts.options
+    protocol = declare_majorities(attempts.protocol)  # An inferred invariant would mention the quorum.
+    settings = (make_setting(protocol, size, attempts.assumptions) for size in options.sizes)
+    clauses = _list_own_clauses(attempts)
+    if not all(is_hopeless(setting, clauses, TRIAL_SECONDS, run) for setting in settings):
+        return Reason.INCONCLUSIVE
+    return prove_with_own_clauses(_change_options(attempts, seconds=min(options.seconds, TRIAL_SECONDS)), run)
+
+
+def has_own_invariant(attempts: Attempts) -> bool:
+    properties = make_setting(attempts.protocol, FIRST_SIZE, attempts.assumptions).protocol.properties
+    return bool(attempts.known) or any(claim.kind is PropertyKind.INVARIANT for claim in properties)
+
+
+def try_own_invariant(attempts: Attempts, run: RunContext) -> Proof | Reason:
+    """Return the proof from the spec's own clauses if no search could improve on it."""
+    if not _are_own_clauses_inductive(attempts, run):
+        return Reason.INCONCLUSIVE
+    run.report("the given clauses are inductive at a small size; trying the requested sizes")
+    attempts.own = prove_with_own_clauses(attempts, run)
+    return attempts.own if is_best_possible(attempts.own) else Reason.INCONCLUSIVE
+
+
+def recover_from_timeout(attempts: Attempts, run: RunContext) -> Proof:
+    """Return the best partial proof once the search has run out of time, without starting any long work."""
+    protocol, options, assumptions = attempts.protocol, attempts.options, attempts.assumptions
+    # An inferred invariant that fails in one step tells the user more than the spec's own clauses would.
+    inferred = filter(None, (attempts.best, attempts.unfinished))
+    informative = [proof for proof in inferred if any(size.proved or _is_refuted(size) for size in proof.sizes)]
+    if best := max(filter(None, (*informative, attempts.own)), key=count_proved_sizes, default=None):
+        return replace(best, was_out_of_time=True)
+    sizes = list_unfinished_sizes(protocol, options, assumptions)
+    unproved = tuple(extract_claim_names(describe_claims_under(protocol, assumptions)))
+    proof = replace(make_proof(protocol, (), sizes, assumptions), unproved=unproved)
+    run = run.until(options.search_deadline + max(FALLBACK_SECONDS, options.overtime_seconds))
+    with suppress(OutOfTimeError):
+        # One fixed size shows where the clauses fail, and takes a fraction of the time.
+        smallest = min(options.sizes, key=lambda size: size or math.inf)
+        trial = prove_with_own_clauses(_change_options(attempts, sizes=(smallest,)), run)
+        proof = replace(trial, sizes=tuple(trial.sizes[0] if size.size == smallest else size for size in sizes))
+        if len(sizes) > 1 and not _is_refuted(trial.sizes[0]):
+            proof = prove_with_own_clauses(attempts, run)
+    return replace(proof, was_out_of_time=True)
+
+
+def _change_options(attempts: Attempts, **changes: Any) -> Attempts:
+    return replace(attempts, options=replace(attempts.options, **changes))
+
+
+def _is_refuted(size: SizeProof) -> bool:
+    return any(obligation.answer == "sat" for obligation in size.answers)
+
+
+def _are_own_clauses_inductive(attempts: Attempts, run: RunContext) -> bool:
+    """Check quickly whether the spec's own clauses are inductive at a small size."""
+    protocol, assumptions = attempts.protocol, attempts.assumptions
+    trial = replace(attempts.options, sizes=(FIRST_SIZE,), seconds=min(attempts.options.seconds, 1.0))
+    clauses = _list_own_clauses(attempts)
+    guess = guess_inductive(make_setting(protocol, FIRST_SIZE, assumptions), clauses, trial.seconds, run)
+    if guess is not None:
+        return guess
+    return only_implications_fail(discharge_sizes(protocol, clauses, trial, assumptions, run.quiet()))
+
+
+def _list_own_clauses(attempts: Attempts) -> tuple[str, ...]:
+    """Return the names of the spec's own clauses that apply under the active faults.
+
+    Any `known` clauses replace those that are stated under all faults.
+    """
+    known = attempts.known
+    setting = make_setting(attempts.protocol, None, attempts.assumptions)
+    names = [claim.name for claim in setting.protocol.properties if claim.kind in IN_EVERY_STATE]
+    return (*known, *(name for name in names if name not in known and (not known or setting.is_goal(name))))

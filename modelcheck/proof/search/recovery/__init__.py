@@ -1,0 +1,1 @@
+"""Find the schedules and the lemmas of a recovery proof. `trusted.recovery` explains the method."""

@@ -1,0 +1,142 @@
+"""Extend a safety proof with recovery proofs, adding lemmas to its invariant if they are needed."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import lru_cache, partial
+
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
+from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes
+from oneleader.modelcheck.proof.search.recovery.goals import is_provable, prove_goal
+from oneleader.modelcheck.proof.search.recovery.lemmas import (
+    QUERY_SECONDS,
+    TOKEN_LEMMA,
+    derive_lemmas,
+    parse_candidates,
+    to_claim,
+)
+from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, append_clauses
+from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.recovery.schedule import (
+    CAN_ELECT,
+    CAN_ELECT_OR_HAS_LEADER,
+    RecoveryProof,
+    find_unsupported,
+    list_recovers,
+)
+from oneleader.modelcheck.proof.trusted.result import Proof, RecoveryGap
+from oneleader.modelcheck.proof.trusted.scope import Assumptions, expand_size, make_proof_setting, make_untimed_setting
+from oneleader.modelcheck.proof.trusted.solving.discharge import discharge
+from oneleader.spec.protocol import Protocol
+
+LEMMA_SIZE = 3
+"""The cluster size at which lemmas are selected. They are then proved for every size, like any other clause."""
+
+
+def add_recovery(
+    proof: Proof, wanted: ProofOptions, run: RunContext = DEFAULT_RUN, goals: Sequence[str] | None = None
+) -> Proof:
+    """Prove recovery goals for the sizes whose safety is proved. A goal that is not shown changes nothing.
+
+    By default, the goals are the spec's `recovers` properties and that every quorum can elect a leader.
+    """
+    sizes = [size.size for size in proof.sizes if size.proved]
+    if not sizes or not supports_recovery(proof, wanted):
+        return proof
+    if goals is None:
+        goals = [CAN_ELECT, *(claim.name for claim in list_recovers(proof.original))]
+    run.report("proving that the cluster can recover")
+    results = {goal: _prove(proof, goal, sizes, wanted, run) for goal in goals}
+    missing = [goal for goal in goals if len(results[goal]) < len(sizes)]
+    if missing and wanted.search:
+        extended = _add_lemmas(proof, wanted, run)
+        if extended is not None:
+            proof = extended
+            for goal in missing:
+                results[goal] = max(results[goal], _prove(proof, goal, sizes, wanted, run), key=len)
+    if CAN_ELECT in results:
+        remaining = [size for size in sizes if all(found.size != size for found in results[CAN_ELECT])]
+        results[CAN_ELECT_OR_HAS_LEADER] = _prove(proof, CAN_ELECT_OR_HAS_LEADER, remaining, wanted, run)
+    return replace(proof, recovery=tuple(found for proofs in results.values() for found in proofs))
+
+
+def try_recovery(proof: Proof, options: ProofOptions, run: RunContext) -> Proof:
+    """Add the recovery goals that are proved within their time limit, and the reason why others are not."""
+    if not count_proved_sizes(proof):
+        return proof
+    if not supports_recovery(proof, options):
+        return replace(proof, recovery_gap=RecoveryGap.UNSUPPORTED)
+    try:
+        proof = add_recovery(proof, options, run.within(options.recovery_seconds))
+    except OutOfTimeError:
+        return replace(proof, recovery_gap=RecoveryGap.OUT_OF_TIME)
+    return replace(proof, recovery_gap=RecoveryGap.NO_SCHEDULE)  # The reason for any goal that is still open.
+
+
+def supports_recovery(proof: Proof, wanted: ProofOptions) -> bool:
+    """Return whether a safety proof can be the basis of a recovery proof."""
+    # A schedule could rely on a test of an ignored counter having an outcome that it cannot have.
+    if proof.restricted or proof.ignored_counters:
+        return False
+    # The safety proof may assume a network that reorders messages although the requested one does not.
+    return not find_unsupported(proof.protocol, wanted.network or proof.original.network)
+
+
+def is_election_promising(protocol: Protocol) -> bool:
+    """Return whether an election goal could be proved if the spec's safety properties were. This is only a guess."""
+    if find_unsupported(protocol, protocol.network):
+        return False
+    setting = make_untimed_setting(protocol, LEMMA_SIZE)
+    names = [claim.name for claim in protocol.properties]
+    with suppress(UnprovableError):
+        quantified = replace(setting, quantified=True)
+        lemmas = [lemma for lemma in parse_candidates(setting, about_tokens=True) if lemma.name == TOKEN_LEMMA]
+        lemmas += derive_lemmas(quantified, build_invariant(quantified, names), about_tokens=False)
+        claims = (*build_invariant(setting, names).claims, *(to_claim(setting, lemma) for lemma in lemmas))
+        return is_provable(setting, claims, CAN_ELECT_OR_HAS_LEADER, QUERY_SECONDS)
+    return False
+
+
+def instantiate(proof: Proof, size: int | None) -> tuple[Setting, Sequence[StatePredicate]]:
+    """Return the setting and the invariant of a proof for one size."""
+    return _instantiate(proof.protocol, proof.clauses, proof.assumptions, size)
+
+
+@lru_cache(maxsize=8)
+def _instantiate(
+    protocol: Protocol, clauses: tuple[str, ...], assumptions: Assumptions, size: int | None
+) -> tuple[Setting, Sequence[StatePredicate]]:
+    """Return the same claims for every goal and for the certificate, so that they are encoded only once."""
+    setting = make_proof_setting(protocol, expand_size(protocol, size), assumptions)
+    return setting, build_invariant(setting, clauses).claims
+
+
+def _prove(
+    proof: Proof, goal: str, sizes: Sequence[int | None], wanted: ProofOptions, run: RunContext
+) -> list[RecoveryProof]:
+    return prove_goal(partial(instantiate, proof), goal, sizes, wanted.seconds, run)
+
+
+def _add_lemmas(proof: Proof, wanted: ProofOptions, run: RunContext) -> Proof | None:
+    """Return the proof with a stronger invariant, or None if there are no lemmas that hold for all its sizes."""
+    with suppress(UnprovableError):
+        setting = replace(proof.setting(LEMMA_SIZE), quantified=True)
+        lemmas = derive_lemmas(setting, build_invariant(setting, proof.clauses), about_tokens=True, run=run)
+        if not lemmas:
+            return None
+        added = tuple(ClauseDeclaration(lemma.name, lemma.description, lemma.expression) for lemma in lemmas)
+        clauses = (*proof.clauses, *(lemma.name for lemma in lemmas))
+        extended = replace(proof, protocol=append_clauses(proof.protocol, added), clauses=clauses)
+        settings = {size.size: extended.setting(size.size) for size in proof.sizes if size.proved}
+        run.report(f"recovery needs a stronger invariant; proving safety again with {len(clauses)} clauses")
+        proofs = discharge(settings, clauses, wanted.seconds, run, earlier=proof.sizes)
+        results = {size.size: size for size in proofs}
+        if all(size.proved for size in results.values()):
+            sizes = tuple(results.get(size.size, size) for size in proof.sizes)
+            return replace(extended, inferred=(*proof.inferred, *added), sizes=sizes)
+    return None

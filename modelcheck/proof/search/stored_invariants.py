@@ -1,0 +1,106 @@
+"""The invariants of the built-in specs and of earlier proofs. They are guesses, and are proved again on every use."""
+
+from __future__ import annotations
+
+import json
+import zlib
+from collections.abc import Iterator, Mapping
+from dataclasses import field
+from functools import lru_cache
+from pathlib import Path
+
+from oneleader.modelcheck.base.earlier_runs import RESULTS, is_reuse_enabled
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
+from oneleader.modelcheck.proof.trusted.encode.obligations import Uses
+from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.source import Source
+from oneleader.spec.typecheck import check
+
+TEMPLATES = ("production", "raft", "prevote")
+"""The specs that users copy and edit. Their invariants are also tried for a spec with another name."""
+
+
+def list_stored_invariants(protocol: Protocol) -> Iterator[tuple[str, tuple[ClauseDeclaration, ...]]]:
+    """Yield each stored invariant that is well-typed for a spec, with the name of its built-in spec."""
+    for name in sorted(TEMPLATES, key=lambda template: template != protocol.name):
+        if clauses := _parse_clauses(protocol, _locate(name).read_text(encoding="utf-8")):
+            yield name, clauses
+
+
+def is_unedited_template(protocol: Protocol) -> bool:
+    """Return whether a spec has exactly the text for which a built-in invariant was stored."""
+    if protocol.name not in TEMPLATES:
+        return False
+    return protocol.source.text == list_builtin_specs(PROTOCOLS)[protocol.name].read_text(encoding="utf-8")
+
+
+def may_reuse(run: RunContext) -> bool:
+    """Return whether a run may use earlier proofs. A resumed proof must repeat the steps of the interrupted one."""
+    return is_reuse_enabled() and not run.cache.is_active
+
+
+def was_proved(protocol: Protocol) -> bool:
+    """Return whether this or an earlier version of a spec has been proved."""
+    return RESULTS.load(_make_key(protocol)) is not None
+
+
+def load_previous_invariant(protocol: Protocol) -> tuple[ClauseDeclaration, ...]:
+    """Return the clauses that were saved for an earlier version of a spec, if they are well-typed for this one."""
+    text = RESULTS.load(_make_key(protocol))
+    return () if text is None else _parse_clauses(protocol, text)
+
+
+def save_invariant(protocol: Protocol, text: str) -> None:
+    """Save the clauses of a proof for the next version of the spec."""
+    RESULTS.save(_make_key(protocol), text)
+
+
+@immutable
+class SolverHints:
+    """The clauses of an earlier invariant, and the hypotheses with which each goal held for any number of processes.
+
+    The solver may time out on a goal with all hypotheses although it proves it at once with these.
+    """
+
+    clauses: tuple[str, ...] = ()
+    uses: Mapping[str, Uses] = field(default_factory=dict)
+    is_for_any_network: bool = False
+    """Whether the invariant was proved on the weakest network, whose formulas are the simplest."""
+
+
+def save_hints(protocol: Protocol, hints: SolverHints) -> None:
+    """Save the hints for the invariant that `save_invariant` has saved."""
+    content = zlib.compress(json.dumps([hints.clauses, hints.uses, hints.is_for_any_network]).encode())
+    RESULTS.save(f"solver hints for the {_make_key(protocol)}", content.hex())
+
+
+def load_hints(protocol: Protocol) -> SolverHints:
+    text = RESULTS.load(f"solver hints for the {_make_key(protocol)}")
+    if text is None:
+        return SolverHints()
+    clauses, lists, is_for_any_network = json.loads(zlib.decompress(bytes.fromhex(text)))
+    uses = {name: {goal: tuple(used) for goal, used in goals.items()} for name, goals in lists.items()}
+    return SolverHints(tuple(clauses), uses, is_for_any_network)
+
+
+def _make_key(protocol: Protocol) -> str:
+    return f"invariant of {protocol.name} in {Path(protocol.source.name).absolute()}"
+
+
+@lru_cache(maxsize=4)
+def _parse_clauses(protocol: Protocol, text: str) -> tuple[ClauseDeclaration, ...]:
+    try:
+        extended, _ = check(Source(protocol.source.name, f"{protocol.source.text}\n\n{text}"))
+    except SpecError:
+        return ()
+    own_names = {claim.name for claim in protocol.properties}
+    clauses = (claim for claim in extended.properties if claim.name not in own_names)
+    return tuple(ClauseDeclaration(claim.name, claim.description, claim.expression) for claim in clauses)
+
+
+def _locate(name: str) -> Path:
+    return list_builtin_specs(PROTOCOLS)[name].with_suffix(".invariant")

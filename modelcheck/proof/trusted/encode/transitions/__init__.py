@@ -1,0 +1,1 @@
+"""Encode the initial state and each kind of step: handlers, timers, messages, faults and the passing of time."""

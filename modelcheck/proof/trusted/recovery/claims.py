@@ -1,0 +1,44 @@
+"""State in words what a set of recovery proofs claims."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER
+
+DISCLAIMER = "the goal can be reached from every reachable state, but the proof sets no deadline"
+"""Part of a certificate's `report.md`, which `recheck` compares exactly."""
+ELECTION_CLAIMS = {
+    CAN_ELECT: "any surviving quorum can elect a new leader",
+    CAN_ELECT_OR_HAS_LEADER: "any surviving quorum can elect a leader, unless one of its nodes already leads",
+}
+
+
+def describe_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[[str], str] = str) -> Iterator[str]:
+    """Yield one line for each goal, with the sizes for which it is proved. `label` formats the name of a property."""
+    for goal, sizes in _group_sizes_by_goal(proved).items():
+        yield f"{ELECTION_CLAIMS.get(goal) or label(goal)} ({_format_sizes(sizes)})"
+
+
+def summarize_recovery(proved: Sequence[tuple[str, int | None]]) -> str:
+    """Summarize the proved goals by their sizes, which may be fewer than those of the safety proof."""
+    return "; ".join(
+        f"{len(goals)} recovery claim{'s' * (len(goals) > 1)} proved for {sizes}"
+        for sizes, goals in group_goals_by_sizes(proved).items()
+    )
+
+
+def group_goals_by_sizes(proved: Sequence[tuple[str, int | None]]) -> dict[str, list[str]]:
+    """Return the proved goals for each description of sizes, such as `2 or more nodes`."""
+    groups: dict[str, list[str]] = {}
+    for goal, sizes in _group_sizes_by_goal(proved).items():
+        groups.setdefault(_format_sizes(sizes), []).append(goal)
+    return groups
+
+
+def _group_sizes_by_goal(proved: Sequence[tuple[str, int | None]]) -> dict[str, list[int | None]]:
+    return {goal: [size for name, size in proved if name == goal] for goal, _ in proved}
+
+
+def _format_sizes(sizes: Sequence[int | None]) -> str:
+    return f"{'2 or more' if None in sizes else ', '.join(map(str, sizes))} nodes"

@@ -1,0 +1,75 @@
+"""State in words what the runtime's guarantees claim and assume.
+
+A certificate's `report.md` quotes the claims and the assumptions, so rewording them needs a new certificate version.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+
+from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee, GuaranteeResult
+from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import changes_members
+from oneleader.spec.protocol import Protocol
+
+CLAIMS = {
+    Guarantee.EXCLUSIVE: "at most one leader acts at a time, and tokens never fall",
+    Guarantee.REJOIN: "rejoining after a lost disk keeps one leader per term",
+}
+ASSUMPTIONS = {
+    Guarantee.EXCLUSIVE: (
+        "every node runs with `exclusive`, and its clock stays within `clock-drift`",
+        "a leader stops within `cleanup` of its lease's end (a paused process may not)",
+    ),
+    Guarantee.REJOIN: (
+        "a node without its state file reaches a peer that remembers it within a second",
+        "the peers that a restored node reaches remember a write that its backup lacks",
+        "at most one process runs under each name at a time",
+    ),
+}
+TITLES = {Guarantee.EXCLUSIVE: "one leader at a time", Guarantee.REJOIN: "safe rejoining after a lost disk"}
+CONSEQUENCES = {
+    Guarantee.EXCLUSIVE: "there may be more than one leader at a time",
+    Guarantee.REJOIN: "a node cannot rejoin under its name after it loses its disk",
+}
+
+
+def describe_claim(guarantee: Guarantee, largest: int | None) -> str:
+    """State a guarantee, with the numbers of nodes that it covers."""
+    return f"{CLAIMS[guarantee]} ({'any number of' if largest is None else f'up to {largest}'} nodes)"
+
+
+def list_assumptions(guarantee: Guarantee, proved: Mapping[Guarantee, int | None]) -> tuple[str, ...]:
+    """Return what a guarantee assumes, given the largest size of each proved one. Only rejoining covers a lost disk."""
+    if guarantee is Guarantee.REJOIN:
+        return ASSUMPTIONS[guarantee]
+    intact = "no node runs again under its name after it loses its disk"
+    if Guarantee.REJOIN not in proved:
+        return *ASSUMPTIONS[guarantee], intact
+    if proved[Guarantee.REJOIN] in (None, proved.get(guarantee)):
+        return ASSUMPTIONS[guarantee]
+    return *ASSUMPTIONS[guarantee], f"with more than {proved[Guarantee.REJOIN]} nodes, {intact}"
+
+
+def map_proved_sizes(results: Iterable[GuaranteeResult]) -> dict[Guarantee, int | None]:
+    """Return the largest size of each guarantee that is proved."""
+    return {result.guarantee: result.largest for result in results if not result.unmet}
+
+
+def describe_missing_node(guarantee: Guarantee, obstacle: str) -> str:
+    """Explain that a guarantee does not apply, because no node can be generated from the spec."""
+    return f"{TITLES[guarantee]}, which only generated nodes guarantee: {obstacle}"
+
+
+def describe_unmet(protocol: Protocol, results: Iterable[GuaranteeResult]) -> Iterator[str]:
+    """Explain each guarantee that was not proved for a spec whose nodes would be expected to have it."""
+    if protocol.leader is None or protocol.leader.confirmed_by is None:
+        return
+    for result in results:
+        if result.guarantee is Guarantee.REJOIN and changes_members(protocol):
+            continue  # Changing members replace a node instead of letting it rejoin.
+        if result.obstacle:
+            yield describe_missing_node(result.guarantee, result.obstacle)
+        elif result.unmet:
+            place = f"line {result.line}: " if result.line else ""
+            remedy = f". To restore the guarantee, {result.remedy}" if result.remedy else ""
+            yield f"{place}{CONSEQUENCES[result.guarantee]}, because it is not proved that {result.unmet}{remedy}"

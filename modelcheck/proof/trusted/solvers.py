@@ -1,0 +1,418 @@
+"""Wrap the SAT and SMT solvers. Each is imported on first use, because importing is slow and cvc5 is optional."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Executor, ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from dataclasses import field
+from functools import cache
+from typing import Any, TypeVar
+
+from oneleader import format_install_command
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.proof.trusted.earlier_answers import recall_or_solve
+from oneleader.spec.immutable import immutable
+
+T = TypeVar("T")
+
+
+class MissingSolverError(Exception):
+    """A solver is not installed."""
+
+    def __init__(self, package: str) -> None:
+        super().__init__(package)  # Keep the argument unchanged, so that the exception can be unpickled.
+
+    def __str__(self) -> str:
+        return f"{self.args[0]} is not installed, but is required: {format_install_command(self.args[0])}"
+
+
+def require_solvers() -> None:
+    """Raise MissingSolverError unless the solvers for inference, proofs and certificates are installed."""
+    z3_version()
+    create_sat_solver(())
+
+
+GLUCOSE = "glucose4"
+CONFLICTS_PER_CALL = 3000
+
+
+def create_sat_solver(clauses: Sequence[tuple[int, ...]], name: str = GLUCOSE) -> Any:
+    """Create an incremental SAT solver that is loaded with `clauses`. Raises MissingSolverError."""
+    try:
+        from pysat.solvers import Solver
+    except ImportError as missing:
+        raise MissingSolverError("python-sat") from missing
+    return Solver(name=name, bootstrap_with=[list(clause) for clause in clauses], incr=name == GLUCOSE)
+
+
+def is_satisfiable(solver: Any, assumptions: Sequence[int] = (), run: RunContext = DEFAULT_RUN) -> bool:
+    """Return whether the SAT solver finds a model under `assumptions`. Raises like `run.check`."""
+    while True:
+        run.check()
+        # One long call would overrun every time limit.
+        if (result := solve_with_budget(solver, assumptions, CONFLICTS_PER_CALL)) is not None:
+            return result
+
+
+def solve_with_budget(solver: Any, assumptions: Sequence[int], conflicts: int) -> bool | None:
+    """Return whether the SAT solver finds a model, or None if it needs more than `conflicts` conflicts.
+
+    PySAT reports Ctrl-C with an exception class that cannot be imported. It is converted to KeyboardInterrupt.
+    """
+    solver.conf_budget(conflicts)
+    try:
+        result: bool | None = solver.solve_limited(assumptions=list(assumptions))
+    except Exception as problem:
+        if type(problem).__module__ == "pysolvers" and "interrupt" in str(problem):
+            raise KeyboardInterrupt from None
+        raise
+    return result
+
+
+def z3_version() -> str:
+    """Return Z3's name and version. Raises MissingSolverError."""
+    try:
+        import z3
+    except ImportError as missing:
+        raise MissingSolverError("z3-solver") from missing
+    return f"z3 {z3.get_version_string()}"
+
+
+UNSAT = "unsat"
+UNDECIDED = ("unknown", "timeout")
+ANSWERS = (UNSAT, "sat", *UNDECIDED)
+BEGIN, END = "(push 1)", "(pop 1)"
+"""The commands that enclose each query in a script with several queries."""
+
+QUANTIFIER_FREE_TACTIC = "(then solve-eqs (using-params smt :auto_config false :relevancy 0))"
+"""Inlines the named subterms and turns off relevancy propagation, which halves the time of large recovery queries."""
+
+FULL_CORE_SHARE = 0.8
+"""The share of its time that a script must have spent on a core for a timeout to be final."""
+MAX_SLOWDOWN = 10.0
+"""The largest factor by which a time limit is extended on a busy machine."""
+
+SolverResponse = tuple[str, tuple[str, ...]]
+"""The answer to one query (`unsat`, `sat`, `unknown` or an error message), and its unsat core if one was requested."""
+
+
+class _Z3Thread(threading.local):
+    """The state of the current thread.
+
+    Attributes:
+        running: The Z3 contexts in which a query is running. All threads of a pool share this list.
+        stopped: Set before the pool interrupts its queries. None outside a pool.
+        idle: The context that the next script may reuse.
+    """
+
+    def __init__(self) -> None:
+        self.running: list[Any] = []
+        self.stopped: threading.Event | None = None
+        self.idle: Any = None
+
+
+_thread = _Z3Thread()
+
+
+@immutable
+class Z3Pool:
+    """The threads in which a run calls Z3, which releases the GIL.
+
+    `timeouts` holds the longest time limit with which each script has stayed undecided, and the answers that it got.
+    """
+
+    executor: Executor
+    run: RunContext
+    timeouts: dict[str, tuple[float, list[SolverResponse]]] = field(default_factory=dict)
+
+    def call(self, function: Callable[..., T], *arguments: object) -> T:
+        """Call a function that uses Z3, and return its result. Raises like `run.wait`."""
+        return self.run.wait(self.executor.submit(function, *arguments))
+
+
+@contextmanager
+def open_z3_pool(run: RunContext = DEFAULT_RUN) -> Iterator[Z3Pool]:
+    """Open a pool of up to `run.jobs` threads. An exception, such as Ctrl-C, interrupts the queries of this pool."""
+    z3_version()
+    from z3 import Z3Exception, z3core
+
+    _retain_freed_memory()
+    running: list[Any] = []
+    threads: list[threading.Thread] = []
+    stopped = threading.Event()
+
+    def register() -> None:
+        _thread.running, _thread.stopped = running, stopped
+        threads.append(threading.current_thread())
+
+    executor = ThreadPoolExecutor(run.jobs, initializer=register)
+    _set_z3_handles_ctrl_c(False)
+    try:
+        yield Z3Pool(executor, run)
+    except BaseException:
+        stopped.set()
+        executor.shutdown(wait=False, cancel_futures=True)
+        while any(thread.is_alive() for thread in threads):  # Each query of a script must be interrupted.
+            for context in tuple(running):
+                with suppress(Z3Exception):  # The call also raises the error of the context's latest script.
+                    z3core.Z3_interrupt(context.ref())
+            time.sleep(0.01)
+        raise
+    finally:
+        executor.shutdown()
+        _set_z3_handles_ctrl_c(True)
+
+
+def check_interruptibly(solver: Any, run: RunContext, *assumptions: object) -> Any:
+    """Return the answer of a `z3.Solver` that has its own context. Raises on Ctrl-C, and like `run.check`."""
+
+    def check() -> Any:
+        _thread.running.append(solver.ctx)
+        return solver.check(*assumptions)
+
+    with open_z3_pool(run) as pool:
+        return pool.call(check)
+
+
+@cache
+def _retain_freed_memory() -> None:
+    """Make glibc reuse the memory of a finished Z3 context, which saves most of the time of a small query.
+
+    Each context fills tables of 16 MiB, and glibc would return them to the kernel every time. It raises its threshold
+    for that to twice the size of the largest block that has been freed, if that block is smaller than 32 MiB."""
+    bytes(31 * 2**20)
+
+
+def _set_z3_handles_ctrl_c(enabled: bool) -> None:
+    """Set whether Z3 handles SIGINT. By default it does, and abandons only the current query."""
+    import z3
+
+    with suppress(z3.Z3Exception):  # Older versions lack this parameter.
+        z3.set_param("ctrl_c", enabled)
+
+
+def _run_z3(text: str, seconds: float, reuses_context: bool = False) -> str:
+    """Return Z3's output for an SMT-LIB script, with a time limit for each query. Raises MissingSolverError."""
+    try:
+        import z3
+    except ImportError as missing:
+        raise MissingSolverError("z3-solver") from missing
+    idle = None
+    if reuses_context:
+        idle, _thread.idle = _thread.idle, None
+    context = idle or z3.Context()
+    _thread.running.append(context)
+    limited = f"(set-option :timeout {max(int(seconds * 1000), 1)})\n{text}"
+    try:
+        output = str(z3.Z3_eval_smtlib2_string(context.ref(), limited if idle is None else f"(reset)\n{limited}"))
+        # Discard the context after an error or an interruption.
+        if reuses_context and output and set(output.split()) <= {UNSAT, "sat"}:
+            _thread.idle = context
+        return output
+    except z3.Z3Exception as problem:  # also raised if the script asks for a core or a model that does not exist
+        return problem.value.decode() if isinstance(problem.value, bytes) else str(problem.value)
+    finally:
+        _thread.running.remove(context)
+
+
+def _run_z3_with_cpu_limit(text: str, seconds: float, reuses_context: bool = False) -> str:
+    """Run a script. If a query timed out because it had only a part of a core, run the script again for longer.
+
+    Z3's own limit counts wall time. Its resource limit counts steps whose cost varies too much between queries.
+    """
+    started, cpu_started = time.monotonic(), time.thread_time()
+    output = _run_z3(text, seconds, reuses_context)
+    elapsed, used = time.monotonic() - started, time.thread_time() - cpu_started
+    if elapsed < seconds or used > FULL_CORE_SHARE * elapsed or set(UNDECIDED).isdisjoint(output.splitlines()):
+        return output
+    return _run_z3(text, seconds * min(elapsed / max(used, 1e-3), MAX_SLOWDOWN))
+
+
+def _solve(text: str, seconds: float, reuses_context: bool = False) -> str:
+    """Return the output that an earlier command got for a script, or else run it.
+
+    A query that is interrupted or times out at the wrong moment can print `sat` although it has no model. Outside a
+    pool, Z3 handles Ctrl-C itself, so an interruption cannot be ruled out there.
+    """
+
+    def solve() -> tuple[str, bool]:
+        started = time.monotonic()
+        output = _run_z3_with_cpu_limit(text, seconds, reuses_context)
+        if _thread.stopped is not None and _thread.stopped.is_set():
+            return "unknown\n", False
+        return output, _thread.stopped is not None and time.monotonic() - started < seconds
+
+    return recall_or_solve(z3_version(), text, solve)
+
+
+def z3_values(text: str, seconds: float, run: RunContext = DEFAULT_RUN) -> tuple[str, list[str]]:
+    """Return Z3's answer to a single quantifier-free query, and the results of the `eval` commands after it.
+
+    The limit is in CPU seconds, so that a busy machine does not change the answer.
+
+    Raises MissingSolverError, or like `run.check`.
+    """
+    text = text.replace("\n(check-sat)\n", f"\n(check-sat-using {QUANTIFIER_FREE_TACTIC})\n")
+    with open_z3_pool(run) as pool:
+        answer, *values = pool.call(_solve, text, seconds).splitlines() or ["no answer"]
+    return answer, values
+
+
+def z3_answers(text: str, seconds: float, reuses_context: bool = False) -> list[SolverResponse]:
+    """Return Z3's answer to each query of an SMT-LIB script, with a limit in CPU seconds per query.
+
+    Creating a context takes as long as solving a small script. With `reuses_context`, the scripts of one thread share
+    a context, which is reset in between. Earlier scripts still influence Z3's heuristics, so use this only for queries
+    that Z3 decides reliably, and not for unsat cores.
+
+    Raises:
+        MissingSolverError: Z3 is not installed.
+    """
+    output = _solve(text, seconds, reuses_context)
+    results: list[SolverResponse] = []
+    for line in output.splitlines():
+        if line.startswith("(error"):
+            if "unsat core" not in line:  # Any other error means that the script is malformed.
+                return [(line, ())]
+        elif line.startswith("("):
+            answer, _ = results.pop()
+            results.append((answer, tuple(line.strip("()").split())))
+        elif line in ANSWERS:
+            results.append((line, ()))
+        elif line:
+            return [(line, ())]
+    return results
+
+
+def z3_answer(text: str, seconds: float) -> str:
+    """Return Z3's answer to the only query of a script. Raises MissingSolverError."""
+    ((answer, _),) = z3_answers(text, seconds)
+    return answer
+
+
+def cvc5_version() -> str:
+    """Return cvc5's name and version. Raises MissingSolverError."""
+    try:
+        import cvc5
+    except ImportError as missing:
+        raise MissingSolverError("cvc5") from missing
+    return f"cvc5 {cvc5.__version__}"
+
+
+CVC5_OPTIONS: tuple[dict[str, str], ...] = (
+    {"prenex-quant": "none"},
+    {"enum-inst": "true", "e-matching": "false"},  # It decides most of what the first leaves open, and quickly.
+    {},
+    {"finite-model-find": "true"},
+    {"mbqi": "true"},
+)
+CVC5_STRATEGIES: tuple[tuple[float, dict[str, str]], ...] = tuple(
+    (share, options) for share in (0.005, 0.195) for options in CVC5_OPTIONS
+)
+"""The (fraction of the time limit, options) pairs that cvc5 tries in turn on each query, until one gives an answer."""
+CVC5_BRIEF_SECONDS, CVC5_MAX_EXTENDED_SECONDS = 0.1, 5.0
+"""The limit of a first attempt with the two best options, and the most to which load extends a short attempt."""
+
+
+class _Cvc5Load(threading.local):
+    """The ratio of wall time to CPU time in the current thread's latest call of cvc5."""
+
+    slowdown = 1.0
+
+
+_cvc5_load = _Cvc5Load()
+
+
+def cvc5_answers(text: str, seconds: float) -> list[str]:
+    """Return cvc5's answer to each query of an SMT-LIB script, with a time limit per query.
+
+    Raises MissingSolverError.
+    """
+    head, *questions = text.split(BEGIN)
+    answers = ["unknown"] * max(len(questions), 1)
+    attempts = [(seconds * share, options) for share, options in CVC5_STRATEGIES]
+    if attempts[0][0] > CVC5_BRIEF_SECONDS and "(forall " in text:  # Instantiation ends quickly or never.
+        attempts[:0] = [(CVC5_BRIEF_SECONDS, options) for options in CVC5_OPTIONS[:2]]
+    for limit, options in attempts:
+        undecided = [index for index, answer in enumerate(answers) if answer.startswith("unknown")]
+        if not undecided:
+            break
+        script = head + "".join(BEGIN + questions[index] for index in undecided) if questions else text
+        # cvc5 counts wall time. If load made the short attempts fail, the long ones would waste much more.
+        extended = min(limit * _cvc5_load.slowdown, CVC5_MAX_EXTENDED_SECONDS, seconds * CVC5_STRATEGIES[-1][0])
+        started, cpu_started = time.monotonic(), time.thread_time()
+        output, _ = _run_cvc5(script, {"incremental": "true", **options}, max(limit, extended))
+        elapsed, used = time.monotonic() - started, time.thread_time() - cpu_started
+        _cvc5_load.slowdown = min(elapsed / max(used, 1e-3), MAX_SLOWDOWN)
+        if len(output) != len(undecided):
+            return [next((line for line in output if line.startswith("error")), "error: no answer")] * len(answers)
+        for index, answer in zip(undecided, output, strict=True):
+            answers[index] = answer
+    return answers
+
+
+def cvc5_answer(text: str, seconds: float) -> str:
+    """Return cvc5's answer to a single quantifier-free query. Raises MissingSolverError."""
+    answers, _ = _run_cvc5(text, {}, seconds)
+    return answers[0] if len(answers) == 1 else "error: no answer"
+
+
+def cvc5_proofs(text: str, seconds: float) -> list[tuple[str, bytes]]:
+    """Return cvc5's answer to each query, with its proof in the CPC format if the answer is `unsat`.
+
+    Each query runs in a new solver, because cvc5 keeps only the last proof. Raises MissingSolverError.
+    """
+    head, *questions = text.split(BEGIN)
+    results = []
+    for question in questions or [""]:
+        answer, proof = "unknown", b""
+        for share, options in CVC5_STRATEGIES:
+            script = head + question.replace(END, "")
+            output, proof = _run_cvc5(script, {"produce-proofs": "true", **options}, seconds * share)
+            answer = output[0] if output else "error: no answer"
+            if not answer.startswith("unknown"):
+                break
+        results.append((answer, proof))
+    return results
+
+
+def strip_push_pop(text: str) -> str:
+    """Remove `push` and `pop` from a script with one query."""
+    return text.replace(BEGIN, "").replace(END, "")
+
+
+def extract_query(text: str, index: int) -> str:
+    """Extract one query as a standalone script, because solvers are weaker in incremental mode."""
+    head, *questions = text.split(BEGIN)
+    return strip_push_pop(head + questions[index])
+
+
+def _run_cvc5(text: str, options: dict[str, str], seconds: float) -> tuple[list[str], bytes]:
+    """Return cvc5's answers, and a proof of the last one if it is `unsat` and proofs are enabled."""
+    try:
+        import cvc5
+    except ImportError as missing:
+        raise MissingSolverError("cvc5") from missing
+    solver = cvc5.Solver()
+    for name, value in options.items():
+        solver.setOption(name, value)
+    solver.setOption("tlimit-per", str(max(int(seconds * 1000), 1)))
+    parser = cvc5.InputParser(solver)
+    parser.setStringInput(cvc5.InputLanguage.SMT_LIB_2_6, text, "obligation")
+    symbols = parser.getSymbolManager()
+    answers: list[str] = []
+    try:
+        while not (command := parser.nextCommand()).isNull():
+            answers += str(command.invoke(solver, symbols)).split("\n")
+    except RuntimeError as problem:
+        answers.append(f"error: {problem}")
+    answers = [answer for answer in answers if answer]
+    if "produce-proofs" not in options or answers[-1:] != [UNSAT]:
+        return answers, b""
+    try:
+        return answers, solver.proofToString(solver.getProof()[0], cvc5.ProofFormat.CPC)
+    except RuntimeError as problem:
+        return [f"error: {problem}"], b""

@@ -1,0 +1,187 @@
+"""Discharge proof obligations with Z3, goal by goal, and record which hypotheses each goal needs.
+
+The first size (any number of processes, if requested) is solved with all hypotheses, and the solver returns an unsat
+core. The other sizes use only the hypotheses of that core, which is faster and gives more readable queries. They fall
+back to all hypotheses if the core is insufficient. If that first size takes long, it is postponed.
+
+If inference has supplied the hypotheses, the fixed sizes come first. Z3 refutes a false goal quickly at a fixed size,
+but runs until its time limit for any number of processes.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.proof.trusted.encode.alternation import has_quorum_alternation, only_denies_quorums
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.obligations import (
+    AT_GOAL_SUFFIX,
+    AT_TOKEN_SUFFIX,
+    EVERYWHERE_SUFFIX,
+    Goal,
+    Uses,
+)
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.scope import describe_sizes
+from oneleader.modelcheck.proof.trusted.solvers import Z3Pool, open_z3_pool
+from oneleader.modelcheck.proof.trusted.solving.any_size_retry import find_refuted_goals, retry_any_size
+from oneleader.modelcheck.proof.trusted.solving.size_problem import (
+    SizeProblem,
+    SizeProof,
+    describe_disjoint_quorums,
+    describe_unsupported,
+)
+from oneleader.modelcheck.proof.trusted.solving.size_solver import FIRST_ATTEMPT_SECONDS, UsedHypotheses, prove_size
+from oneleader.modelcheck.proof.trusted.solving.solver_queue import SolverQueue
+from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
+from oneleader.spec.protocol import Constant
+
+Needs = Mapping[tuple[str, str], tuple[str, ...]]
+"""The clauses that are probably sufficient, by step name and goal. The step name is empty for a goal about states."""
+LEADER_UNIQUE = "leader_unique"
+"""The name of the inferred clause that restates `one_leader_per_token`."""
+ANY_SIZE_HEAD_START_SECONDS = 15.0
+"""The CPU time for which the fixed sizes wait for the hypotheses that the proof for any number of processes uses."""
+
+
+def discharge(
+    settings: Mapping[int | None, Setting],
+    clauses: tuple[str, ...],
+    seconds: float,
+    run: RunContext,
+    *,
+    needs: Needs | None = None,
+    known_uses: Mapping[str, Uses] | None = None,
+    earlier: Iterable[SizeProof] = (),
+    on_solved: Callable[[SizeProof], None] = lambda _: None,
+) -> tuple[SizeProof, ...]:
+    """Solve the obligations of each size.
+
+    Args:
+        settings: The setting for each size, where None means any number of processes.
+        clauses: The names of the properties that form the invariant.
+        seconds: The time limit of each query.
+        run: The run that provides the solver threads.
+        needs: Hints from invariant inference about the clauses that each goal needs.
+        known_uses: The hypotheses that sufficed for each goal in an earlier run. They are tried first.
+        earlier: Proofs for a subset of the clauses. Their goals keep their hypotheses, and are not solved again.
+        on_solved: Receives the result of each size, so that a caller can keep it if the others are interrupted.
+
+    Raises:
+        MissingSolverError: Z3 is not installed.
+    """
+    complete = {proof.size: proof for proof in earlier if proof.proved}
+    size_problems = [SizeProblem(size, setting, clauses, complete.get(size)) for size, setting in settings.items()]
+    refusals = {}
+    for size_problem in size_problems:
+        run.check()
+        refusals[size_problem.size] = size_problem.refusal()
+    covered = sorted(
+        (size_problem for size_problem in size_problems if not refusals[size_problem.size]),
+        key=lambda size_problem: size_problem.size is not None,
+    )
+    proofs: dict[int | None, SizeProof] = {}
+    uses: defaultdict[str, dict[str, tuple[str, ...]]] = defaultdict(dict)
+    uses.update({name: dict(goal_uses) for name, goal_uses in (known_uses or {}).items()})
+    hinted = {name: dict(goal_uses) for name, goal_uses in uses.items()}
+
+    def solve(pool: Z3Pool, size_problem: SizeProblem) -> None:
+        is_general = size_problem.size is None
+        refuted = find_refuted_goals(proofs) if is_general else set()
+        is_brief = is_general and covered[1:] and (needs is None or refuted)
+        queue = SolverQueue(pool, min(seconds, FIRST_ATTEMPT_SECONDS) if is_brief else seconds)
+        try:
+            guide = (hinted if is_general else uses) if needs is None else choose_hypotheses(size_problem, needs)
+            for name, goal_uses in size_problem.proved_earlier.items():
+                guide[name] = {**guide.get(name, {}), **goal_uses}
+            proof = proofs[size_problem.size] = prove_size(queue, size_problem, guide, refuted)
+        except UnprovableError as problem:  # Some formulas fail only when they are rendered.
+            refusals[size_problem.size] = describe_unsupported(problem, size_problem.setting.protocol)
+            return
+        for name, goal_uses in proof.uses.items():
+            uses[name] = {**goal_uses, **uses[name]}
+        on_solved(proof)
+        run.report(_describe_progress(size_problem, proof))
+
+    if needs is None and covered[1:] and covered[0].size is None:
+        with suppress(OutOfTimeError), open_z3_pool(_limit_cpu_time(run, ANY_SIZE_HEAD_START_SECONDS)) as pool:
+            solve(pool, covered[0])
+    with open_z3_pool(run) as pool:
+        for size_problem in sorted(covered, key=lambda problem: problem.size is None):
+            if size_problem.size not in proofs and not refusals[size_problem.size]:
+                solve(pool, size_problem)
+        if covered[1:] and None in proofs and not proofs[None].proved and not find_refuted_goals(proofs):
+            run.report(f"{proofs[None].description}: retrying the open obligations with other hypotheses")
+            proofs[None] = retry_any_size(SolverQueue(pool, seconds), covered, proofs)
+            on_solved(proofs[None])
+            run.report(_describe_progress(covered[0], proofs[None]))
+    for size_problem in size_problems:
+        if refusal := refusals[size_problem.size]:
+            description = describe_sizes(size_problem.setting)
+            run.report(f"{description}: {refusal}")
+            is_unsupported = not describe_disjoint_quorums(size_problem.setting)
+            proofs[size_problem.size] = SizeProof(size_problem.size, description, (), refusal, {}, is_unsupported)
+    return tuple(proofs[size] for size in settings)
+
+
+def _limit_cpu_time(run: RunContext, seconds: float) -> RunContext:
+    """Return a context that is out of time after some CPU time, so that a busy machine abandons no more work."""
+    limit = time.process_time() + seconds
+
+    def poll(may_block: bool) -> None:
+        if run.on_poll is not None:
+            run.on_poll(may_block)
+        if time.process_time() > limit:
+            raise OutOfTimeError
+
+    return replace(run, on_poll=poll)
+
+
+def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:
+    """Choose each goal's hypotheses: all background assumptions, and the clauses that inference needed.
+
+    Clauses that only deny quorums, and wide clauses, keep their quantifiers instead of being instantiated. Any other
+    clause about quorums is assumed only at the constants of the goal, in its own proof and in that of one leader per
+    token. The solver must intersect the quorums of all instances.
+    """
+    uses: UsedHypotheses = {}
+    leader = size.setting.protocol.leader
+    is_literal = leader is not None and isinstance(leader.token, Constant)  # No other term then mentions the token.
+    for obligation in size.obligations:
+        background = [hypothesis.name for hypothesis in obligation.hypotheses if hypothesis.name not in size.clauses]
+        full = {
+            hypothesis.name
+            for hypothesis in obligation.hypotheses
+            if only_denies_quorums(hypothesis.formula) or _is_wide(hypothesis)
+        }
+        claiming = {item.name for item in obligation.hypotheses if has_quorum_alternation(item.formula)} - full
+        uses[obligation.name] = {}
+        for goal in obligation.goals:
+            named = (
+                *needs.get((obligation.unit.name if obligation.unit is not None else "", goal.name), ()),
+                goal.name,
+            )
+            suffixes = dict.fromkeys(full, EVERYWHERE_SUFFIX)
+            # A lease is handed on between clauses, so their goals need other instances.
+            if size.setting.any_number and not is_literal and not size.setting.protocol.timed:
+                is_about_leaders = goal.name == (ONE_LEADER_PER_TOKEN if obligation.unit is None else LEADER_UNIQUE)
+                suffixes |= dict.fromkeys(claiming if is_about_leaders else claiming & {goal.name}, AT_GOAL_SUFFIX)
+            clause_names = (name + suffixes.get(name, "") for name in dict.fromkeys(named) if name in size.clauses)
+            at_token = (name + AT_TOKEN_SUFFIX for name in dict.fromkeys(named) if is_literal and name in size.clauses)
+            uses[obligation.name][goal.name] = (*background, *clause_names, *at_token)
+    return uses
+
+
+def _is_wide(hypothesis: Goal) -> bool:
+    """Return whether a hypothesis quantifies over so many variables that it has too many instances."""
+    return hypothesis.formula.operator == "forall" and len(hypothesis.formula.arguments) > 4
+
+
+def _describe_progress(size: SizeProblem, proof: SizeProof) -> str:
+    shown = sum(answer.shown for answer in proof.answers)
+    return f"{describe_sizes(size.setting)}: {shown} of {len(proof.answers)} obligations proved"

@@ -1,0 +1,96 @@
+"""Elections that need more than short clauses about one message: they are looked for where those are not enough."""
+
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.search import searches
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.show import show
+from oneleader.spec.source import Source
+from oneleader.spec.typecheck import check
+
+ELECTIONS = Path("bench/elections")
+SECONDS = 1800
+
+pytestmark = pytest.mark.timeout(SECONDS)
+
+
+def read(name: str) -> Protocol:
+    return check(Source(name, (ELECTIONS / f"{name}.elect").read_text(encoding="utf-8")))[0]
+
+
+def proof_of(protocol: Protocol) -> Proof:
+    """Prove a spec with time limits that a busy machine does not reach."""
+    with patch.object(searches, "LONG_CLAUSE_SEARCH_SECONDS", SECONDS):
+        return prove(protocol, ProofOptions((3, None), search_seconds=SECONDS))
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "consensus_wo_decide",
+        "lockserv",
+        "toy_consensus",
+        "decentralized_lock",
+        "distributed_lock",
+        "simple_decentralized_lock",
+    ],
+)
+def test_protocols_needing_longer_clauses_are_proved(name: str) -> None:
+    assert proof_of(read(name)).is_part_proved
+
+
+def test_duplicated_lock_handoff_is_not_proved() -> None:
+    """The holder keeps it when it sends it on."""
+    text = (ELECTIONS / "decentralized_lock.elect").read_text(encoding="utf-8")
+    wrong = check(Source("twice", text.replace("    has_lock := false\n", "", 1)))[0]
+    assert not prove(wrong, ProofOptions((3, None), search_seconds=20.0, seconds=0.5)).is_part_proved
+
+
+def test_proof_falls_back_to_reordering_network() -> None:
+    text = (ELECTIONS / "ricart_agrawala.elect").read_text(encoding="utf-8")
+    in_order = check(Source("in_order", text.replace("network: reordering", "network: reliable")))[0]
+    proof = proof_of(in_order)
+    assert proof.is_part_proved
+    assert proof.network.reordering
+
+
+def test_lock_on_duplicating_network_is_not_proved() -> None:
+    text = (ELECTIONS / "lockserv.elect").read_text(encoding="utf-8")
+    doubled = check(Source("doubled", text.replace("network: reordering", "network: reordering, duplication")))[0]
+    assert not prove(doubled, ProofOptions((3,), search_seconds=10.0, seconds=0.5)).is_part_proved
+
+
+def test_suzuki_kasami_is_proved_despite_stale_tokens() -> None:
+    """Old tokens stay in the network forever."""
+    assert proof_of(read("suzuki_kasami")).is_part_proved
+
+
+def test_allocator_is_proved_with_message_uniqueness_clause() -> None:
+    proof = proof_of(read("simple_allocator"))
+    assert proof.is_part_proved
+    assert any(" beside grant(" in clause.text for clause in proof.inferred)
+
+
+def test_lamport_mutex_is_proved_with_fifo_and_definitions() -> None:
+    proof = proof_of(read("lamport_mutex"))
+    assert proof.is_part_proved
+    assert "forall n in node: n.holds implies n.is_first()" in [
+        show(one.expression) for one in proof.protocol.properties
+    ]
+
+
+def test_a_mutex_that_does_not_wait_for_all_answers_is_not_proved() -> None:
+    text = (ELECTIONS / "lamport_mutex.elect").read_text(encoding="utf-8")
+    hasty = check(Source("hasty", text.replace("answered == node and is_first()", "is_first()")))[0]
+    assert not prove(hasty, ProofOptions((3,), search_seconds=20.0, seconds=0.5)).is_part_proved
+
+
+@pytest.mark.parametrize("name", ["raymond", "sharded_kv"])
+def test_token_passing_protocols_are_proved(name: str) -> None:
+    """Of two messages four processes would have to be spoken of, so it is left open from whom one is, or to whom."""
+    assert proof_of(read(name)).is_part_proved

@@ -1,0 +1,64 @@
+"""For any number of nodes, signed numbers are integers, and the others form a total order without arithmetic."""
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.trusted.encode import logic
+
+TEXT = """protocol numbers
+process node:
+    signed: int -1..3 = 3
+    x: nat = 0
+"""
+
+
+def prove_any_size(declarations, seconds=60.0):
+    (size,) = prove(api.parse(TEXT + declarations), ProofOptions((None,), search=False, seconds=seconds)).sizes
+    return size
+
+
+def test_literals_of_different_sorts_are_compared_by_value():
+    assert logic.equal(logic.number(2, logic.INTEGER), logic.number(2)) is logic.TRUE
+    assert logic.equal(logic.number(2, logic.INTEGER), logic.number(3)) is logic.FALSE
+
+
+@pytest.mark.parametrize(
+    ("condition", "is_safe"), [("value * 2 < 2", False), ("value - 1 < 2", False), ("value * 2 < 7", True)]
+)
+def test_parameter_has_the_value_of_its_signed_argument(condition, is_safe):
+    declarations = f"procedure test(value: int 0..3): assert {condition}\naction call if signed >= 0: test(signed)\n"
+    assert prove_any_size(declarations, 60.0 if is_safe else 0.3).proved is is_safe
+
+
+def test_difference_is_compared_with_a_literal_that_the_spec_does_not_contain():
+    assert prove_any_size("action grow if x < 1: x := x + 1\nsafety claim: x - 2 <= 3\n").proved
+
+
+@pytest.mark.parametrize(
+    ("declarations", "reason"),
+    [
+        ("action grow: x := x + 2000\nstep claim: next(x) >= x\n", "more than 300"),
+        ("action shrink if x >= 2000: x := x - 2000\nstep claim: next(x) <= x\n", "more than 300"),
+        ("action grow if x < 999999999: x := x + 1\nsafety claim: x <= 999999999\n", "above 100,000"),
+        ("define same(n: nat): n\naction grow: x := 1\nleader if x > 0 with token same(signed)\n", "signed number"),
+    ],
+)
+def test_number_that_the_order_cannot_express_is_refused(declarations, reason):
+    assert reason in prove_any_size(declarations).refused
+
+
+@pytest.mark.parametrize("kind", ["ballot", "first", "owner"])
+def test_process_type_may_be_named_like_a_symbol_of_ballots(kind):
+    text = f"""protocol names
+process {kind}:
+    has_started: bool = false
+    timer retry: 1 s
+faults: crash, partition
+on start:
+    has_started := true
+    reset retry
+on timeout retry: pass
+safety claim: armed(retry) implies has_started and up(self)
+"""
+    assert prove(api.parse(text), ProofOptions((2, None), search=False)).proved

@@ -1,0 +1,65 @@
+"""The time limit of a query or of a check before a proof counts CPU time."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.proof.explain import counterexamples
+from oneleader.modelcheck.proof.search.attempts import ProofOptions, make_unattempted_proof
+from oneleader.modelcheck.proof.trusted import solvers
+from oneleader.modelcheck.search import checks
+from oneleader.modelcheck.search.verdict import Answer
+
+DEAD_END = """protocol dead_end
+process node:
+    is_stuck: bool = false
+    is_done: bool = false
+action stick if not is_done: is_stuck := true
+action finish if not is_stuck: is_done := true
+recovers finishes: is_done
+check small: 1 node
+"""
+
+
+@pytest.mark.parametrize(
+    ("core_share", "expected"), [(1.0, ("unknown", [5])), (0.25, ("unsat", [5, 20])), (0.001, ("unknown", [5, 50]))]
+)
+@pytest.mark.parametrize("solve", [solvers.z3_answer, lambda text, seconds: solvers.z3_values(text, seconds)[0]])
+def test_query_is_repeated_only_if_it_had_part_of_a_core(core_share, expected, solve, monkeypatch):
+    limits = []
+
+    def run_z3(_text, seconds, _reuses_context=False):
+        """Simulate a query that needs 4 CPU seconds on a busy machine, and never ends on an idle one."""
+        limits.append(seconds)
+        return "unsat" if core_share < 1 and seconds * core_share >= 4 else "unknown"
+
+    clocks = SimpleNamespace(monotonic=lambda: sum(limits), thread_time=lambda: core_share * sum(limits))
+    monkeypatch.setattr(solvers, "time", clocks)
+    monkeypatch.setattr(solvers, "_run_z3", run_z3)
+    assert (solve("", 5), limits) == expected
+
+
+@pytest.mark.parametrize(("core_share", "is_found"), [(1.0, False), (0.25, True)])
+def test_liveness_check_is_repeated_only_if_it_had_part_of_a_core(core_share, is_found, monkeypatch):
+    limits = []
+    run_check = checks.run_check
+
+    def run_slow_check(protocol, check, options, **_):
+        """Simulate a check that runs out of time unless it gets more than 5 s."""
+        limits.append(options.limits.seconds)
+        verdict = run_check(protocol, check, options)
+        if limits[-1] > 5:
+            return verdict
+        (exploration,) = verdict.explorations
+        outcome = replace(exploration.outcome, status=Status.TIME)
+        undecided = replace(exploration, answer=Answer.UNKNOWN, outcome=outcome, liveness=())
+        return replace(verdict, answer=Answer.UNKNOWN, explorations=(undecided,))
+
+    monkeypatch.setattr(checks, "run_check", run_slow_check)
+    monkeypatch.setattr(counterexamples, "time", SimpleNamespace(monotonic=lambda: sum(limits)))
+    monkeypatch.setattr(counterexamples, "_measure_cpu_seconds", lambda: core_share * sum(limits))
+    proof = make_unattempted_proof(api.parse(DEAD_END), ProofOptions())
+    assert (counterexamples.explore_checks(proof, 5.0) is not None) == is_found
