@@ -38,8 +38,8 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.sharded.ray_pool import RayPool
 from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch
-from oneleader.spec.overrides import check_from
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import load
 
 COMMAND = "python -m bench.cluster"
 WORKERS = (1, 2, 4)

@@ -28,10 +28,10 @@ from bench.rewrites import REWRITES, Election
 from bench.tables import RESULTS, markdown_table, replace_block
 from oneleader.modelcheck.mutations.mutants import generate_mutants
 from oneleader.spec import syntax
-from oneleader.spec.format import format_declaration
-from oneleader.spec.parser import parse
+from oneleader.spec.formatting.format import format_declaration
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 COMMAND = "python -m bench.generality"
 FIRST_HELD_OUT_SEED = 701

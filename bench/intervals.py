@@ -18,7 +18,7 @@ from pathlib import Path
 from bench.tables import RESULTS, markdown_table, replace_block
 from oneleader.codegen.python.package import generate_package
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.tune.distributions import Exponential, Uniform
 from oneleader.tools.tune.importance_sampling import Windows, sample_windows
 from oneleader.tools.tune.measurements import estimate_election_rate

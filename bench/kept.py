@@ -26,8 +26,8 @@ from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.engine import NativeSearch
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
-from oneleader.spec.overrides import check_from
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import load
 
 COMMAND = "python -m bench.kept"
 SPEC = ROOT / "tests" / "oracles" / "raft_election.elect"

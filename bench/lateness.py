@@ -20,7 +20,7 @@ from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
 from oneleader.spec.protocol import Property, PropertyKind, Protocol
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 
 COMMAND = "python -m bench.lateness"
 

@@ -23,9 +23,9 @@ from pathlib import Path
 from bench.tables import markdown_table, replace_block
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer
-from oneleader.spec.overrides import check_from, parse_timing
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from, parse_timing
+from oneleader.spec.typechecking.typecheck import load
 
 ROOT = Path(__file__).parent.parent
 SPEC = ROOT / "spec" / "protocols" / "kubernetes_lease.elect"

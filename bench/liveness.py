@@ -26,9 +26,9 @@ from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model, build_models
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.overrides import check_from, parse_fairness
 from oneleader.spec.protocol import Property, PropertyKind, Protocol
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from, parse_fairness
+from oneleader.spec.typechecking.typecheck import load
 
 COMMAND = "python -m bench.liveness"
 DOCUMENT = RESULTS / "liveness.md"

@@ -23,7 +23,7 @@ from bench.measure import ROOT, FinishedProcess, run_process
 from bench.tables import RESULTS, markdown_table, replace_block
 from oneleader.modelcheck.mutations.classify import NO_TIME
 from oneleader.modelcheck.semantics.properties import FAILURE, property_names
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 
 COMMAND = "python -m bench.mistakes"
 SPECS = ROOT / "spec" / "protocols"

@@ -24,7 +24,7 @@ from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.scope import ANY, make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, cvc5_answers, cvc5_version, z3_answers, z3_version
 from oneleader.modelcheck.proof.trusted.solving.size_problem import build_size_obligations, render_obligation_files
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 
 Figures = dict[str, float]
 """CPU seconds and counts, by name."""

@@ -22,7 +22,7 @@ from bench.tables import document, markdown_table
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.semantics.properties import FAILURE, property_names
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 
 COMMAND = "python -m bench.reduction"
 REDUCED_SECONDS = 60

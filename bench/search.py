@@ -24,8 +24,8 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch
 from oneleader.modelcheck.sharded.worker_pool import LocalPool
-from oneleader.spec.overrides import check_from, parse_faults
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from, parse_faults
+from oneleader.spec.typechecking.typecheck import load
 
 GRACE_SECONDS = 120
 """Extra time beyond a search's limit, for compiling and for finishing a batch."""

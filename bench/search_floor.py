@@ -23,8 +23,8 @@ from oneleader.modelcheck.native.build import build, load
 from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
-from oneleader.spec.overrides import check_from
-from oneleader.spec.typecheck import load as load_spec
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import load as load_spec
 
 COMMAND = "python -m bench.search_floor"
 LOOPS = {"generate": "generating only", "insert": "inserting only", "search": "the whole search"}

@@ -32,13 +32,13 @@ from oneleader.modelcheck.source_check.compare import compare_with_text
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec import syntax
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.clocks import with_clocks
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.lint import reads_of_step
-from oneleader.spec.parser import parse
+from oneleader.spec.linting.lint import reads_of_step
+from oneleader.spec.lowering.clocks import with_clocks
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import PropertyKind, Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check_file
+from oneleader.spec.typechecking.typecheck import check_file
 from tests.properties.compound_specs import write_spec
 
 COMMAND = "python -m bench.source_check"
@@ -124,7 +124,7 @@ def mutate_front_end(fault: Fault) -> Iterator[set[CodeType]]:
     replaced: set[CodeType] = set()
     with ExitStack() as stack:
         for name, (original, faulty) in edit_sources(fault).items():
-            module = import_module(f"oneleader.spec.{name}")
+            module = import_module(f"oneleader.spec.{name.replace('/', '.')}")
             before, after = (dict(_iter_functions(ast.parse(text).body)) for text in (original, faulty))
             compiled = dict(_iter_code(compile(faulty, f"<faulty {name}>", "exec")))
             changed = [path for path in before if before[path] != after[path]]

@@ -19,7 +19,7 @@ from oneleader.modelcheck.trace_validation.validate import validate
 from oneleader.runtime.simulation.cluster import cluster_of
 from oneleader.runtime.simulation.record import Recorder
 from oneleader.runtime.simulation.world import Link
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 
 SPEC = Path(__file__).parents[1] / "spec" / "protocols" / "raft.elect"
 NODES = 5

@@ -7,17 +7,17 @@ from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
-from oneleader.spec.constants import find_cluster_wide_construct
+from oneleader.spec.analysis.constants import find_cluster_wide_construct
+from oneleader.spec.analysis.events import group_handlers
+from oneleader.spec.analysis.founders import FOUNDERS, find_founder_variables
+from oneleader.spec.analysis.own_quorum import find_local_quorum
+from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.control_characters import to_single_line
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.environment import is_covered
-from oneleader.spec.events import group_handlers
-from oneleader.spec.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.instance import Instance
-from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE, Source, Span
-from oneleader.spec.time_assumptions import describe_timing
 from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import kind_of
 

@@ -14,9 +14,9 @@ from typing import TypeVar, assert_never
 
 from oneleader.codegen.instance import find_start_handlers
 from oneleader.spec import protocol as ir
+from oneleader.spec.analysis.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
-from oneleader.spec.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
 from oneleader.spec.traversal import inline_definitions, walk_expression
 from oneleader.spec.types import IntType, NatType, NumberType, Type, find_numeric_type, kind_of
 

@@ -62,7 +62,7 @@ CORE_PACKAGES = ("spec", "modelcheck", "codegen", "generated", "runtime")
 """The subpackages that are top-level directories of the repository. A wheel has them inside this package."""
 
 _repository = Path(__file__).parent.parent
-if (_repository / "pyproject.toml").is_file() and (_repository / "spec" / "grammar.lark").is_file():
+if (_repository / "pyproject.toml").is_file() and (_repository / "spec" / "protocol.py").is_file():
     __path__.append(str(_repository))
 
 sys.meta_path.insert(0, MovedModuleImporter())

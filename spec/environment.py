@@ -3,7 +3,7 @@
 Each entry gives a step's target, precondition and effects, such as lost state or a restart. The explorer, the prover
 and the exporters build their steps from these entries with a few primitives each, so a new fault needs one entry here
 instead of code in each of them. The reference semantics implements the same steps independently, and they are tested
-against it. See `spec.clocks` for time.
+against it. See `spec.lowering.clocks` for time.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ class Flag(Enum):
 
     UP = "up"
     PAUSED = "paused"
-    """A variable in timed models (see `spec.clocks`). It is always false otherwise, as any process can be slow."""
+    """A variable in timed models (see `spec.lowering.clocks`). It is always false otherwise, as any process can be slow."""
 
 
 Flags = tuple[tuple[Flag, bool], ...]
@@ -98,7 +98,7 @@ FAULTS: dict[FaultKind, ProcessStep | NetworkStep] = {
 }
 """The step for each fault. It increments the fault's counter, if any; a step with no other effect is dropped."""
 LIMITS = frozenset({FaultKind.DRIFT})
-"""Faults that widen the clock limits instead of adding steps. See `spec.clock_limits`."""
+"""Faults that widen the clock limits instead of adding steps. See `spec.lowering.clock_limits`."""
 SLOWNESS = frozenset({FaultKind.PAUSE, FaultKind.DRIFT})
 """Faults that only slow a process down.
 

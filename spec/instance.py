@@ -33,7 +33,7 @@ class Instance:
     """A protocol together with the parameters that make its state space finite.
 
     Attributes:
-        protocol: The protocol. If it is timed, its clocks are explicit variables; see `spec.clocks`.
+        protocol: The protocol. If it is timed, its clocks are explicit variables; see `spec.lowering.clocks`.
         sizes: The number of processes of each kind.
         caps: The bounds on numbers. A step that would exceed one is not taken.
         channel: The capacity of a link, unless messages form a monotonic set.

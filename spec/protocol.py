@@ -308,7 +308,7 @@ class IsUp:
 class ElapsedTicks:
     """The number of ticks for which a process's timer has been armed, or -1 if it is not armed.
 
-    It is allowed only in the properties of a `timed` spec. `spec.clocks` replaces it when it turns clocks into
+    It is allowed only in the properties of a `timed` spec. `spec.lowering.clocks` replaces it when it turns clocks into
     variables.
     """
 
@@ -589,7 +589,7 @@ class Variable:
     given: GivenConstraint | None = None
     part: Part | None = field(default=None, compare=False)
     founders: bool = False
-    """Whether the initial value is the set of initial cluster members. `spec.founders` then fills in `initial`."""
+    """Whether the initial value is the set of initial cluster members. `spec.analysis.founders` then fills in `initial`."""
     whole: str | None = field(default=None, compare=False, repr=False)
     """The declared variable that this is a part of. Unlike `part`, it is also set for a map of records or lists."""
 
@@ -961,7 +961,7 @@ class PauseClock:
 
 @immutable
 class Clocks:
-    """The clock variables that `spec.clocks` added to a timed protocol.
+    """The clock variables that `spec.lowering.clocks` added to a timed protocol.
 
     `delay` is the age in ticks by which a message must be delivered; the age is the message's last argument. It is None
     if delays are unbounded.
@@ -1053,7 +1053,7 @@ class Protocol:
     """Coverage points; `Handler.point` and `Arm.point` are indices into this."""
     fairness: Fairness | None = None
     clocks: Clocks | None = None
-    """The clock variables added by `spec.clocks`, or None for a protocol as it was written."""
+    """The clock variables added by `spec.lowering.clocks`, or None for a protocol as it was written."""
     written: Protocol | None = field(default=None, compare=False, repr=False)
     """The original protocol, if this one was derived from it by adding clocks."""
     refines: Refines | None = None

@@ -6,7 +6,7 @@ import keyword
 import re
 from pathlib import Path
 
-from oneleader.spec.tree import RESERVED
+from oneleader.spec.parsing.tree import RESERVED
 
 
 def new_spec(name: str) -> str:

@@ -2,7 +2,7 @@
 
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 ELECTION = """protocol p
 process node:

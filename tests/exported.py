@@ -8,7 +8,7 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.paths import ROOT
 
 ORACLES = Path(__file__).parent / "oracles"

@@ -50,7 +50,7 @@ def test_every_source_directory_is_a_package():
         ("modelcheck/semantics/model.py", "oneleader.modelcheck.search.checks"),
         ("codegen/tla/module.py", "oneleader.runtime.node"),
         ("modelcheck/source_check/text/expressions.py", "oneleader.spec.protocol"),
-        ("modelcheck/source_check/compare.py", "oneleader.spec.flatten"),
+        ("modelcheck/source_check/compare.py", "oneleader.spec.typechecking.flatten"),
     ],
 )
 def test_import_contracts_reject_a_forbidden_import(importer, imported, tmp_path):

@@ -11,8 +11,8 @@ from oneleader.codegen.python.module import Module
 from oneleader.codegen.python.names import attribute_name
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.codegen.templates import create_environment
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.environment import StateLoss, find_state_losses
-from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import GivenConstraint, OnAction, Protocol, Variable
 from oneleader.spec.types import BoolType, EnumType, IntType, Value, kind_of

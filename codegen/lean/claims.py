@@ -27,7 +27,7 @@ from oneleader.codegen.lean.text import (
 )
 from oneleader.spec import types
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import reads_of_step
+from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.protocol import IN_EVERY_STATE, Leader, Property, PropertyKind
 
 RECORDED = "leaders_are_recorded"

@@ -26,7 +26,7 @@ from oneleader.codegen.lean.text import (
     negation,
 )
 from oneleader.spec import protocol as ir
-from oneleader.spec.show import show
+from oneleader.spec.formatting.show import show
 from oneleader.spec.types import is_number
 
 OF_PARTS = """\

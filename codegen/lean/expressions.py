@@ -37,11 +37,11 @@ from oneleader.codegen.lean.text import (
 )
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
-from oneleader.spec.conditions import conjuncts
+from oneleader.spec.analysis.conditions import conjuncts
+from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
-from oneleader.spec.pairs import expand_pair_quantifier
+from oneleader.spec.lowering.pairs import expand_pair_quantifier
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.show import show
 from oneleader.spec.traversal import contains_node, inline_definitions, list_free_locals
 
 SIGNS = {

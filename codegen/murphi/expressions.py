@@ -35,7 +35,7 @@ from oneleader.codegen.murphi.values import (
 )
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.pairs import expand_pair_quantifier
+from oneleader.spec.lowering.pairs import expand_pair_quantifier
 from oneleader.spec.traversal import inline_definitions, list_free_locals, walk_expression
 from oneleader.spec.types import MapType, SetType, Type, is_number, is_scalar, kind_of
 

@@ -13,8 +13,8 @@ from oneleader.codegen.murphi.state import Lines, Module, emit_bounds_check, emi
 from oneleader.codegen.murphi.statements import Body, format_body, quote_source, translate_block
 from oneleader.codegen.murphi.text import FALSE, TRUE, Code, all_of, any_of, compare, negate
 from oneleader.codegen.murphi.values import OptionCode, ValueCode
+from oneleader.spec.analysis.events import group_handlers
 from oneleader.spec.environment import ABLE, Flag, Flags
-from oneleader.spec.events import group_handlers
 from oneleader.spec.protocol import Handler, Message, OnAction, OnInput, OnMessage, ProcessKind
 from oneleader.spec.types import IntType, MapType, NatType, OptionType, SetType
 

@@ -1,4 +1,4 @@
-"""Model time in Murphi with a tick rule that advances all clocks together. See `spec.clocks`."""
+"""Model time in Murphi with a tick rule that advances all clocks together. See `spec.lowering.clocks`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from oneleader.codegen.murphi.rules import add_rule, clock_of, emit_connectivity
 from oneleader.codegen.murphi.state import Lines, Module
 from oneleader.codegen.murphi.statements import Body, indent_lines
 from oneleader.codegen.murphi.text import TRUE, Code, all_of, any_of, compare, implies, negate
-from oneleader.spec.clocks import AGE
+from oneleader.spec.lowering.clocks import AGE
 from oneleader.spec.protocol import Clocks, Message
 
 

@@ -8,8 +8,8 @@ from dataclasses import replace
 from oneleader.codegen.python.names import allocate_name, attribute_name
 from oneleader.codegen.python.values import format_literal
 from oneleader.spec import protocol as ir
+from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
-from oneleader.spec.show import show
 from oneleader.spec.types import kind_of
 
 # Python's precedence levels, lowest first. An operand is parenthesized if its level is below that of its context.

@@ -11,7 +11,7 @@ from oneleader.codegen.python.quoting import INDENT, format_docstring
 from oneleader.codegen.python.statements import Emission, translate_block
 from oneleader.codegen.python.values import format_annotation
 from oneleader.spec import protocol as ir
-from oneleader.spec.events import EventKey, group_handlers
+from oneleader.spec.analysis.events import EventKey, group_handlers
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import EnumType

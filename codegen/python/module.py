@@ -38,15 +38,15 @@ from oneleader.codegen.python.values import (
 )
 from oneleader.codegen.templates import create_environment, format_stacked
 from oneleader.spec import protocol as ir
-from oneleader.spec.constants import reads_others
+from oneleader.spec.analysis.constants import reads_others
+from oneleader.spec.analysis.founders import FOUNDERS, find_founder_variables
+from oneleader.spec.analysis.identity import spec_names
+from oneleader.spec.analysis.renewal import find_other_timers
 from oneleader.spec.environment import StateLoss, find_state_losses
-from oneleader.spec.founders import FOUNDERS, find_founder_variables
-from oneleader.spec.identity import spec_names
+from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.protocol import Variable as DeclaredVariable
-from oneleader.spec.renewal import find_other_timers
-from oneleader.spec.show import show
 from oneleader.spec.traversal import find_nodes, inline_definitions, list_bodies, transform_tree, walk_with_callees
 from oneleader.spec.types import EnumType, MapType, NatType, ProcessType, SetType
 

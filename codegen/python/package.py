@@ -8,8 +8,8 @@ from oneleader.codegen.python.names import EXPORTS, module_name
 from oneleader.codegen.python.predecessor import generate_predecessor_module
 from oneleader.codegen.python.quoting import escape_docstring, fill_docstring, source_name
 from oneleader.codegen.python.template_values import UNCHECKED, RuntimeSupport
+from oneleader.spec.analysis.upgrade import SpecChange
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import SpecChange
 
 Follows = tuple[SpecChange, bool]
 """How a spec takes over the state of its predecessor, and whether nodes of both may run at the same time."""

@@ -10,16 +10,16 @@ from oneleader.codegen.python.names import attribute_name, to_camel_case
 from oneleader.codegen.python.quoting import source_name
 from oneleader.codegen.python.template_values import Variable
 from oneleader.codegen.python.values import add_range_check, format_annotation, format_literal
+from oneleader.spec.analysis.founders import FOUNDERS
+from oneleader.spec.analysis.identity import spec_names
+from oneleader.spec.analysis.upgrade import SpecChange, find_constants, is_founded_anew, map_durable_parts
 from oneleader.spec.compound import spell
-from oneleader.spec.founders import FOUNDERS
-from oneleader.spec.identity import spec_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Apply, Expression, ProcessKind
 from oneleader.spec.source import Source
 from oneleader.spec.traversal import contains_node
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import EnumType, MapType
-from oneleader.spec.upgrade import SpecChange, find_constants, is_founded_anew, map_durable_parts
 
 FILE = "predecessor.py"
 

@@ -15,8 +15,8 @@ from oneleader.codegen.python.names import attribute_name, class_name
 from oneleader.codegen.python.quoting import INDENT
 from oneleader.codegen.python.values import add_range_check
 from oneleader.spec import protocol as ir
+from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
-from oneleader.spec.show import show
 from oneleader.spec.types import MapType, OptionType, Type
 
 

@@ -21,7 +21,7 @@ from oneleader.codegen.testing.template_values import (
     Strategies,
     ValueStrategy,
 )
-from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.protocol import OnAction, OnInput, ProcessKind, Protocol
 from oneleader.spec.types import kind_of
 

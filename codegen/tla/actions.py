@@ -29,9 +29,9 @@ from oneleader.codegen.tla.expressions import (
 )
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
-from oneleader.spec.conditions import conjuncts
+from oneleader.spec.analysis.conditions import conjuncts
+from oneleader.spec.analysis.events import group_handlers
 from oneleader.spec.environment import ABLE, Flag, Flags
-from oneleader.spec.events import group_handlers
 from oneleader.spec.instance import Instance
 from oneleader.spec.source import NOWHERE, Span
 

@@ -14,7 +14,7 @@ from oneleader.codegen.instance import Names
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
-from oneleader.spec.pairs import expand_pair_quantifier
+from oneleader.spec.lowering.pairs import expand_pair_quantifier
 from oneleader.spec.traversal import inline_definitions, walk_expression
 from oneleader.spec.types import Value, kind_of
 

@@ -39,8 +39,8 @@ from oneleader.codegen.tla.properties import (
 )
 from oneleader.codegen.tla.time import define_tick
 from oneleader.codegen.tla.world import define_fault_actions, start, translate_initial_value
+from oneleader.spec.analysis.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.environment import may_be_down, may_be_split
-from oneleader.spec.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.protocol import ProcessKind

@@ -1,4 +1,4 @@
-"""Model time in TLA+ with a tick action that advances all clocks together. See `spec.clocks`."""
+"""Model time in TLA+ with a tick action that advances all clocks together. See `spec.lowering.clocks`."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from oneleader.codegen.tla.actions import Action, TlaModule, create_effects, define_action, emit_can_step
 from oneleader.codegen.tla.expressions import COMPARISON, OTHER, Text, all_of, implies
-from oneleader.spec.clocks import AGE
+from oneleader.spec.lowering.clocks import AGE
 from oneleader.spec.protocol import Clocks
 
 

@@ -21,8 +21,8 @@ from oneleader.modelcheck.analysis.reductions import steps_commute
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE, list_checked_properties
 from oneleader.spec import protocol as ir
+from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.immutable import immutable
-from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.traversal import find_nodes, find_reads, list_statements, transform_tree, walk_with_callees
 from oneleader.spec.types import MapType, Type, in_range
 

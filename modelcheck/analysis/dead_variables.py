@@ -21,10 +21,10 @@ from oneleader.modelcheck.analysis.budget import DEFAULT_BUDGET_STEPS, Budget
 from oneleader.modelcheck.analysis.property_visibility import find_watched
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
-from oneleader.spec.clocks import hidden_variables
+from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.immutable import immutable
-from oneleader.spec.own_quorum import find_local_quorum
+from oneleader.spec.lowering.clocks import hidden_variables
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_nodes, find_reads, iter_subexpressions, list_bodies, list_operands
 from oneleader.spec.types import BoolType, EnumType, Value

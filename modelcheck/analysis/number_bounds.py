@@ -16,10 +16,10 @@ from dataclasses import dataclass, field, replace
 from typing import TypeVar, assert_never
 
 from oneleader.spec import protocol as ir
+from oneleader.spec.analysis.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
-from oneleader.spec.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import IntType, Type, find_numeric_type, is_nat
 

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple, assert_never
 from oneleader.modelcheck.semantics.evaluate import apply_operator, compare
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.spec import protocol as ir
-from oneleader.spec.constants import reads_others
+from oneleader.spec.analysis.constants import reads_others
 from oneleader.spec.immutable import immutable
 from oneleader.spec.types import Value
 

@@ -11,10 +11,10 @@ from itertools import islice
 
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty
 from oneleader.spec import protocol as ir
-from oneleader.spec.constants import find_constant_quorum
+from oneleader.spec.analysis.constants import find_constant_quorum
+from oneleader.spec.analysis.own_quorum import is_own_quorum
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import reads_of_step
-from oneleader.spec.own_quorum import is_own_quorum
+from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_nodes, find_reads, walk_nodes
 

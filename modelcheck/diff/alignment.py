@@ -11,8 +11,8 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.initial_states import Beginning, enumerate_given_values
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.constants import find_cluster_wide_construct
-from oneleader.spec.founders import expand_founder_choices
+from oneleader.spec.analysis.constants import find_cluster_wide_construct
+from oneleader.spec.analysis.founders import expand_founder_choices
 from oneleader.spec.protocol import GivenConstraint, OnInput, Protocol, Row
 from oneleader.spec.types import Type
 

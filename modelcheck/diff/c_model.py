@@ -31,9 +31,9 @@ from oneleader.modelcheck.native.time import emit_advance_clocks, may_fire
 from oneleader.modelcheck.native.values import c_type, field_name, kind_name, restart_names
 from oneleader.modelcheck.semantics.model import Step, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import CheckedProperty
-from oneleader.spec.clock_limits import NOT_ARMED
 from oneleader.spec.environment import Flag
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.clock_limits import NOT_ARMED
 from oneleader.spec.protocol import Compare, Comparison, OnTimeout, ProcessKind, Protocol, Read, Self, TimerClock
 from oneleader.spec.types import ProcessType
 

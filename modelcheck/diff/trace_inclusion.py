@@ -25,8 +25,8 @@ from oneleader.modelcheck.semantics.handlers import on_timeout
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import iter_leaders
 from oneleader.modelcheck.semantics.reference import advance_clocks, is_paused, iter_candidate_steps, take_initial_step
-from oneleader.spec.clock_limits import NOT_ARMED
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.clock_limits import NOT_ARMED
 
 Variable = tuple[str, str]
 """A process type and the name of one of its variables."""

@@ -12,8 +12,8 @@ from dataclasses import replace
 from typing import assert_never
 
 from oneleader.spec import protocol as ir
-from oneleader.spec.clock_limits import name_clock_variable
 from oneleader.spec.fairness import ActionClass, FairnessAssumption, Strength
+from oneleader.spec.lowering.clock_limits import name_clock_variable
 from oneleader.spec.protocol import Protocol
 
 TIMER_MILLISECONDS = 1

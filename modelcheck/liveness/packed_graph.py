@@ -34,7 +34,7 @@ from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.native.tiers import load_tiered, precompile_specialized
 from oneleader.modelcheck.native.trace_reconstruction import follow_path
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
-from oneleader.spec.constants import find_constant_quorum
+from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import OnInput, Property, PropertyKind, Protocol
 

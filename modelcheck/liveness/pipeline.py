@@ -25,9 +25,9 @@ from oneleader.modelcheck.native.build import CompilationError, CompilerNotFound
 from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
-from oneleader.spec.time_assumptions import describe_timing
 
 ResultT = TypeVar("ResultT", bound=BaseResult)
 

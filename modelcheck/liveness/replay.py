@@ -42,8 +42,8 @@ from oneleader.modelcheck.semantics.evaluate import build_property_scope, evalua
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import list_successors
 from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Property, PropertyKind
-from oneleader.spec.show import show
 
 MAX_STATES = 50_000
 """The maximum number of fault-free states to explore."""

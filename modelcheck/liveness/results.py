@@ -11,9 +11,9 @@ from oneleader.modelcheck.liveness.needs import Need, summarize_certainty
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.fairness import Fairness
+from oneleader.spec.formatting.show import show_duration
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
-from oneleader.spec.show import show_duration
 
 NO_FAIRNESS = Fairness(calm=False, apart=False, promises=())
 """The empty fairness assumption, for specs that declare none."""

@@ -53,7 +53,7 @@ from oneleader.modelcheck.semantics.renaming import (
     permute_successor,
 )
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 

@@ -10,7 +10,7 @@ from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.properties import is_quorum
-from oneleader.spec.own_quorum import QUORUM
+from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.protocol import Property
 
 

@@ -10,8 +10,8 @@ from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.trace import Violation
 from oneleader.spec.fairness import Fairness
+from oneleader.spec.formatting.show import show, show_duration
 from oneleader.spec.protocol import Property
-from oneleader.spec.show import show, show_duration
 
 
 def read_epoch_counter(model: Model, state: State, epoch: Epoch) -> int:

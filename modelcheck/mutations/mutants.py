@@ -11,10 +11,10 @@ from oneleader.modelcheck.mutations.operators import Edit, MutationOperator, Sou
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.parser import normalize_text, parse
+from oneleader.spec.parsing.parser import normalize_text, parse
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, check_file
+from oneleader.spec.typechecking.typecheck import check, check_file
 
 
 @immutable

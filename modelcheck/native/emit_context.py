@@ -18,7 +18,7 @@ from oneleader.modelcheck.native.values import kind_name
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
 from oneleader.spec import protocol as ir
-from oneleader.spec.events import group_handlers
+from oneleader.spec.analysis.events import group_handlers
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import Type

@@ -16,7 +16,7 @@ from oneleader.modelcheck.native.parameters import emit_number, emit_table
 from oneleader.modelcheck.native.state_layout import Block
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
-from oneleader.spec.conditions import MIRRORED
+from oneleader.spec.analysis.conditions import MIRRORED
 from oneleader.spec.immutable import immutable
 from oneleader.spec.traversal import list_free_locals
 

@@ -21,7 +21,7 @@ from oneleader.modelcheck.native.values import (
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.pairs import expand_pair_quantifier
+from oneleader.spec.lowering.pairs import expand_pair_quantifier
 from oneleader.spec.types import MapType, OptionType, kind_of
 
 

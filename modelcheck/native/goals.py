@@ -15,8 +15,8 @@ from oneleader.modelcheck.native.parameters import emit_if, emit_number
 from oneleader.modelcheck.native.rows import block_masks, emit_clear_masks, emit_set_bit, emit_word_loop, merge_masks
 from oneleader.modelcheck.native.values import kind_name
 from oneleader.modelcheck.native.world import emit_erase_call
+from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.environment import StateLoss
-from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import PropertyKind
 
 

@@ -14,7 +14,7 @@ from oneleader.modelcheck.native.rows import block_masks, emit_row_address, get
 from oneleader.modelcheck.native.state_layout import EMPTY_BLOCK, Block, Layout, SentMessageType, encode
 from oneleader.modelcheck.native.values import kind_name
 from oneleader.modelcheck.semantics.model import Name, Packet
-from oneleader.spec.constants import find_constant_quorum, list_constants_read
+from oneleader.spec.analysis.constants import find_constant_quorum, list_constants_read
 from oneleader.spec.protocol import ProcessKind
 from oneleader.spec.types import MapType
 

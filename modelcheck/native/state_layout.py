@@ -19,7 +19,7 @@ from oneleader.spec.environment import may_be_down, may_be_split
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Apply, Broadcast, Message, Send
 from oneleader.spec.traversal import walk_nodes, walk_with_callees
-from oneleader.spec.type_rules import is_natural
+from oneleader.spec.typechecking.type_rules import is_natural
 from oneleader.spec.types import (
     BoolType,
     EnumType,

@@ -1,6 +1,6 @@
 """Generate the C code for discrete time, in which a tick advances all clocks at once.
 
-See `spec.clocks` and `modelcheck.semantics.reference` for the semantics.
+See `spec.lowering.clocks` and `modelcheck.semantics.reference` for the semantics.
 """
 
 from __future__ import annotations

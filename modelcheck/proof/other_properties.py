@@ -13,10 +13,10 @@ from oneleader.modelcheck.proof.search.observer import Observer
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.parser import parse
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import PropertyKind, Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 MAX_SECONDS = 60.0
 """The time limit of the second proof, which only adds detail to a verdict that stays unknown."""

@@ -19,7 +19,7 @@ from oneleader.modelcheck.semantics.reference import crash_process
 from oneleader.modelcheck.traces.state_diff import describe_changes
 from oneleader.modelcheck.traces.step_text import describe_sends, describe_step
 from oneleader.modelcheck.traces.trace import Explanation, Trace
-from oneleader.spec.show import show_value
+from oneleader.spec.formatting.show import show_value
 
 
 def report(refinement: Refinement) -> Iterator[str | Trace]:

@@ -20,7 +20,7 @@ from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
 from oneleader.modelcheck.proof.trusted.encode.values import Entries, Maybe, Members, Symbolic, coerce_to_type
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec import types
-from oneleader.spec.founders import FOUNDERS
+from oneleader.spec.analysis.founders import FOUNDERS
 
 Formula = Any
 FlatValue = tuple[Formula, ...]

@@ -7,8 +7,8 @@ from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
-from oneleader.spec.constants import find_cluster_wide_construct
-from oneleader.spec.identity import type_form
+from oneleader.spec.analysis.constants import find_cluster_wide_construct
+from oneleader.spec.analysis.identity import type_form
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 

@@ -26,7 +26,7 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Apply, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.traversal import contains_node
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 TEMPLATE_SPEC = "production_members"
 """The built-in spec whose stored clauses are tried for every spec in which they are well-typed."""

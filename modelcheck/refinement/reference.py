@@ -20,8 +20,8 @@ from oneleader.modelcheck.semantics.reference import (
     take_initial_step,
 )
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.analysis.founders import assign_founders
 from oneleader.spec.environment import may_be_down
-from oneleader.spec.founders import assign_founders
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, Protocol
 

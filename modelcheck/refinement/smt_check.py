@@ -22,7 +22,7 @@ from oneleader.modelcheck.refinement.reference import (
 )
 from oneleader.modelcheck.semantics.model import Name, Packet, ProcessState, StepKind
 from oneleader.modelcheck.semantics.reference import iter_candidate_steps
-from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE
 from oneleader.spec.types import BOOL, ProcessType, Type, Value, kind_of

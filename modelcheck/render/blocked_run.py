@@ -10,7 +10,7 @@ from oneleader.modelcheck.render.layout import format_section, join_words
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import ActionClass
-from oneleader.spec.show import show
+from oneleader.spec.formatting.show import show
 
 LIMIT_RETRIES = "Limit the retries in the spec, for example with a counter, so that the search ends before the bound."
 

@@ -26,7 +26,7 @@ from oneleader.modelcheck.render.property_table import NOT_CHECKED
 from oneleader.modelcheck.render.report import describe_network, time_to_json, warn_of_small_sizes
 from oneleader.modelcheck.search.models import describe_fixed_constants
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict, collect_needs
-from oneleader.spec.constants import describe_assumptions
+from oneleader.spec.analysis.constants import describe_assumptions
 from oneleader.spec.protocol import Protocol
 
 

@@ -4,7 +4,7 @@ Each variable of a process type becomes an ITF variable named `kind_variable`, w
 Processes (`"node1"`), enumeration values and `none` are strings. The rest of the state is in `up`, `armed`,
 `messages` (or `links`), `partition`, `spent` and `led`, which cannot collide with those names.
 
-Clocks are variables too and count ticks (see `spec.clocks`): `kind_elapsed_timer`, `kind_paused` and
+Clocks are variables too and count ticks (see `spec.lowering.clocks`): `kind_elapsed_timer`, `kind_paused` and
 `kind_paused_for`. If message delays are bounded, each message has an `age` argument.
 """
 

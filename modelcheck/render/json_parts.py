@@ -13,8 +13,8 @@ import msgspec
 
 from oneleader.modelcheck.liveness.needs import OLD_MESSAGES, Need
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
-from oneleader.spec.show import show
 
 
 class Part(msgspec.Struct, forbid_unknown_fields=True):

@@ -6,8 +6,8 @@ from collections.abc import Collection, Iterable, Iterator
 
 from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS
+from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
-from oneleader.spec.render import sanitize_line
 
 
 def quote_description(protocol: Protocol, name: str) -> str:

@@ -7,8 +7,8 @@ import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import PurePath
 
+from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.render import sanitize_line
 
 COLUMNS = 100
 LABEL_COLUMNS = 14

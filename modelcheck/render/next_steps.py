@@ -10,7 +10,7 @@ from oneleader.modelcheck.render.blocked_run import suggest_for_bound
 from oneleader.modelcheck.render.columns import find_properties
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict, collect_needs
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.time_assumptions import suggest_smaller_tick
+from oneleader.spec.analysis.time_assumptions import suggest_smaller_tick
 
 NEXT_STEPS = {
     Status.TIME: "Allow more time with --time or --total-time, or check less with --within or --property.",

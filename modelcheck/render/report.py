@@ -22,10 +22,10 @@ from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS, quorum_definitions
-from oneleader.spec.constants import describe_assumptions
+from oneleader.spec.analysis.constants import describe_assumptions
+from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.environment import LOSSES, is_covered
 from oneleader.spec.protocol import Clocks, Compare, Everyone, Fault, FaultKind, Network, Size
-from oneleader.spec.time_assumptions import describe_timing
 from oneleader.spec.traversal import find_nodes, walk_with_callees
 
 

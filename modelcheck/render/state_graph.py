@@ -20,9 +20,9 @@ from oneleader.modelcheck.semantics.reference import (
 )
 from oneleader.modelcheck.traces.describe import format_title
 from oneleader.modelcheck.traces.step_text import describe_packet, describe_step
-from oneleader.spec.clocks import hidden_variables
+from oneleader.spec.formatting.show import show_duration, show_value
+from oneleader.spec.lowering.clocks import hidden_variables
 from oneleader.spec.protocol import Clocks
-from oneleader.spec.show import show_duration, show_value
 
 StateGraph: TypeAlias = "nx.DiGraph[int]"
 """A state graph whose nodes are numbered in breadth-first order. Node 0 is the initial state.

@@ -36,15 +36,15 @@ from oneleader.modelcheck.semantics.model import (
     StepKind,
 )
 from oneleader.spec import protocol as ir
-from oneleader.spec.clock_limits import UnsupportedTimingError
-from oneleader.spec.clocks import with_clocks
+from oneleader.spec.analysis.founders import assign_founders, find_founder_variables
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.fairness import Fairness
-from oneleader.spec.founders import assign_founders, find_founder_variables
 from oneleader.spec.immutable import immutable
-from oneleader.spec.overrides import parse_fairness, parse_faults, parse_timing
+from oneleader.spec.lowering.clock_limits import UnsupportedTimingError
+from oneleader.spec.lowering.clocks import with_clocks
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.settings import MAX_SIZE
+from oneleader.spec.typechecking.overrides import parse_fairness, parse_faults, parse_timing
+from oneleader.spec.typechecking.settings import MAX_SIZE
 from oneleader.spec.types import (
     BoolType,
     EnumType,

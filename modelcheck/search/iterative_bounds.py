@@ -20,7 +20,7 @@ from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Bound, Check, Fault, Protocol, Row
-from oneleader.spec.settings import MAX_SIZE
+from oneleader.spec.typechecking.settings import MAX_SIZE
 
 DEFAULT_GROWTH_FACTOR = 10.0
 """The assumed growth factor of the search time per increment, until two searches have been timed."""

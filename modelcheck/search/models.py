@@ -11,12 +11,12 @@ from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.initial_states import enumerate_given_values
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
+from oneleader.spec.analysis.founders import assign_founders, expand_founder_choices
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.founders import assign_founders, expand_founder_choices
-from oneleader.spec.names import STANDARD_PROPERTIES
+from oneleader.spec.formatting.show import show_value
 from oneleader.spec.protocol import Check, ProcessKind, Property, PropertyKind, Protocol, Row
-from oneleader.spec.show import show_value
-from oneleader.spec.size_limits import check_loop_cost
+from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
+from oneleader.spec.typechecking.size_limits import check_loop_cost
 from oneleader.spec.types import kind_of
 
 DEFAULT_CHANNEL = 2

@@ -10,8 +10,8 @@ from math import prod
 
 from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State
+from oneleader.spec.analysis.founders import founders_among
 from oneleader.spec.diagnostics import Diagnostic, SpecError
-from oneleader.spec.founders import founders_among
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Assumption, Constant, GivenConstraint, ProcessKind, Protocol, Variable
 from oneleader.spec.traversal import find_nodes

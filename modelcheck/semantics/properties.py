@@ -10,9 +10,9 @@ from oneleader.modelcheck.semantics.evaluate import Scope, build_property_scope,
 from oneleader.modelcheck.semantics.initial_states import make_constant_reader
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import get_leader_token
-from oneleader.spec.constants import find_constant_quorum
+from oneleader.spec.analysis.constants import find_constant_quorum
+from oneleader.spec.analysis.own_quorum import is_own_quorum
 from oneleader.spec.immutable import immutable
-from oneleader.spec.own_quorum import is_own_quorum
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Definition, Property, PropertyKind, Protocol
 from oneleader.spec.types import SetType
 
@@ -93,7 +93,7 @@ def is_hit_in_state(model: Model, item: CheckedProperty, state: State) -> bool:
 def is_hit_in_step(model: Model, item: CheckedProperty, before: State, after: State) -> bool:
     """Return whether a successful step violates a step property.
 
-    A step that changes nothing in the property's read set never violates it. See `spec.lint.reads_of_step`.
+    A step that changes nothing in the property's read set never violates it. See `spec.linting.lint.reads_of_step`.
     """
     if item.declared is None or not item.in_step:
         return False

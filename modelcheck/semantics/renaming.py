@@ -25,7 +25,7 @@ from oneleader.modelcheck.semantics.model import (
     packet_order,
     value_order,
 )
-from oneleader.spec.founders import find_founder_variables, founders_among
+from oneleader.spec.analysis.founders import find_founder_variables, founders_among
 from oneleader.spec.protocol import OnInput, Protocol, Variable
 from oneleader.spec.types import (
     BoolType,

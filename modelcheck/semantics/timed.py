@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from oneleader.spec.clock_limits import UnsupportedTimingError
-from oneleader.spec.clocks import with_clocks
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.environment import LOSSES
+from oneleader.spec.lowering.clock_limits import UnsupportedTimingError
+from oneleader.spec.lowering.clocks import with_clocks
 from oneleader.spec.protocol import Fault, FaultKind, Network, Property, Protocol
 
 

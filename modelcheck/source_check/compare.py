@@ -19,8 +19,8 @@ from oneleader.modelcheck.source_check.text.values import MeaninglessError, Valu
 from oneleader.modelcheck.source_check.type_claims import check_type_claims
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
-from oneleader.spec.clocks import with_clocks
-from oneleader.spec.parser import parse
+from oneleader.spec.lowering.clocks import with_clocks
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.types import kind_of
 

@@ -17,7 +17,7 @@ from oneleader.modelcheck.source_check.text.process_types import Declaration, Pl
 from oneleader.modelcheck.source_check.text.values import World
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax, types
-from oneleader.spec.clock_limits import compute_clocks
+from oneleader.spec.lowering.clock_limits import compute_clocks
 
 Fact = tuple[str, object]
 """A description of something that a spec declares, and its value."""

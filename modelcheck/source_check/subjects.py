@@ -22,7 +22,7 @@ from oneleader.modelcheck.source_check.text.statements import NoEffect, Reaction
 from oneleader.modelcheck.source_check.text.values import Message, Process, ProcessState, SpecRuntimeError, Value, World
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
-from oneleader.spec.show import show_value
+from oneleader.spec.formatting.show import show_value
 
 FAILS = NoEffect.FAILS.value
 WRITES_FOLLOW_TOKENS = "writes_follow_tokens"

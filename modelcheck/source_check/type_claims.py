@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from oneleader.modelcheck.source_check.result import report_mismatch
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
-from oneleader.spec.show import show
+from oneleader.spec.formatting.show import show
 from oneleader.spec.traversal import walk_nodes
 
 Range = tuple[float, float]

@@ -34,7 +34,7 @@ from oneleader.modelcheck.trace_validation.trace_file import (
     map_addresses,
     parse_packet,
 )
-from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 

@@ -32,7 +32,7 @@ from oneleader.modelcheck.trace_validation.trace_file import (
     InvalidValueError,
     parse_packet,
 )
-from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.analysis.founders import find_founder_variables
 
 
 def collect_unmatched_receipts(replay: ClusterReplay) -> None:

@@ -16,8 +16,8 @@ import msgspec
 
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState
-from oneleader.spec.founders import assign_founders
-from oneleader.spec.identity import identity, spec_names
+from oneleader.spec.analysis.founders import assign_founders
+from oneleader.spec.analysis.identity import identity, spec_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Protocol

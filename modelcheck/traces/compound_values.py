@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 
+from oneleader.spec.formatting.show import show_value
 from oneleader.spec.protocol import Part
-from oneleader.spec.show import show_value
 from oneleader.spec.types import Type, Value
 
 Shown = tuple[str, Type, Value, Part | None]

@@ -31,10 +31,10 @@ from oneleader.modelcheck.traces.step_text import (
 )
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec import environment
-from oneleader.spec.clocks import hidden_variables
+from oneleader.spec.formatting.show import show, show_value
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.clocks import hidden_variables
 from oneleader.spec.protocol import ProcessKind, PropertyKind
-from oneleader.spec.show import show, show_value
 from oneleader.spec.types import MapType
 
 

@@ -27,10 +27,10 @@ from oneleader.modelcheck.semantics.properties import (
 from oneleader.modelcheck.semantics.reference import get_leader_token
 from oneleader.modelcheck.traces.trace import Violation
 from oneleader.spec import protocol as ir
-from oneleader.spec.clocks import restore_time_syntax
-from oneleader.spec.conditions import conjuncts
+from oneleader.spec.analysis.conditions import conjuncts
+from oneleader.spec.formatting.show import merge_quantifiers, show, show_over, show_value
 from oneleader.spec.immutable import immutable
-from oneleader.spec.show import merge_quantifiers, show, show_over, show_value
+from oneleader.spec.lowering.clocks import restore_time_syntax
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import iter_subexpressions
 from oneleader.spec.types import BoolType, kind_of

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.modelcheck.semantics.reference import process_state
 from oneleader.modelcheck.traces.compound_values import merge_compound_values
-from oneleader.spec.clocks import hidden_variables
-from oneleader.spec.show import show_value
+from oneleader.spec.formatting.show import show_value
+from oneleader.spec.lowering.clocks import hidden_variables
 from oneleader.spec.types import MapType, Type, Value
 
 

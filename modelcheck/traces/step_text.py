@@ -13,8 +13,8 @@ from oneleader.modelcheck.semantics.model import (
 )
 from oneleader.modelcheck.traces.compound_values import merge_compound_values
 from oneleader.spec.environment import ProcessStep, find_step
+from oneleader.spec.formatting.show import show_duration, show_value
 from oneleader.spec.protocol import OnInput
-from oneleader.spec.show import show_duration, show_value
 
 
 def describe_elapsed_time(model: Model, ticks: int) -> str:

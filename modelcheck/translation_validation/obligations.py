@@ -49,8 +49,8 @@ from oneleader.modelcheck.translation_validation.values import (
     coerce_to_type,
 )
 from oneleader.modelcheck.translation_validation.wiring import Names
+from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.immutable import immutable
-from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Assumption
 from oneleader.spec.types import NAT, OptionType, ProcessType, SetType, Type, kind_of
 

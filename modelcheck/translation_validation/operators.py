@@ -35,7 +35,7 @@ from oneleader.modelcheck.translation_validation.values import (
     resolve_count,
     set_of,
 )
-from oneleader.spec.founders import FOUNDERS, find_founder_variables
+from oneleader.spec.analysis.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.types import kind_of
 
 SIGNS = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*"}

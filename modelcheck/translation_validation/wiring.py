@@ -8,12 +8,12 @@ from typing import Any, assert_never
 
 from oneleader.modelcheck.translation_validation.source import Source, fields_of
 from oneleader.spec import types
-from oneleader.spec.identity import spec_names
+from oneleader.spec.analysis.identity import spec_names
+from oneleader.spec.analysis.own_quorum import find_local_quorum
+from oneleader.spec.analysis.renewal import find_other_timers
+from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
-from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Reset, Variable
-from oneleader.spec.renewal import find_other_timers
-from oneleader.spec.show import show
 from oneleader.spec.traversal import find_nodes, list_bodies
 
 

@@ -21,8 +21,8 @@ from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
 from oneleader.modelcheck.upgrades.timing import list_differing_limits
+from oneleader.spec.analysis.upgrade import SpecChange, find_missing_confirmation
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import SpecChange, find_missing_confirmation
 
 VerdictFile = Annotated[dict[str, Any], with_schema("verdict.schema.json")]
 Needs = Annotated[list[NeedPart], with_description("The conditions on which the election of a leader relies.")]

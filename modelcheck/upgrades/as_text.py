@@ -18,9 +18,9 @@ from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_vio
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD
 from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
 from oneleader.modelcheck.upgrades.timing import describe_timing
-from oneleader.spec.constants import describe_assumptions
-from oneleader.spec.identity import identity
-from oneleader.spec.upgrade import (
+from oneleader.spec.analysis.constants import describe_assumptions
+from oneleader.spec.analysis.identity import identity
+from oneleader.spec.analysis.upgrade import (
     SpecChange,
     find_confirmation_change,
     find_constants,

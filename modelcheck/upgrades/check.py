@@ -21,10 +21,10 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, MixedCluster, World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
+from oneleader.spec.analysis.upgrade import IncompatibleSpecsError
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import IncompatibleSpecsError
 
 
 @immutable

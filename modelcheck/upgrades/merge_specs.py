@@ -8,19 +8,20 @@ from typing import Any
 
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
 from oneleader.modelcheck.upgrades.shapes import collect_enum_values, collect_spellings, find_local_parts, find_shapes
-from oneleader.spec import syntax, unparse
-from oneleader.spec.constants import find_constant_quorum
-from oneleader.spec.flatten import APPEND, FIRST, LAST
-from oneleader.spec.format import format_declaration
+from oneleader.spec import syntax
+from oneleader.spec.analysis.constants import find_constant_quorum
+from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, Place
+from oneleader.spec.formatting import unparse
+from oneleader.spec.formatting.format import format_declaration
+from oneleader.spec.formatting.pretty import lay_out
 from oneleader.spec.immutable import immutable
-from oneleader.spec.parser import parse
-from oneleader.spec.pretty import lay_out
-from oneleader.spec.process_inference import infer_process_types
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import Protocol, Variable
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.syntax import Word
 from oneleader.spec.traversal import find_nodes, transform_tree, walk_nodes
-from oneleader.spec.upgrade import IncompatibleSpecsError, Place
+from oneleader.spec.typechecking.flatten import APPEND, FIRST, LAST
+from oneleader.spec.typechecking.process_inference import infer_process_types
 
 Item = syntax.Item
 QUORUM = "quorum"

@@ -23,20 +23,9 @@ from oneleader.modelcheck.upgrades.transitions import (
     format_expression,
 )
 from oneleader.spec import syntax
-from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.format import format_declaration, format_source
-from oneleader.spec.founders import FOUNDERS
-from oneleader.spec.immutable import immutable
-from oneleader.spec.names import BUILT_IN, RESERVED
-from oneleader.spec.overrides import check_from
-from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.parser import parse
-from oneleader.spec.protocol import Check, Fault, FaultKind, Network, ProcessKind, Protocol, Timing
-from oneleader.spec.source import NOWHERE, Source
-from oneleader.spec.syntax import Word
-from oneleader.spec.traversal import walk_nodes
-from oneleader.spec.typecheck import check
-from oneleader.spec.upgrade import (
+from oneleader.spec.analysis.founders import FOUNDERS
+from oneleader.spec.analysis.own_quorum import find_local_quorum
+from oneleader.spec.analysis.upgrade import (
     IncompatibleSpecsError,
     Initializer,
     Place,
@@ -45,6 +34,17 @@ from oneleader.spec.upgrade import (
     find_unchanged_kinds,
     is_founded_anew,
 )
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.formatting.format import format_declaration, format_source
+from oneleader.spec.immutable import immutable
+from oneleader.spec.parsing.parser import parse
+from oneleader.spec.protocol import Check, Fault, FaultKind, Network, ProcessKind, Protocol, Timing
+from oneleader.spec.source import NOWHERE, Source
+from oneleader.spec.syntax import Word
+from oneleader.spec.traversal import walk_nodes
+from oneleader.spec.typechecking.names import BUILT_IN, RESERVED
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import check
 
 Item = syntax.Item
 CHECK = "upgrade"

@@ -20,9 +20,9 @@ from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.modelcheck.upgrades.renaming import apply_renaming
 from oneleader.spec import syntax
-from oneleader.spec.format import format_declaration
+from oneleader.spec.formatting.format import format_declaration
 from oneleader.spec.immutable import immutable
-from oneleader.spec.parser import parse
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 

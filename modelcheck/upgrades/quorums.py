@@ -15,9 +15,9 @@ from oneleader.modelcheck.semantics.initial_states import enumerate_given_values
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.properties import is_quorum, meets_definition, quorum_definitions
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
+from oneleader.spec.analysis.own_quorum import QUORUM, find_local_quorum
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.instance import Caps
-from oneleader.spec.own_quorum import QUORUM, find_local_quorum
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import kind_of
 

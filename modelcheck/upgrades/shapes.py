@@ -8,11 +8,11 @@ from typing import assert_never
 
 from oneleader.spec import syntax
 from oneleader.spec.compound import SIZE, part_name
-from oneleader.spec.flatten import APPEND, FIRST
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Local, Protocol
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import find_nodes
+from oneleader.spec.typechecking.flatten import APPEND, FIRST
 
 Shape = syntax.TypeExpression | None
 """The type of a value. It may be None for a value that has no parts."""

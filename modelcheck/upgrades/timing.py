@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from oneleader.spec.analysis.upgrade import SpecChange
+from oneleader.spec.formatting.show import show_duration
 from oneleader.spec.protocol import Timing
-from oneleader.spec.show import show_duration
-from oneleader.spec.upgrade import SpecChange
 
 
 def list_differing_limits(change: SpecChange) -> tuple[list[str], list[str]]:

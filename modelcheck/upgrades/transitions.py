@@ -8,11 +8,11 @@ from typing import assert_never
 
 from oneleader.modelcheck.upgrades.merge_specs import Sides
 from oneleader.spec import syntax
-from oneleader.spec.format import format_declaration
+from oneleader.spec.analysis.upgrade import IncompatibleSpecsError
+from oneleader.spec.formatting.format import format_declaration
 from oneleader.spec.immutable import immutable
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.syntax import Word
-from oneleader.spec.upgrade import IncompatibleSpecsError
 
 Lines = list[str]
 

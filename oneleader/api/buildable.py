@@ -13,8 +13,8 @@ from oneleader.runtime.config import ConfigError
 from oneleader.runtime.configuration.durations import TimerConflictError
 from oneleader.runtime.configuration.timing import check_defaults
 from oneleader.runtime.process import Process
+from oneleader.spec.analysis.upgrade import SpecChange
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import SpecChange
 
 
 def require_buildable(protocol: Protocol, change: SpecChange | None = None) -> list[str]:

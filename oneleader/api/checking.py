@@ -30,11 +30,11 @@ from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Exploration
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS, QUORUMS_INTERSECT, property_names
 from oneleader.modelcheck.source_check.background import check_source_beside
+from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.diagnostics import suggest_name
 from oneleader.spec.immutable import immutable
-from oneleader.spec.overrides import check_from, parse_fairness, parse_faults, parse_network, parse_timing
-from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Check, Protocol, Row
+from oneleader.spec.typechecking.overrides import check_from, parse_fairness, parse_faults, parse_network, parse_timing
 
 
 class CheckResult(Result):

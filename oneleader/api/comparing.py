@@ -23,8 +23,8 @@ from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.runtime.configuration.durations import DurationError, parse_duration, parse_duration_range
-from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol, Row
+from oneleader.spec.typechecking.overrides import check_from
 from oneleader.tools.compare.as_json import comparison_to_json
 from oneleader.tools.compare.as_table import render_table
 from oneleader.tools.compare.requirements import find_objection

@@ -13,8 +13,8 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
-from oneleader.spec.overrides import check_from, parse_faults, parse_timing
 from oneleader.spec.protocol import PropertyKind, Protocol
+from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_timing
 
 
 @immutable

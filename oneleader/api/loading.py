@@ -8,13 +8,13 @@ from pathlib import Path
 
 from oneleader.api.errors import InputError, public
 from oneleader.api.results import ignore
-from oneleader.spec import typecheck
 from oneleader.spec.builtin import locate_spec, suggest_spec_names
 from oneleader.spec.diagnostics import Diagnostic
-from oneleader.spec.parser import read_spec_text
+from oneleader.spec.parsing.parser import read_spec_text
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError
+from oneleader.spec.typechecking import typecheck
 
 
 def load(spec: str | PathLike[str], *, on_warning: Callable[[Diagnostic], None] = ignore) -> Protocol:

@@ -48,10 +48,10 @@ from oneleader.modelcheck.render.layout import COLUMNS
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.background import check_source, check_source_beside
 from oneleader.spec.immutable import immutable
-from oneleader.spec.overrides import parse_faults, parse_network
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.typechecking.overrides import parse_faults, parse_network
 
 
 class FalseClauseError(InputError):

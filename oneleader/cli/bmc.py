@@ -27,10 +27,10 @@ from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.constants import find_cluster_wide_construct
-from oneleader.spec.names import STANDARD_PROPERTIES
-from oneleader.spec.overrides import check_from, parse_faults, parse_network
+from oneleader.spec.analysis.constants import find_cluster_wide_construct
 from oneleader.spec.protocol import Check, PropertyKind, Protocol
+from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
+from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
 
 LOOKED_FOR = (PropertyKind.SAFETY, PropertyKind.INVARIANT, PropertyKind.STEP)
 """The kinds of property that a finite trace can violate."""

@@ -28,8 +28,8 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.control_characters import replace_controls
 from oneleader.spec.diagnostics import Diagnostic, SpecError
+from oneleader.spec.formatting.render import render, render_rich, sanitize_line
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.render import render, render_rich, sanitize_line
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError
 

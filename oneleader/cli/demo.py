@@ -18,8 +18,8 @@ from oneleader.cli.simulation_options import parse_given_values
 from oneleader.cli.terminal import unwrap_stream
 from oneleader.codegen.python.names import attribute_name
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.founders import find_founder_variables
 from oneleader.tools.demo.cluster import NodeStartError
 from oneleader.tools.demo.script import ScriptError, parse_script
 from oneleader.tools.demo.session import run_live, run_plain

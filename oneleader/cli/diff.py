@@ -28,8 +28,8 @@ from oneleader.modelcheck.search.exploration import watch_search
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.spec.diagnostics import suggest_name
-from oneleader.spec.overrides import check_from, parse_faults, parse_network
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
 
 ALL = "all"
 

@@ -13,10 +13,8 @@ from oneleader.cli.nodes_option import resolve_sizes
 from oneleader.cli.options.traces import ExploreOptions
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.parser import read_spec_text
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import TextDecodeError, decode_text, read_text
-from oneleader.spec.tokens import (
+from oneleader.spec.parsing.parser import read_spec_text
+from oneleader.spec.parsing.tokens import (
     BUILT_IN_WORDS,
     CLAUSE_WORDS,
     EXPRESSION_WORDS,
@@ -25,7 +23,9 @@ from oneleader.spec.tokens import (
     STATEMENT_WORDS,
     TYPE_WORDS,
 )
-from oneleader.spec.typecheck import check
+from oneleader.spec.source import Source
+from oneleader.spec.text_file import TextDecodeError, decode_text, read_text
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.explorer.saved_page import render_saved_page
 from oneleader.tools.explorer.schema import Run
 from oneleader.tools.explorer.settings import Settings, build_setup

@@ -12,8 +12,8 @@ from oneleader.cli.atomic_write import encode_like
 from oneleader.cli.batch import expand_specs, most_severe, print_summary
 from oneleader.cli.console import exit_on_error, write_bytes
 from oneleader.cli.options.specs import FmtOptions
-from oneleader.spec.format import format_source
-from oneleader.spec.parser import read_spec_bytes
+from oneleader.spec.formatting.format import format_source
+from oneleader.spec.parsing.parser import read_spec_bytes
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import decode_text
 

@@ -11,7 +11,7 @@ from oneleader.cli.console import exit_on_error, fail, write, write_bytes
 from oneleader.cli.sampled_steps import sample_reference_steps, select_models
 from oneleader.codegen.testing.files import PackageLocation, Steps, describe_sizes, file_names, render_suite
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.constants import find_cluster_wide_construct
+from oneleader.spec.analysis.constants import find_cluster_wide_construct
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from oneleader.api.checking import select_checks
 from oneleader.cli.console import exit_on_error, fail
+from oneleader.spec.lowering.resizing import format_bounds, resize_check
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.resizing import format_bounds, resize_check
 
 
 def resolve_sizes(

@@ -15,9 +15,9 @@ from oneleader.modelcheck.replay.trace_writer import TraceError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.describe import describe_trace
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.text_file import read_text
-from oneleader.spec.time_assumptions import describe_timing
 
 
 def run(request: ReplayOptions) -> None:

@@ -20,11 +20,11 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.render import sanitize_line
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import read_text
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.report.archive import InvalidArchiveError
 from oneleader.tools.report.certificates import RecheckSummary, recheck_archive
 from oneleader.tools.report.claims import HASH_DIGITS

@@ -12,8 +12,8 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model, ProcessState, StepKind
 from oneleader.modelcheck.semantics.sampled_steps import Sample, sample_steps
-from oneleader.spec.clocks import without_time
-from oneleader.spec.founders import assign_founders
+from oneleader.spec.analysis.founders import assign_founders
+from oneleader.spec.lowering.clocks import without_time
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import Value
 

@@ -7,8 +7,8 @@ import sys
 from oneleader.cli.console import exit_on_error, print_styled, resolve_spec
 from oneleader.cli.options.specs import ShowOptions
 from oneleader.spec.control_characters import replace_controls
-from oneleader.spec.highlight import highlight
-from oneleader.spec.parser import read_spec_text
+from oneleader.spec.formatting.highlight import highlight
+from oneleader.spec.parsing.parser import read_spec_text
 
 
 def run(request: ShowOptions) -> None:

@@ -22,8 +22,8 @@ from oneleader.modelcheck.render.labels import list_property_names
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.runtime.configuration.durations import DurationError, parse_duration_range
 from oneleader.runtime.simulation.world import Link
+from oneleader.spec.analysis.upgrade import compare_for_upgrade
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import compare_for_upgrade
 from oneleader.tools.given import convert_for_nodes, describe_given_values
 from oneleader.tools.simulate.as_json import (
     FailingRun,

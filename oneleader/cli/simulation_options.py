@@ -8,8 +8,8 @@ from oneleader.api.comparing import parse_given, parse_timers
 from oneleader.cli.console import exit_on_error, fail
 from oneleader.cli.given_option import split_given
 from oneleader.modelcheck.semantics.initial_states import Beginning
-from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol, Row
+from oneleader.spec.typechecking.overrides import check_from
 
 
 def parse_cluster_sizes(spec: Path, protocol: Protocol, within: str | None) -> tuple[int, ...]:

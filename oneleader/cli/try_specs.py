@@ -7,10 +7,10 @@ from pathlib import Path
 
 from oneleader.cli.console import exit_on_error, fail, read
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.overrides import parse_timing
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import parse_timing
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.fault_injection.detect_client import detect_elector
 from oneleader.tools.fault_injection.model_faults import TimedModel, build_timed_model
 from oneleader.tools.lease.electors import ELECTORS

@@ -53,10 +53,10 @@ from oneleader.modelcheck.upgrades.mixed_cluster import (
 from oneleader.modelcheck.upgrades.proof import ProofAttempt, prove_upgrade
 from oneleader.modelcheck.upgrades.summary import summarize_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
-from oneleader.spec.constants import find_constant_quorum
-from oneleader.spec.overrides import parse_faults, parse_network
+from oneleader.spec.analysis.constants import find_constant_quorum
+from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, SpecChange, compare_for_upgrade, parse_initializers
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import IncompatibleSpecsError, SpecChange, compare_for_upgrade, parse_initializers
+from oneleader.spec.typechecking.overrides import parse_faults, parse_network
 
 ResultT = TypeVar("ResultT")
 

@@ -25,9 +25,14 @@ from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_u
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, World
 from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
 from oneleader.modelcheck.upgrades.timing import describe_timing
+from oneleader.spec.analysis.upgrade import (
+    IncompatibleSpecsError,
+    compare_for_upgrade,
+    is_founded_anew,
+    parse_initializers,
+)
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import IncompatibleSpecsError, compare_for_upgrade, is_founded_anew, parse_initializers
 
 SAME_TEXT = (
     "--upgrades has no effect, because the old spec has the same text as the new one; if a node refuses the state file "

@@ -18,9 +18,9 @@ from oneleader.modelcheck.trace_validation.mixed_versions import merge_versions
 from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError, read_traces
 from oneleader.modelcheck.trace_validation.validate import ValidationResult, validate
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, build_unchecked_cluster
+from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, parse_initializers
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.text_file import to_utf8
-from oneleader.spec.upgrade import IncompatibleSpecsError, parse_initializers
 
 MAX_NAMED_FILES = 3
 """The maximum number of trace files to name in the output. Beyond it, only their count is printed."""

@@ -19,7 +19,7 @@ from bench.lease_ratio import (
     main,
 )
 from bench.tables import read_block
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.compiler import needs_compiler
 
 SHIPPED = Timers(renew=10_000, retry=2_000, delay=500, tick=500, drift=10)

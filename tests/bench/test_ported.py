@@ -21,7 +21,7 @@ from bench.ported import (
 )
 from bench.tables import RESULTS, read_block
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 
 def make_finished_process(output: str) -> FinishedProcess:

@@ -8,7 +8,7 @@ from bench import saved, source_check
 from bench.tables import RESULTS, read_block
 from oneleader.modelcheck.source_check import compare
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.parser import parse
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.source import Source
 
 FAULTS = source_check.read_faults()

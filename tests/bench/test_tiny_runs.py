@@ -13,8 +13,8 @@ from bench import disk, explorer, mistakes, reduction
 from bench.tables import HEADLINES, RESULTS
 from oneleader import __version__
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.overrides import check_from
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import load
 from tests.bench.test_regressions import needs_clone
 from tests.bench.tiny import RUNS, SAVED
 from tests.compiler import needs_compiler

@@ -18,8 +18,8 @@ from pathlib import Path
 
 from oneleader.api.guarantees import check_runtime_support
 from oneleader.codegen.python.package import generate_package
-from oneleader.spec.typecheck import load
-from oneleader.spec.upgrade import compare_for_upgrade
+from oneleader.spec.analysis.upgrade import compare_for_upgrade
+from oneleader.spec.typechecking.typecheck import load
 from tests.chaos.application import count_writes
 from tests.chaos.faults import Fault
 from tests.chaos.world import SETTLING_SECONDS, World

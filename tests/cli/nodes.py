@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import Any
 
 from oneleader.codegen.python.package import generate_package
+from oneleader.spec.analysis.upgrade import compare_for_upgrade
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
-from oneleader.spec.upgrade import compare_for_upgrade
+from oneleader.spec.typechecking.typecheck import load
 from tests.support.ports import free_ports
 
 PATIENCE = 120.0

@@ -8,7 +8,7 @@ from oneleader import api
 from oneleader.api.buildable import require_buildable
 from oneleader.cli import generate, unattended, upgrade
 from oneleader.cli.preflight import shrink_check
-from oneleader.spec.renewal import find_other_timers
+from oneleader.spec.analysis.renewal import find_other_timers
 from tests.recipes import recipes_support
 from tests.support.commands import run_cli
 

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.demo.cluster import Cluster, Condition, Member, NodeStartError
 from oneleader.tools.demo.events import LeadershipHistory
 from oneleader.tools.demo.keys import UserQuitError, handle_key

@@ -9,7 +9,7 @@ import pytest
 from oneleader.cli.main import app
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.compare import proofs
 from oneleader.tools.report import certificates
 from tests.support.commands import run_cli

@@ -15,7 +15,7 @@ import pytest
 
 from oneleader.cli.run_node import get_cached_package
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.fence.postgresql import build_fence_sql
 from tests.paths import ROOT
 from tests.runtime.fencing_support import server

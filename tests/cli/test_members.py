@@ -14,7 +14,7 @@ import pytest
 
 from oneleader.codegen.python.package import generate_package
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.cli.certificates_support import FILES
 from tests.cli.nodes import Nodes, nodes
 from tests.paths import PYTHONPATH, ROOT

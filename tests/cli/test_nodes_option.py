@@ -10,7 +10,7 @@ from oneleader import api
 from oneleader.cli.main import ACTIVITIES, app
 from oneleader.cli.nodes_option import resolve_sizes
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.overrides import check_from
+from oneleader.spec.typechecking.overrides import check_from
 from tests.support.commands import BAD_INPUT, HOLDS, run_cli
 
 COUNTER = """protocol counter

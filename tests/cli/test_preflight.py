@@ -8,7 +8,7 @@ from oneleader.cli.preflight import list_warnings
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
 from oneleader.spec.template import new_spec
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.compiler import needs_compiler
 from tests.paths import ROOT
 from tests.support.commands import run_cli

@@ -4,7 +4,7 @@ import tracemalloc
 
 import pytest
 
-from oneleader.spec import parser
+from oneleader.spec.parsing import parser
 from oneleader.tools.lease.config import documents
 from tests.support.commands import BAD_INPUT, run_cli
 

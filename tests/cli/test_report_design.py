@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from bench.commands import DRAINING
 from oneleader.cli import report_verify
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import render_markdown
 from oneleader.tools.report.model import Report, state

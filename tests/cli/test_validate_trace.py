@@ -19,7 +19,7 @@ from oneleader.runtime.replica import Took
 from oneleader.runtime.simulation.cluster import cluster_of
 from oneleader.runtime.step_down import resign
 from oneleader.runtime.trace import record_trace
-from oneleader.spec.identity import spec_names
+from oneleader.spec.analysis.identity import spec_names
 from tests.modelcheck.trace_validation.runs import RAFT, Files, edit_line, simulated
 from tests.paths import ROOT
 from tests.support.commands import Result, run_cli

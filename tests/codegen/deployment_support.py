@@ -8,7 +8,7 @@ import yaml
 
 from oneleader.codegen.deployment.files import render_deployment
 from oneleader.codegen.python.wheel import Wheel, wheel_name
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
 
 

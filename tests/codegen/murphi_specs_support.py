@@ -7,8 +7,8 @@ from dataclasses import replace
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models, describe_sizes
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.overrides import check_from
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import load
 from tests.spec.broken_support import BROKEN, promised
 
 SMALLER = {

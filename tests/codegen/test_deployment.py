@@ -17,7 +17,7 @@ from oneleader.codegen.python.wheel import Wheel
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.config import Config, read_config, settings_of
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.codegen.deployment_support import RAFT, documents, files
 from tests.golden import assert_golden
 from tests.paths import ROOT

@@ -11,9 +11,9 @@ from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.tla.module import export_tla
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
+from oneleader.spec.analysis.upgrade import compare_for_upgrade
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
-from oneleader.spec.upgrade import compare_for_upgrade
+from oneleader.spec.typechecking.typecheck import check
 
 TEXT = """protocol p
 process node:

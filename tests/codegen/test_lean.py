@@ -11,7 +11,7 @@ from oneleader.codegen.instance import InexpressibleError
 from oneleader.codegen.lean.module import export_lean
 from oneleader.codegen.lean.theorems import ProofHints
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.exported import LOCKS, PARTS, RING, with_network
 from tests.golden import assert_golden
 from tests.paths import ROOT

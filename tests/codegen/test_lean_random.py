@@ -12,7 +12,7 @@ from oneleader.codegen.instance import InexpressibleError
 from oneleader.codegen.lean.module import export_lean
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.properties.declarations import Tape
 from tests.properties.relation_support import text_of
 from tests.support.lean import run_lean

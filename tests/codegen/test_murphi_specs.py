@@ -11,7 +11,7 @@ from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
 from oneleader.spec.protocol import PropertyKind
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.codegen.murphi_specs_support import SMALLER, SMALLER_ROWS, build_quick_model, model_of_broken
 from tests.exported import SHIPPED, UNTIMED
 from tests.spec.broken_support import promised, untimed_names

@@ -13,9 +13,9 @@ from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.overrides import check_from, parse_network
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.overrides import check_from, parse_network
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.codegen.murphi_specs_support import build_quick_model, model_of_broken
 from tests.exported import SHIPPED, UNTIMED
 from tests.spec.broken_support import promised, untimed_names

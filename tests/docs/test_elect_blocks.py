@@ -16,10 +16,10 @@ import pytest
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.format import format_source
-from oneleader.spec.render import render
+from oneleader.spec.formatting.format import format_source
+from oneleader.spec.formatting.render import render
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.docs.markdown import PAGES, Block, blocks_of
 
 ELSEWHERE = ("wrong",)

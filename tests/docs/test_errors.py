@@ -15,7 +15,7 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.docs.errors_support import CATALOGUE, EXAMPLES
 from tests.docs.markdown import Block, anchors, prose
 from tests.golden import assert_golden

@@ -15,9 +15,9 @@ from oneleader.modelcheck.render.verdict_json import verdict_to_json
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Verdict
-from oneleader.spec.overrides import check_from, parse_faults, parse_network
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
+from oneleader.spec.typechecking.typecheck import check
 from tests.paths import ROOT
 
 SCHEMAS = {

@@ -14,7 +14,7 @@ from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.protocol import Bound, Property, Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.paths import ROOT
 
 RAFT = (ROOT / "tests" / "oracles" / "raft_election.elect").read_text(encoding="utf-8")

@@ -18,12 +18,12 @@ from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.semantics.explore import Graph, list_valid_targets, pause_garbage_collector
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
-from oneleader.spec.clocks import with_clocks
+from oneleader.spec.analysis.founders import assign_founders
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.founders import assign_founders
+from oneleader.spec.lowering.clocks import with_clocks
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import (
     BOOL,
     NAT,

@@ -61,7 +61,7 @@ from oneleader.modelcheck.semantics.reference import (
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import IN_EVERY_STATE, OnAction, OnInput, Property
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import (
     EnumType,
     IntType,

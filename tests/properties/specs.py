@@ -2,8 +2,8 @@
 
 from hypothesis import strategies as st
 
-from oneleader.spec import foreign
-from oneleader.spec.tokens import ITEM_WORDS, STATEMENT_WORDS, scan
+from oneleader.spec.parsing import foreign
+from oneleader.spec.parsing.tokens import ITEM_WORDS, STATEMENT_WORDS, scan
 from tests.paths import ROOT
 
 SHIPPED = sorted([*ROOT.glob("spec/protocols/*.elect"), *ROOT.glob("spec/broken/*.elect")])

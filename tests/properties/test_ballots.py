@@ -18,7 +18,7 @@ from oneleader.modelcheck.proof.trusted.encode.setting import base_view
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.trusted.encode.concrete_view import Evaluation, structure, tables_of
 from tests.properties.relation_support import drawn, perturbed, reference_holds
 

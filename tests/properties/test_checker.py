@@ -4,10 +4,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from oneleader.spec.diagnostics import Diagnostic, SpecError
-from oneleader.spec.render import render
+from oneleader.spec.formatting.render import render
+from oneleader.spec.parsing.tokens import list_code_tokens
 from oneleader.spec.source import Source
-from oneleader.spec.tokens import list_code_tokens
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.properties.specs import SHIPPED
 from tests.support.profiles import examples
 

@@ -23,10 +23,10 @@ from oneleader.modelcheck.semantics.model import Model, State, Step
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.parser import parse
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.properties.differences_support import drawn, searched
 from tests.properties.protocols import Explored, models, timed_models

@@ -6,8 +6,8 @@ from typing import Any
 from hypothesis import HealthCheck, assume, given, settings
 
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.format import format_source
-from oneleader.spec.parser import parse
+from oneleader.spec.formatting.format import format_source
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.source import Source, Span
 from tests.properties.specs import mutated_texts
 from tests.properties.texts import grammatical_texts

@@ -9,11 +9,11 @@ from hypothesis import strategies as st
 
 from oneleader.modelcheck.semantics.explore import Graph
 from oneleader.modelcheck.semantics.reference import take_initial_step
+from oneleader.spec.analysis.identity import identity
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.format import format_source
-from oneleader.spec.identity import identity
+from oneleader.spec.formatting.format import format_source
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.properties.protocols import Explored, in_full, models, texts
 from tests.support.profiles import examples
 

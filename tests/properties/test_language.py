@@ -5,11 +5,11 @@ from dataclasses import replace
 from hypothesis import HealthCheck, given, settings
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
-from oneleader.spec.format import format_source
-from oneleader.spec.parser import parse
+from oneleader.spec.formatting.format import format_source
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.properties.protocols import texts
 from tests.support.profiles import examples
 

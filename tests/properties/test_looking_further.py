@@ -32,7 +32,7 @@ from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import NatType
 from tests.compiler import needs_compiler
 from tests.properties.differences_support import drawn, searched

@@ -7,8 +7,8 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.parser import parse
-from oneleader.spec.render import render
+from oneleader.spec.formatting.render import render
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.source import Source
 from tests.properties.specs import ADDITIONS, SHIPPED, mutated_texts
 from tests.support.profiles import examples

@@ -25,10 +25,10 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.sharded.search import Distribution
 from oneleader.modelcheck.sharded.worker_pool import LocalPool
-from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import ProcessKind, Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import BoolType, EnumType, IntType, NatType, OptionType, SetType
 from tests.compiler import needs_compiler
 from tests.paths import ROOT

@@ -14,7 +14,7 @@ from oneleader.modelcheck.semantics.properties import is_quorum
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import ProcessType, SetType
 from tests.properties.declarations import Tape
 from tests.properties.expressions import Around, Expressions, Spot

@@ -25,8 +25,8 @@ from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import PropertyKind
+from oneleader.spec.typechecking.overrides import check_from
 from tests.compiler import needs_compiler
 from tests.modelcheck.native.emit_support import CASES
 from tests.properties.liveness_support import drawn

@@ -3,12 +3,12 @@
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Expression, Protocol
-from oneleader.spec.show import show
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.properties.protocols import protocols
-from tests.spec.show_support import SPEC
+from tests.spec.formatting.show_support import SPEC
 from tests.support.profiles import examples
 
 Text = st.SearchStrategy[str]

@@ -7,13 +7,13 @@ from collections import defaultdict
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from oneleader.spec.analysis.identity import spec_names
 from oneleader.spec.diagnostics import Diagnostic, SpecError
-from oneleader.spec.format import format_source
-from oneleader.spec.identity import spec_names
-from oneleader.spec.render import render
+from oneleader.spec.formatting.format import format_source
+from oneleader.spec.formatting.render import render
+from oneleader.spec.parsing.tokens import scan
 from oneleader.spec.source import Source
-from oneleader.spec.tokens import scan
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.paths import ROOT
 from tests.support.profiles import examples
 

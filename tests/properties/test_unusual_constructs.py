@@ -28,11 +28,11 @@ from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import find_count
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.properties import is_hit_in_state, is_hit_in_step, list_checked_properties
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
-from oneleader.spec.clock_limits import UnsupportedTimingError
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.lowering.clock_limits import UnsupportedTimingError
 from oneleader.spec.protocol import OnStart
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import NAT
 from tests.compiler import needs_compiler
 from tests.modelcheck.proof.bmc.test_search import compare_violations

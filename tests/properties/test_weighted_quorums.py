@@ -9,7 +9,7 @@ from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solvers import z3_answer
 from oneleader.modelcheck.semantics.properties import find_disjoint_quorums, is_quorum
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.support.profiles import examples
 
 SPEC = """protocol weights

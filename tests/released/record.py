@@ -22,9 +22,9 @@ from today import answer, commands
 
 import oneleader
 from oneleader import api
+from oneleader.spec.analysis.identity import spec_names
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.identity import spec_names
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 
 PROTOCOLS = ("production", "production_members", "veteran")
 FILE_COMMANDS = (

@@ -10,9 +10,9 @@ from importlib import import_module
 
 import pytest
 
+from oneleader.spec.analysis.identity import spec_names
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.identity import spec_names
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.cli.nodes import PATIENCE
 from tests.paths import ROOT
 from tests.released.nodes import cluster

@@ -11,7 +11,7 @@ import pytest
 from oneleader.modelcheck.trace_validation.trace_file import read_traces
 from oneleader.runtime.process import Name
 from oneleader.runtime.storage import Identity, Storage
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.cli.nodes import PATIENCE
 from tests.golden import assert_golden
 from tests.paths import PYTHONPATH, ROOT
@@ -33,7 +33,7 @@ def generate(directory, text, *options):
     (directory / "veteran.elect").write_text(text, encoding="utf-8")
     command = ("generate", str(directory / "veteran.elect"), "--out", str(directory / "elector"))
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("oneleader.spec.identity.FORM", 1000)
+        patch.setattr("oneleader.spec.analysis.identity.FORM", 1000)
         status, output = answer(*command, "--runtime-from", "oneleader.runtime", *options)
     assert status == 0, output
     return "elector", f"{directory}:{PYTHONPATH}"
@@ -131,6 +131,6 @@ def test_upgrades_option_with_the_same_text_names_the_setting(tmp_path):
 
 
 def test_traces_are_matched_by_the_text(folder, monkeypatch):
-    monkeypatch.setattr("oneleader.spec.identity.FORM", 1000)
+    monkeypatch.setattr("oneleader.spec.analysis.identity.FORM", 1000)
     texts = [(path.name, path.read_bytes()) for path in sorted(folder.glob("*.trace"))]
     assert len(read_traces(texts, load(SPEC)[0]).histories) == 3

@@ -18,7 +18,7 @@ from oneleader.runtime.simulation.record import Recorder
 from oneleader.runtime.step_down import CannotStepDownError, hand_over, hand_over_soon, resign
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.simulate.runs import load_processes
 from tests.paths import ROOT
 

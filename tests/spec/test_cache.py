@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.spec import parser
 from oneleader.spec.cache import writable_cache
+from oneleader.spec.parsing import parser
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 SPEC = "protocol p\n\nprocess node:\n    ready: bool = false\n\naction go:\n    ready := true\n\ncheck one: 2 nodes\n"
 

@@ -23,11 +23,11 @@ from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.analysis.identity import identity
 from oneleader.spec.control_characters import replace_controls, to_single_line
-from oneleader.spec.identity import identity
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.codegen.python.emitted import found_in, texts_of
 from tests.compiler import needs_compiler
 from tests.spec.control_characters_support import CONTROLS, HOSTILE, ORDINARY, write_spec

@@ -7,11 +7,11 @@ from functools import cache
 
 import pytest
 
-from oneleader.spec import foreign
 from oneleader.spec.diagnostics import Diagnostic, SpecError
-from oneleader.spec.parser import parse
+from oneleader.spec.parsing import foreign
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.lsp.rename import replace_spans
 from tests.golden import assert_golden
 from tests.paths import ROOT

@@ -17,9 +17,9 @@ from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.runtime.steps import Reset
-from oneleader.spec.overrides import check_from
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.paths import ROOT
 from tests.spec.protocols_support import PROVED
 from tests.support.rumur import run_rumur

@@ -5,10 +5,10 @@ import pytest
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
-from oneleader.spec.format import format_source
+from oneleader.spec.formatting.format import format_source
 from oneleader.spec.source import Source
 from oneleader.spec.template import new_spec
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 TEXT = new_spec("lighthouse")
 CHECKS = {one.name: one for one in check(Source("lighthouse.elect", TEXT))[0].checks}

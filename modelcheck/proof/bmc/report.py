@@ -38,9 +38,9 @@ from oneleader.modelcheck.semantics.properties import (
     property_names,
     quorum_definitions,
 )
+from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.time_assumptions import describe_timing
 
 EXIT_STATUS = {
     BmcStatus.CLEAN: 0,

@@ -44,8 +44,8 @@ from oneleader.modelcheck.render.labels import (
 from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, format_table
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.spec.analysis.time_assumptions import suggest_smaller_tick
 from oneleader.spec.protocol import Compare, Everyone, Protocol, Row, Size
-from oneleader.spec.time_assumptions import suggest_smaller_tick
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NAT
 

@@ -22,7 +22,7 @@ from oneleader.modelcheck.render.environment import state_faults, state_timing
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.labels import describe_property, list_property_names, summarize_properties
 from oneleader.modelcheck.render.report import describe_network, time_to_json
-from oneleader.spec.constants import describe_assumptions
+from oneleader.spec.analysis.constants import describe_assumptions
 from oneleader.spec.protocol import OnInput, PropertyKind, Protocol
 
 

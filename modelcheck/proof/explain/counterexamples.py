@@ -29,9 +29,9 @@ from oneleader.modelcheck.proof.trusted.solvers import FULL_CORE_SHARE, MAX_SLOW
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.analysis.intervals import initial_interval
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.intervals import initial_interval
 from oneleader.spec.protocol import LIVENESS_KINDS, Bound, Check, Protocol, Row
 from oneleader.spec.types import is_nat
 

@@ -20,8 +20,8 @@ from oneleader.modelcheck.render.labels import (
     name_property,
 )
 from oneleader.modelcheck.render.layout import count, format_section
+from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind
-from oneleader.spec.render import sanitize_line
 
 MAX_PROBLEMS = 20
 """The number of problems of a certificate that are listed."""

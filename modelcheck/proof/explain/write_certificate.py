@@ -48,7 +48,7 @@ from oneleader.modelcheck.proof.trusted.solving.size_problem import ObligationRe
 from oneleader.modelcheck.proof.trusted.statements import list_unproved_claims
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
-from oneleader.spec.constants import describe_assumption
+from oneleader.spec.analysis.constants import describe_assumption
 from oneleader.spec.immutable import immutable
 
 MAX_REFUTED_SIZE_WITH_CONSTANTS = 3

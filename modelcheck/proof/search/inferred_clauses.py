@@ -12,9 +12,9 @@ from oneleader.modelcheck.proof.search.inference.search import Invariant
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, append_clauses
 from oneleader.modelcheck.proof.trusted.solving.discharge import Needs
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE, FaultKind, Network, Protocol
-from oneleader.spec.show import show
 
 
 @immutable

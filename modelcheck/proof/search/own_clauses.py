@@ -46,7 +46,7 @@ from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof, is_hopeless
 from oneleader.modelcheck.proof.trusted.statements import describe_claims_under, extract_claim_names
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
-from oneleader.spec.own_quorum import QUORUM
+from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.protocol import IN_EVERY_STATE, Apply, PropertyKind, Protocol
 from oneleader.spec.traversal import walk_with_callees
 

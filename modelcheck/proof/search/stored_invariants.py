@@ -18,7 +18,7 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 TEMPLATES = ("production", "raft", "prevote")
 """The specs that users copy and edit. Their invariants are also tried for a spec with another name."""

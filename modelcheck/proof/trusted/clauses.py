@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.format import format_source
+from oneleader.spec.formatting.format import format_source
+from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Expression, FaultKind, Protocol
-from oneleader.spec.show import show
 from oneleader.spec.source import Source, Span
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 
 @immutable

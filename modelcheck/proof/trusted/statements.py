@@ -8,8 +8,8 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import list_state_goa
 from oneleader.modelcheck.proof.trusted.scope import ANY, Assumptions, expand_size, make_proof_setting
 from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, STANDARD_TEXTS, quorum_definitions
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
-from oneleader.spec.show import show
 
 STEP_SUFFIX = ", in every step that changes a variable that it reads"
 

@@ -13,7 +13,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, describe_scenario
 from oneleader.modelcheck.liveness.needs import describe_needs
 from oneleader.modelcheck.search.verdict import Answer
-from oneleader.spec.constants import describe_assumption
+from oneleader.spec.analysis.constants import describe_assumption
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.number_format import (

@@ -25,11 +25,11 @@ from oneleader.modelcheck.traces.describe import (
 from oneleader.modelcheck.traces.explain import explain_conjuncts, explain_standard
 from oneleader.modelcheck.traces.step_text import describe_packet
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec import constants
-from oneleader.spec.clocks import hidden_variables
+from oneleader.spec.analysis import constants
+from oneleader.spec.analysis.time_assumptions import describe_timing
+from oneleader.spec.formatting.show import show, show_duration, show_value
+from oneleader.spec.lowering.clocks import hidden_variables
 from oneleader.spec.protocol import LIVENESS_KINDS, ProcessKind, Property, PropertyKind, Read
-from oneleader.spec.show import show, show_duration, show_value
-from oneleader.spec.time_assumptions import describe_timing
 from oneleader.spec.types import EnumType, NatType
 from oneleader.tools.explorer.executed_lines import Lines, find_executed_lines, map_points_to_lines
 from oneleader.tools.explorer.schema import (

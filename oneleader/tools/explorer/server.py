@@ -21,9 +21,9 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from oneleader.modelcheck.render.report import describe_faults
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.format import format_source
+from oneleader.spec.formatting.format import format_source
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.explorer.frames import convert_trace
 from oneleader.tools.explorer.permalink import InvalidLinkError, decode_permalink, encode_permalink
 from oneleader.tools.explorer.saved_page import render_saved_page

@@ -12,9 +12,9 @@ from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.overrides import check_from, parse_faults, parse_network, parse_timing
 from oneleader.spec.protocol import Bound, Check, Fault, Network, Protocol, Row
 from oneleader.spec.source import NOWHERE, Source
+from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network, parse_timing
 from oneleader.tools.explorer.schema import Part
 
 WITHIN, NETWORK, FAULTS, TIMED = "sizes", "network", "faults", "time"

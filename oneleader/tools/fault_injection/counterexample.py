@@ -10,9 +10,9 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.overrides import check_from, parse_faults, parse_timing
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_timing
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.fault_injection.activity import Judgement
 from oneleader.tools.fault_injection.write_order import Turn
 

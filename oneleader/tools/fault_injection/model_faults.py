@@ -18,8 +18,8 @@ from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, Ste
 from oneleader.modelcheck.semantics.properties import iter_leaders
 from oneleader.modelcheck.semantics.reference import iter_candidate_steps, take_initial_step
 from oneleader.spec.immutable import immutable
-from oneleader.spec.overrides import parse_faults, parse_network
 from oneleader.spec.protocol import Fault, FaultKind, Protocol, Timing
+from oneleader.spec.typechecking.overrides import parse_faults, parse_network
 
 MAX_STEPS_PER_TICK = 1000
 """The number of steps without a tick after which a run counts as a livelock."""

@@ -16,10 +16,10 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.overrides import check_from, parse_faults, parse_network, parse_timing
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network, parse_timing
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.lease.settings import Settings, SettingsError
 
 

@@ -15,7 +15,7 @@ from pygls.lsp.server import LanguageServer
 from pygls.uris import to_fs_path
 
 from oneleader.modelcheck.search.verdict import Answer
-from oneleader.spec.render import summarize_diagnostics
+from oneleader.spec.formatting.render import summarize_diagnostics
 from oneleader.tools.lsp.check_results import describe_answer
 from oneleader.tools.lsp.diagnostics import collect_diagnostics
 from oneleader.tools.lsp.lenses import explain_missing_check

@@ -12,7 +12,7 @@ from oneleader.modelcheck.render.verdict_schema import ExplorationPart, VerdictF
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUORUM, QUORUMS_INTERSECT
 from oneleader.spec import syntax
-from oneleader.spec.lint_writes import WRITES_FOLLOW_TOKENS
+from oneleader.spec.linting.writes import WRITES_FOLLOW_TOKENS
 from oneleader.spec.source import Span
 from oneleader.tools.lsp.document import Analysis
 from oneleader.tools.lsp.symbols import Symbol, SymbolKind

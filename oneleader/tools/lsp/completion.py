@@ -6,15 +6,15 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from oneleader.spec import expected
 from oneleader.spec.compound import CompoundType
-from oneleader.spec.error_recovery import HERE, complete_declaration, next_terminals
-from oneleader.spec.names import BUILT_IN
-from oneleader.spec.parser import ItemText
+from oneleader.spec.parsing import expected
+from oneleader.spec.parsing.error_recovery import HERE, complete_declaration, next_terminals
+from oneleader.spec.parsing.parser import ItemText
+from oneleader.spec.parsing.tokens import scan
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.syntax import CheckItem, HandlerItem, Item, ProcedureItem, ProcessItem, Word
-from oneleader.spec.tokens import scan
-from oneleader.spec.type_rules import is_assignable
+from oneleader.spec.typechecking.names import BUILT_IN
+from oneleader.spec.typechecking.type_rules import is_assignable
 from oneleader.spec.types import BOOL, NatType, OptionType, ProcessType, SetType, Type, find_numeric_type
 from oneleader.tools.lsp.declaration_symbols import iter_declaration_names
 from oneleader.tools.lsp.document import Analysis, Place

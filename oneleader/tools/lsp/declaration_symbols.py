@@ -6,15 +6,15 @@ from collections.abc import Iterator
 from typing import assert_never
 
 from oneleader.spec import syntax
+from oneleader.spec.analysis.founders import FOUNDERS
 from oneleader.spec.compound import CompoundType, Shape
-from oneleader.spec.declarations import resolve_shape
 from oneleader.spec.environment import KNOWN_FAULTS
 from oneleader.spec.fairness import ActionClass, Strength
-from oneleader.spec.founders import FOUNDERS
-from oneleader.spec.names import AlreadyReportedError, Names
-from oneleader.spec.settings import APART, CALM, NETWORK_WORDS
 from oneleader.spec.source import NOWHERE
-from oneleader.spec.timing import CLOCK_WORDS
+from oneleader.spec.typechecking.declarations import resolve_shape
+from oneleader.spec.typechecking.names import AlreadyReportedError, Names
+from oneleader.spec.typechecking.settings import APART, CALM, NETWORK_WORDS
+from oneleader.spec.typechecking.timing import CLOCK_WORDS
 from oneleader.spec.types import ProcessType, SetType
 from oneleader.tools.lsp.expression_symbols import iter_expression_names, record_of
 from oneleader.tools.lsp.statement_symbols import iter_statement_names

@@ -12,10 +12,10 @@ from functools import lru_cache
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.diagnostics import Diagnostic, SpecError
-from oneleader.spec.error_recovery import MISSING
+from oneleader.spec.parsing.error_recovery import MISSING
+from oneleader.spec.parsing.tokens import ITEM_WORDS
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.tokens import ITEM_WORDS
-from oneleader.spec.typecheck import check_file
+from oneleader.spec.typechecking.typecheck import check_file
 from oneleader.tools.lsp.document import Analysis
 
 OF_A_PART = ("E02", "E03", "E04")

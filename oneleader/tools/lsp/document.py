@@ -7,15 +7,15 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
 
-from oneleader.spec.error_recovery import Draft, recover_draft
 from oneleader.spec.immutable import immutable
-from oneleader.spec.names import Names
-from oneleader.spec.parser import ParseResult, normalize_text, parse_items
-from oneleader.spec.process_inference import infer_process_types
+from oneleader.spec.parsing.error_recovery import Draft, recover_draft
+from oneleader.spec.parsing.parser import ParseResult, normalize_text, parse_items
+from oneleader.spec.parsing.tokens import Token, list_code_tokens
 from oneleader.spec.source import Source, Span
 from oneleader.spec.syntax import File
-from oneleader.spec.tokens import Token, list_code_tokens
-from oneleader.spec.typecheck import build_symbol_table
+from oneleader.spec.typechecking.names import Names
+from oneleader.spec.typechecking.process_inference import infer_process_types
+from oneleader.spec.typechecking.typecheck import build_symbol_table
 from oneleader.tools.lsp.declaration_symbols import iter_declaration_names
 from oneleader.tools.lsp.symbols import Declaration, NameUse, Symbol, SymbolKind
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import assert_never
 
 from oneleader.spec import syntax
-from oneleader.spec.flatten import APPEND, FIRST, LAST, infer_shape
-from oneleader.spec.names import BUILT_IN, AlreadyReportedError, Names
+from oneleader.spec.typechecking.flatten import APPEND, FIRST, LAST, infer_shape
+from oneleader.spec.typechecking.names import BUILT_IN, AlreadyReportedError, Names
 from oneleader.spec.types import NAT, ProcessType, SetType, Type
 from oneleader.tools.lsp.symbols import ExpectedType, NameUse, Scope, SymbolKind, infer_type, mark_binding
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from difflib import SequenceMatcher
 
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.format import format_source
+from oneleader.spec.formatting.format import format_source
 from oneleader.spec.source import Source, Span
 
 Edit = tuple[Span, str]

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import assert_never
 
 from oneleader.spec import syntax
-from oneleader.spec.error_recovery import MISSING
+from oneleader.spec.parsing.error_recovery import MISSING
 from oneleader.spec.source import Span
 from oneleader.tools.lsp.document import Analysis
 from oneleader.tools.lsp.symbols import SymbolKind

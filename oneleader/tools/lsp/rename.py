@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 
-from oneleader.spec.names import BUILT_IN, RESERVED
 from oneleader.spec.source import Span
+from oneleader.spec.typechecking.names import BUILT_IN, RESERVED
 from oneleader.tools.lsp.diagnostics import collect_diagnostics
 from oneleader.tools.lsp.document import Analysis, Occurrence, Place, read
 from oneleader.tools.lsp.symbols import Symbol, SymbolKind

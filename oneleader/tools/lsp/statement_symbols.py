@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import assert_never
 
 from oneleader.spec import syntax
-from oneleader.spec.names import Names
+from oneleader.spec.typechecking.names import Names
 from oneleader.spec.types import MapType, OptionType, ProcessType, Type
 from oneleader.tools.lsp.expression_symbols import infer_element_type, iter_expression_names
 from oneleader.tools.lsp.symbols import NameUse, Scope, SymbolKind, infer_type, mark_binding

@@ -7,10 +7,10 @@ from dataclasses import dataclass, replace
 from enum import Enum
 
 from oneleader.spec.compound import CompoundType, Shape, flatten_parameters
-from oneleader.spec.expressions import check_expression
-from oneleader.spec.names import AlreadyReportedError, Context, Names
 from oneleader.spec.source import NOWHERE, Span
 from oneleader.spec.syntax import Expression, Word
+from oneleader.spec.typechecking.expressions import check_expression
+from oneleader.spec.typechecking.names import AlreadyReportedError, Context, Names
 from oneleader.spec.types import Type
 
 

@@ -7,7 +7,7 @@ from collections import Counter
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import ProcessKind, Protocol
 from oneleader.tools.report.evidence import Evidence

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 from oneleader.modelcheck.liveness.fair_actions import is_promised
 from oneleader.modelcheck.semantics.timed import with_time
+from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.environment import FAULTS, LOSSES, ProcessStep, is_covered
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import FaultKind, PropertyKind, Protocol
-from oneleader.spec.show import show
-from oneleader.spec.time_assumptions import describe_timing
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.model import Fact, Statement, state
 from oneleader.tools.report.phrases import NETWORK_FAULTS, is_token_a_term, quote_names

@@ -32,7 +32,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import read_text
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.report.archive import InvalidArchiveError, pack_directory, unpack
 from oneleader.tools.report.collect import CertificateArchive
 from oneleader.tools.report.model import StepDuration

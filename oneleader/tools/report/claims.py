@@ -23,7 +23,7 @@ from oneleader.modelcheck.semantics.properties import (
     TOKEN_NEVER_GOES_BACKWARDS,
 )
 from oneleader.spec.environment import covers_partitions
-from oneleader.spec.lint_writes import WRITES_FOLLOW_TOKENS
+from oneleader.spec.linting.writes import WRITES_FOLLOW_TOKENS
 from oneleader.spec.protocol import IN_EVERY_STATE, LIVENESS_KINDS, FaultKind, PropertyKind, Protocol
 from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProperties, RefutedProperty
 from oneleader.tools.report.guarantees import claim_exclusivity, claim_rejoining

@@ -7,8 +7,8 @@ from typing import Any
 import msgspec
 
 from oneleader.modelcheck.proof.trusted.certificate.legacy_v4 import list_earlier_formulas
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import NO_ERRORS_SUFFIX, Protocol
-from oneleader.spec.show import show
 
 RELEASES = ("0.1.0", "0.2.0", "0.3.0")
 

@@ -19,7 +19,7 @@ from jinja2 import Environment, StrictUndefined, Template
 from markupsafe import Markup, escape
 
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, Result
-from oneleader.spec.highlight import spans
+from oneleader.spec.formatting.highlight import spans
 from oneleader.tools.explorer.saved_page import PLAYER, bundle_scripts, read_page_file
 from oneleader.tools.report.model import (
     ClaimStatus,

@@ -9,9 +9,9 @@ from oneleader.modelcheck.liveness.needs import Need
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.formatting.render import sanitize_line
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
-from oneleader.spec.render import sanitize_line
-from oneleader.spec.show import show
 from oneleader.tools.report.model import Statement, Text, state
 
 Sizes = tuple[int | None, ...]

@@ -9,8 +9,8 @@ from oneleader.modelcheck.liveness.results import LeadsToResult
 from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, collect_needs
 from oneleader.modelcheck.semantics.properties import FAILURE, STANDARD_TEXTS
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import LIVENESS_KINDS, Property, PropertyKind, Protocol
-from oneleader.spec.show import show
 from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, RefutedProperty
 from oneleader.tools.report.model import PropertyRow, Statement, Text, state
 from oneleader.tools.report.phrases import (

@@ -27,8 +27,8 @@ from oneleader.modelcheck.semantics.reference import (
 )
 from oneleader.modelcheck.traces.step_text import describe_packet
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.formatting.show import show_duration
 from oneleader.spec.protocol import Fault, FaultKind, Protocol
-from oneleader.spec.show import show_duration
 from oneleader.spec.types import EnumType
 from oneleader.tools.report.model import ChartRow, ScenarioSection, Statement, state
 from oneleader.tools.report.phrases import describe_sizes, is_token_a_term

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 
 from oneleader.modelcheck.search.verdict import Result
-from oneleader.spec.render import sanitize_line
+from oneleader.spec.formatting.render import sanitize_line
 from oneleader.tools.report.model import ClaimStatus, Report, Text
 from oneleader.tools.report.properties import INVARIANT, PROVED
 from oneleader.tools.report.wording import load_brief_wording

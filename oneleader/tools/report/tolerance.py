@@ -17,11 +17,11 @@ from oneleader.modelcheck.semantics.initial_states import find_given_values
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, are_quorums_counted, meets_definition
 from oneleader.modelcheck.semantics.reference import process_at_first
-from oneleader.spec.constants import find_constant_quorum
-from oneleader.spec.founders import assign_founders
+from oneleader.spec.analysis.constants import find_constant_quorum
+from oneleader.spec.analysis.founders import assign_founders
+from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
-from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Definition, PropertyKind, Protocol
 from oneleader.spec.types import Value, kind_of
 from oneleader.tools.report.applicability import Cluster, find_status

@@ -28,11 +28,11 @@ from oneleader.runtime.simulation.cluster import (
 )
 from oneleader.runtime.simulation.record import Lines
 from oneleader.runtime.simulation.schedule import RECOVERY_EVENTS, Schedule, inject_fault, shrink_schedule
+from oneleader.spec.analysis.upgrade import parse_initializers
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
-from oneleader.spec.upgrade import parse_initializers
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.given import convert_for_nodes
 from oneleader.tools.simulate.world import World, list_operations, schedule_of
 

@@ -15,7 +15,7 @@ from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS
 from oneleader.runtime.process import Name
 from oneleader.runtime.simulation.schedule import DEADLY, Fault, Schedule, generate_faults, generate_requests
 from oneleader.runtime.simulation.world import Link
-from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import FaultKind, OnInput, Protocol

@@ -13,7 +13,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.spec.protocol import Protocol as Spec
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.tune.compiled_cluster import UnsupportedRunError, build_simulator, compile_processes
 from oneleader.tools.tune.trials import Processes, disable_logging
 

@@ -25,7 +25,7 @@ from oneleader.runtime.steps import Impossible, Reset, Send, Stop
 from oneleader.runtime.steps import Step as Taken
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.paths import ROOT
 
 SHIPPED = sorted(ROOT.glob("spec/protocols/*.elect"))

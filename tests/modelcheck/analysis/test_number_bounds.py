@@ -7,7 +7,7 @@ import pytest
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.behaviours import model_of
 
 SQUARES = """

@@ -20,9 +20,9 @@ from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.models import build_model, build_models
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.semantics.model import Model, Name, Packet
-from oneleader.spec.overrides import check_from
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.paths import ROOT
 
 RAFT = ROOT / "spec" / "protocols" / "raft.elect"

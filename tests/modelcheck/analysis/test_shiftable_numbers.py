@@ -10,7 +10,7 @@ from oneleader.modelcheck.analysis.shiftable_numbers import Epoch, find_epochs, 
 from oneleader.modelcheck.semantics.model import Packet
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.analysis.shiftable_numbers_support import COUNTER
 from tests.modelcheck.liveness.specs import CLAIMS, RAFT, edit_spec, model, without_properties
 

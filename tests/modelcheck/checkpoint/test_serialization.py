@@ -10,7 +10,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 
 SHARED = (1, 2)
 DIFFERENT = [

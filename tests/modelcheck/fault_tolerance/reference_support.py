@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol, Row
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
 
 SPECS = ROOT / "spec"

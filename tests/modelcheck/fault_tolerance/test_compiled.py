@@ -17,7 +17,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     permute_sides,
 )
 from oneleader.modelcheck.semantics.model import Name
-from oneleader.spec.overrides import parse_faults
+from oneleader.spec.typechecking.overrides import parse_faults
 from tests.compiler import needs_compiler
 from tests.modelcheck.fault_tolerance.reference_support import spec
 

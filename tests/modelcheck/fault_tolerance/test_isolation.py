@@ -20,8 +20,8 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.reference import take_initial_step
-from oneleader.spec.overrides import check_from
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
 
 SPECS = ROOT / "spec"

@@ -27,10 +27,10 @@ from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.explore import explore_reachable
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
 from oneleader.modelcheck.semantics.reference import crash_process, get_leader_token, list_successors
-from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.fault_tolerance.reference_support import spec
 
 S, K, D, U = Answer.SURVIVES, Answer.KEEPS, Answer.DOES_NOT, Answer.UNKNOWN

@@ -18,7 +18,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 Labels = tuple[int, ...]
 """For each process, in order: -1 where it is down, else which side it is on; sides are numbered as they come up."""

@@ -12,10 +12,10 @@ from oneleader.modelcheck.liveness.results import LeadsToResult, RecoversResult
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.overrides import check_from, parse_fairness, parse_faults, parse_network
 from oneleader.spec.protocol import Property
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from, parse_fairness, parse_faults, parse_network
+from oneleader.spec.typechecking.typecheck import check
 from tests.paths import ROOT
 
 RAFT = (ROOT / "spec" / "protocols" / "raft.elect").read_text(encoding="utf-8")

@@ -13,7 +13,7 @@ from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import edit_spec, model, recovered, run_leads_to
 from tests.support.commands import VIOLATED, run_cli

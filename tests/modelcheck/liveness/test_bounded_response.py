@@ -25,7 +25,7 @@ from oneleader.modelcheck.traces.describe import CALM, FOR_EVER
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import claim_of, edit_spec, model, recovered
 from tests.support.commands import run_cli

@@ -11,7 +11,7 @@ from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 SPEC = """protocol p
 process node:

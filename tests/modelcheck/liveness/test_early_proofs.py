@@ -18,7 +18,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness import check
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
-from oneleader.spec.overrides import check_from
+from oneleader.spec.typechecking.overrides import check_from
 from tests.compiler import needs_compiler
 
 pytestmark = needs_compiler

@@ -11,7 +11,7 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 
 SPEC = """protocol one_of_two

@@ -11,7 +11,7 @@ from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.leads_to_support import WORKS, reason
 from tests.modelcheck.liveness.specs import CLAIMS, RAFT, TURNS, claim_of, edit_spec, model, run_leads_to

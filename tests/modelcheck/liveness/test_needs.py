@@ -20,7 +20,7 @@ from oneleader.modelcheck.liveness.results import GoalResult
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.report.verify import compare_reports, parse_report
 from oneleader.tools.report.wording import load_wording
 from tests.compiler import needs_compiler

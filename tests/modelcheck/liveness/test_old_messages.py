@@ -12,7 +12,7 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.render.report import report
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import RAFT, edit_spec, model, recovered
 from tests.support.commands import HOLDS, run_cli

@@ -13,7 +13,7 @@ from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.recovers_support import COUNTS, FORKS
 from tests.modelcheck.liveness.specs import RAFT, claim_of, edit_spec, model, recovered

@@ -20,7 +20,7 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.leads_to_in_time_support import BEATS
 from tests.modelcheck.liveness.specs import claim_of, edit_spec, model

@@ -24,7 +24,7 @@ from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.traces.trace import Trace, is_behaviour
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import RAFT, claim_of, model
 from tests.paths import ROOT

@@ -22,7 +22,7 @@ from oneleader.modelcheck.mutations.survey import OriginalViolatedError, Survey,
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.checkpoint_support import TRIES
 from tests.modelcheck.mutations.classify_support import PROMISES

@@ -10,7 +10,7 @@ from oneleader.modelcheck.mutations.mutants import Mutation, generate_mutants
 from oneleader.modelcheck.mutations.operators import MutationOperator
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.paths import ROOT
 
 SMALL = """protocol small

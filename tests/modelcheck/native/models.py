@@ -6,7 +6,7 @@ from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Bound, Fault, Network
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 
 def model(text: str, sizes: tuple[int, ...], bounds: dict[str, int] | None = None, channel: int = 1) -> Model:

@@ -6,7 +6,7 @@ from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Bound
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
 
 ORACLE = ROOT / "tests" / "oracles" / "raft_election.elect"

@@ -29,8 +29,8 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import prepare_engine
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.overrides import check_from, parse_faults, parse_network
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
+from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.native.build_support import with_goals
 from tests.modelcheck.native.emit_support import CASES
 from tests.paths import PYTHONPATH, ROOT

@@ -24,8 +24,8 @@ from oneleader.modelcheck.search import lookahead
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.overrides import check_from
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import load
 from tests.compiler import needs_compiler
 from tests.modelcheck.native.blocked_compiler import BlockedCompiler
 

@@ -13,7 +13,7 @@ from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove, prove_or_refute
 from oneleader.modelcheck.proof.search.searches import plan_searches
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 ONE_VOTE = """
 protocol counted

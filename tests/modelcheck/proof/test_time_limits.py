@@ -27,7 +27,7 @@ from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solvers import create_sat_solver, is_satisfiable
 from oneleader.modelcheck.proof.trusted.solving import discharge
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.proof.search.test_previous_invariant import SPEC as STAGES
 
 

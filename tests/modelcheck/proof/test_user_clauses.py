@@ -7,9 +7,9 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.search.checks import run_check
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.show import show
+from oneleader.spec.formatting.show import show
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 SPEC = """protocol ballots
 process node ordered:

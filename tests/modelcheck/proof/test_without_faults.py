@@ -21,7 +21,7 @@ from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_clai
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 
 WATCHDOG = """protocol watchdog

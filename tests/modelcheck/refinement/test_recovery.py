@@ -14,7 +14,7 @@ from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.runtime.steps import Send
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.overrides import check_from
+from oneleader.spec.typechecking.overrides import check_from
 from tests.modelcheck.upgrades.specs import protocol
 
 FULL, CORE = (list_builtin_specs()[name].read_text(encoding="utf-8") for name in ("production_members", "members"))

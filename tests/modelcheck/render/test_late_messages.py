@@ -6,7 +6,7 @@ from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.traces.describe import describe_trace
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 TEXT = """protocol p
 process node:

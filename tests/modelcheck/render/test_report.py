@@ -6,7 +6,7 @@ from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.timed import HOLDING
 
 APART = HOLDING["lease with pauses"]

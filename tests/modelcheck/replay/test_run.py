@@ -8,7 +8,7 @@ from oneleader.modelcheck.replay.trace_file import SavedTrace, read_trace
 from oneleader.modelcheck.replay.trace_writer import write_trace
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.exported import model_of as timed_model
 from tests.modelcheck.behaviours import SPLIT, forgetful_trace, locks_trace, model_of, run, split_trace, witness_trace
 from tests.timed import SLEPT

@@ -13,7 +13,7 @@ from oneleader.modelcheck.replay.trace_writer import TraceError, trace_to_json, 
 from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.golden import assert_golden
 from tests.modelcheck.behaviours import RAFT, forgetful_trace, locks_trace, split_trace, witness_trace
 from tests.modelcheck.trace_validation.runs import simulated, validate_files

@@ -15,8 +15,8 @@ from oneleader.modelcheck.search.checks import Options, explore, run_check
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.overrides import check_from
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import load
 
 pytestmark = pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")
 

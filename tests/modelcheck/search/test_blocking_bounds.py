@@ -9,7 +9,7 @@ from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 TEXT = """protocol p
 process node:

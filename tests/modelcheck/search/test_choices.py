@@ -16,7 +16,7 @@ from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 TEXT = """protocol gossip
 process node:

@@ -10,7 +10,7 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import prepare_engine
 from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.compiler import needs_compiler
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]

@@ -12,7 +12,7 @@ from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 CheckSummary = tuple[str, str, dict[str, tuple[str, int | None]], frozenset[str]]
 

@@ -10,7 +10,7 @@ from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 # The action that violates `second` is tried first.
 SPEC = """\

@@ -8,7 +8,7 @@ from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.combine import combine_answers
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 TEXT = """protocol p
 process node:

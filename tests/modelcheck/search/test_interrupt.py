@@ -19,7 +19,7 @@ from oneleader.modelcheck.search import checks, exploration
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.fault_injection.counterexample import find_split_brain_order
 from tests.modelcheck.semantics.oracle_support import model
 from tests.support.commands import run_cli

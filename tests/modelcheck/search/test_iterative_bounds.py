@@ -5,7 +5,7 @@ from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 SPEC = """
 protocol counter

@@ -6,9 +6,9 @@ import pytest
 
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer
-from oneleader.spec.overrides import parse_timing
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import parse_timing
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.paths import ROOT
 

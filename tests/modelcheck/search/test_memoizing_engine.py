@@ -13,8 +13,8 @@ from oneleader.modelcheck.search.memoizing_engine import MemoizingSearch, can_me
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.overrides import check_from, parse_faults
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.typechecking.overrides import check_from, parse_faults
 
 GREETING = """protocol greeting
 

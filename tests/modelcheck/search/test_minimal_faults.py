@@ -5,10 +5,10 @@ import pytest
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.minimal_faults import find_minimal_faults, summarize_causes
 from oneleader.modelcheck.search.verdict import Answer
-from oneleader.spec.overrides import check_from, parse_faults, parse_network
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
+from oneleader.spec.typechecking.typecheck import check
 
 pytestmark = pytest.mark.usefixtures("quickly_compiled")
 

@@ -5,7 +5,7 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.protocol import Network
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 BEATS = """protocol beats
 process boss:

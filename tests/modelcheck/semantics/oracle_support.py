@@ -5,10 +5,10 @@ from __future__ import annotations
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import check
 from tests.paths import ROOT
 
 ORACLE = ROOT / "tests" / "oracles" / "raft_election.elect"

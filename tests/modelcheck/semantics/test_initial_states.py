@@ -16,7 +16,7 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 RING = """protocol ring
 process node ordered:

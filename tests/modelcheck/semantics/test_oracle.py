@@ -13,7 +13,7 @@ from oneleader.modelcheck.search.checks import Options, explore, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.overrides import check_from
+from oneleader.spec.typechecking.overrides import check_from
 from tests.modelcheck.semantics.oracle_support import model, protocol
 
 # nodes, terms, states, orbits, changing steps without and with symmetry, depth

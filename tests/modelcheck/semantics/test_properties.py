@@ -8,9 +8,9 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import find_disjoint_quorums
-from oneleader.spec.overrides import check_from
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import check
 
 SPEC = """
 protocol quorums

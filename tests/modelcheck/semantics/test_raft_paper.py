@@ -17,10 +17,10 @@ from oneleader.modelcheck.semantics.model import Name, State, Value
 from oneleader.modelcheck.semantics.reference import get_leader_token, process_state
 from oneleader.modelcheck.semantics.sampled_steps import sample_steps
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.explorer.steps import Replayer
 from tests.paths import ROOT
 

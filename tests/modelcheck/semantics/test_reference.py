@@ -9,9 +9,9 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.explore import explore_reachable
 from oneleader.modelcheck.semantics.model import Model, Name, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, list_successors, take_initial_step
-from oneleader.spec.overrides import check_from
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import check
 
 PING = """
 protocol ping

@@ -15,7 +15,7 @@ from oneleader.modelcheck.semantics.renaming import (
 )
 from oneleader.spec.protocol import Bound, Network
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.paths import ROOT
 
 ORACLE = ROOT / "tests" / "oracles" / "raft_election.elect"

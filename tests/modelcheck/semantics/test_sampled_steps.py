@@ -17,10 +17,10 @@ from oneleader.modelcheck.semantics.reference import (
     take_initial_step,
 )
 from oneleader.modelcheck.semantics.sampled_steps import Sample, sample_steps
-from oneleader.spec.clocks import without_time
-from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.analysis.founders import find_founder_variables
+from oneleader.spec.lowering.clocks import without_time
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.modelcheck.semantics.sampled_steps_support import FAILS
 from tests.paths import ROOT
 

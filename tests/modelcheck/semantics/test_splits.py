@@ -5,7 +5,7 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.semantics.reference import list_partitions, list_successors, take_initial_step
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 SPEC = """\
 protocol split

@@ -7,7 +7,7 @@ import pytest
 from oneleader.modelcheck.source_check.compare import compare_with_text
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 SPEC = """protocol layout
 process node:

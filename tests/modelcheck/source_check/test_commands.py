@@ -18,8 +18,8 @@ from oneleader.modelcheck.proof.trusted.rewrites import lockstep, majorities
 from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import find_counters
 from oneleader.modelcheck.source_check import background, compare
 from oneleader.modelcheck.source_check.result import SourceMismatchError
-from oneleader.spec import expressions
 from oneleader.spec.protocol import Comparison
+from oneleader.spec.typechecking import expressions
 from tests.modelcheck.proof.search.counters import specs
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
 from tests.support.commands import HOLDS, UNKNOWN, VIOLATED, run_cli

@@ -13,7 +13,7 @@ from oneleader import api
 from oneleader.modelcheck.source_check.compare import compare_with_text
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.parser import parse
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.source import Source
 from oneleader.spec.syntax import HandlerItem
 from tests.golden import assert_golden

@@ -15,7 +15,7 @@ from oneleader.runtime.simulation.record import Recorder
 from oneleader.runtime.simulation.world import Link
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.paths import ROOT
 
 RAFT = load(ROOT / "spec" / "protocols" / "raft.elect")[0]

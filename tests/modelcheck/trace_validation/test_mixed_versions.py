@@ -24,8 +24,8 @@ from oneleader.runtime.process import Name
 from oneleader.runtime.replica import Took
 from oneleader.runtime.simulation.cluster import cluster_of
 from oneleader.runtime.simulation.record import Recorder
+from oneleader.spec.analysis.upgrade import compare_for_upgrade, parse_initializers
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import compare_for_upgrade, parse_initializers
 from oneleader.tools.simulate.runs import Run, load_processes, open_upgrade_setup, run
 from oneleader.tools.simulate.world import OldVersion, World, schedule_of
 from tests.modelcheck.trace_validation.monitor_support import world

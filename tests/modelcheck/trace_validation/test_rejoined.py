@@ -7,7 +7,7 @@ import pytest
 
 from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError, read_traces
 from oneleader.modelcheck.trace_validation.validate import validate
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
 from tests.runtime.cluster.admission_support import wait_until_all_follow
 from tests.runtime.lease.cluster_support import open_cluster

@@ -21,7 +21,7 @@ from oneleader.modelcheck.trace_validation.trace_file import (
     read_traces,
 )
 from oneleader.spec.instance import Caps
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.trace_validation.runs import (
     RAFT,
     Files,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 VOTES = """protocol votes
 

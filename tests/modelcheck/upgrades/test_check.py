@@ -14,8 +14,8 @@ from oneleader.modelcheck.upgrades.as_text import report
 from oneleader.modelcheck.upgrades.check import Upgrade, check_upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
+from oneleader.spec.analysis.upgrade import parse_initializers
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import parse_initializers
 from tests.compiler import needs_compiler
 from tests.modelcheck.upgrades.specs import ASKS_FIRST, CHOICES, PLEAS, VOTES, protocol
 

@@ -10,10 +10,10 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models, describe_sizes
 from oneleader.modelcheck.upgrades.mixed_cluster import World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
+from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, parse_initializers
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.typecheck import load
-from oneleader.spec.upgrade import IncompatibleSpecsError, parse_initializers
+from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.upgrades.specs import ASKS_FIRST, CHOICES, FOUNDED, PLEAS, VOTES, protocol
 from tests.successor import SPEC, successor
 

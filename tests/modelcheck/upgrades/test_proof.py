@@ -6,8 +6,8 @@ from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.upgrades.mixed_cluster import World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.proof import prove_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
+from oneleader.spec.analysis.upgrade import parse_initializers
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.upgrade import parse_initializers
 from tests.modelcheck.proof.search.counters.specs import ONE_REQUEST
 from tests.modelcheck.upgrades.specs import CHOICES, VOTES, protocol
 

@@ -12,9 +12,9 @@ from oneleader.modelcheck.upgrades import merge_specs
 from oneleader.modelcheck.upgrades.mixed_cluster import World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.renaming import Part, Renaming, apply_renaming
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
+from oneleader.spec.analysis.upgrade import IncompatibleSpecsError
 from oneleader.spec.protocol import Assign, OnAction, Protocol
 from oneleader.spec.traversal import find_nodes, find_reads
-from oneleader.spec.upgrade import IncompatibleSpecsError
 from tests.modelcheck.upgrades.specs import protocol
 from tests.support.commands import Result, run_cli
 

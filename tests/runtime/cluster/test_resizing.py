@@ -7,7 +7,7 @@ import pytest
 from oneleader import AsyncElection
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.template_values import RuntimeSupport
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.simulate.runs import load_processes
 from tests.paths import ROOT
 from tests.runtime.cluster.admission_support import list_first, wipe

@@ -21,11 +21,11 @@ from oneleader.runtime.cluster.state_migration import (
 )
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.storage import ForeignStateError, Identity, Storage, StorageError
+from oneleader.spec.analysis.identity import spec_names
+from oneleader.spec.analysis.upgrade import compare_for_upgrade, parse_initializers
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.identity import spec_names
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
-from oneleader.spec.upgrade import compare_for_upgrade, parse_initializers
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.modelcheck.upgrades.specs import CHOICES, FOUNDED, VOTES, protocol
 from tests.successor import SPEC, successor
 

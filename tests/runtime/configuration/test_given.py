@@ -20,7 +20,7 @@ from oneleader.runtime.configuration.given import bind_given
 from oneleader.runtime.node import open_node
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.codegen.deployment_support import documents
 from tests.runtime.node_support import SECONDS, SHORT
 from tests.support.commands import run_cli

@@ -11,8 +11,8 @@ from oneleader.codegen.python.package import generate_package
 from oneleader.runtime.config import load_settings
 from oneleader.runtime.lifecycle.state_file import open_state
 from oneleader.runtime.storage import ForeignStateError
+from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, compare_for_upgrade, parse_initializers
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.upgrade import IncompatibleSpecsError, compare_for_upgrade, parse_initializers
 
 RANK, ZONE = "given rank: int 1..3", "given zone: east | west"
 RANKS, ZONES = {"rank": {"node1": 3, "node2": 1}}, {"zone": {"node1": "west", "node2": "east"}}

@@ -16,11 +16,11 @@ from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.runtime.config import Config, settings_of
 from oneleader.runtime.node import open_node
+from oneleader.spec.analysis.identity import COMPATIBLE, identity
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.identity import COMPATIBLE, identity
-from oneleader.spec.overrides import check_from
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.runtime.node_support import SECONDS
 from tests.support.ports import free_ports
 

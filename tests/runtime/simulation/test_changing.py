@@ -17,10 +17,10 @@ from oneleader.runtime.simulation.cluster import Cluster, TwoLeadersError, clust
 from oneleader.runtime.simulation.world import Link
 from oneleader.runtime.storage import Identity
 from oneleader.runtime.wire import name_in
+from oneleader.spec.analysis.upgrade import compare_for_upgrade, parse_initializers
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.typecheck import load
-from oneleader.spec.upgrade import compare_for_upgrade, parse_initializers
+from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.upgrades.specs import CHOICES, VOTES, protocol
 
 SIZES = {"node": 3}

@@ -13,7 +13,7 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.verdict import Answer as Verdict
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.compare.check_results import CheckSummary
 from oneleader.tools.compare.quorums import Quorum
 from oneleader.tools.compare.result import Assumptions, Comparison, ProofStatus, SizeResult

@@ -5,7 +5,7 @@ import pytest
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult
 from oneleader.modelcheck.search.checks import Options
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.compare import sizes
 from oneleader.tools.compare.result import Assumptions, ProofStatus
 from oneleader.tools.compare.trials import Plan

@@ -6,10 +6,10 @@ import pytest
 
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
-from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.compare.quorums import Quorum, compute_quorum
 from tests.tools.compare.made import LOCKS, RAFT
 

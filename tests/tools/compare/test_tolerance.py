@@ -10,8 +10,8 @@ import pytest
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, describe_group
 from oneleader.modelcheck.fault_tolerance.scenarios import iter_crash_scenarios as every_crash
-from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.typechecking.overrides import check_from
 from oneleader.tools.compare.tolerance import Tolerance, compute_availability, evaluate_tolerance
 from tests.tools.compare.made import LOCKS, RAFT, make_scenario_result, tolerance
 

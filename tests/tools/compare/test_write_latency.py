@@ -10,7 +10,7 @@ import pytest
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.overrides import check_from
+from oneleader.spec.typechecking.overrides import check_from
 from oneleader.tools.compare.write_latency import writes_of
 from oneleader.tools.tune.distributions import Constant, Exponential, Uniform
 from tests.tools.compare.made import LOCKS, RAFT

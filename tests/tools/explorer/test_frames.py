@@ -1,7 +1,7 @@
 import pytest
 
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.explorer.executed_lines import map_points_to_lines
 from oneleader.tools.explorer.frames import convert_trace
 from oneleader.tools.explorer.settings import build_setup

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.lease import client_go
 from oneleader.tools.lease import client_go_timing as timing
 from oneleader.tools.lease.analysis import TimeBound

@@ -16,7 +16,7 @@ from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Check, Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check as check_spec
+from oneleader.spec.typechecking.typecheck import check as check_spec
 from oneleader.tools.lease import checks, search
 from oneleader.tools.lease.checks import CheckResult, UndecidedError
 from oneleader.tools.lease.electors import CONSUL, ELECTORS, ETCD, REDIS, ZOOKEEPER, TtlElector

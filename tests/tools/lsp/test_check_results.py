@@ -10,7 +10,7 @@ from oneleader.modelcheck.render.verdict_schema import VerdictFile
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.lsp.check_results import extract_findings
 from oneleader.tools.lsp.document import read
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.lsp.diagnostics import collect_diagnostics
 from oneleader.tools.lsp.document import read
 from tests.docs.errors_support import EXAMPLES

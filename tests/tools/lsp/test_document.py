@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.spec.tokens import list_code_tokens
+from oneleader.spec.parsing.tokens import list_code_tokens
 from oneleader.tools.lsp.document import read
 from oneleader.tools.lsp.rename import find_occurrences
 from oneleader.tools.lsp.symbols import SymbolKind

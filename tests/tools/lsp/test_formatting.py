@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from oneleader.spec.format import format_source
+from oneleader.spec.formatting.format import format_source
 from oneleader.spec.source import Source
 from oneleader.tools.lsp.formatting import compute_format_edits
 from tests.support.profiles import examples

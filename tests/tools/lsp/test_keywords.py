@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from oneleader.spec import names, settings, timing, tokens
 from oneleader.spec.environment import KNOWN_FAULTS
 from oneleader.spec.fairness import ActionClass, Strength
+from oneleader.spec.parsing import tokens
+from oneleader.spec.typechecking import names, settings, timing
 from oneleader.tools.lsp import expression_symbols
 from oneleader.tools.lsp.keywords import WORDS
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.lsp.diagnostics import collect_diagnostics
 from oneleader.tools.lsp.document import read
 from oneleader.tools.lsp.rename import RenameError, find_occurrences, plan_rename, replace_spans

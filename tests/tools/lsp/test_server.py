@@ -9,7 +9,7 @@ from urllib.request import urlopen
 import pytest
 
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.format import format_source
+from oneleader.spec.formatting.format import format_source
 from oneleader.spec.source import Source
 from tests.tools.lsp.editor import PATIENCE, Editor, ResponseError, editing
 from tests.tools.lsp.texts import SMALL

@@ -15,7 +15,7 @@ from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import FaultKind, Protocol
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.report.evidence import ProvedProperties
 from oneleader.tools.report.model import NodeSettings
 from oneleader.tools.report.node_settings import Deployment, resolve_deployment

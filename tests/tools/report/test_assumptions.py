@@ -4,7 +4,7 @@ import pytest
 
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from oneleader.tools.report.assumptions import list_assumptions
 from oneleader.tools.report.wording import load_wording
 

@@ -13,7 +13,7 @@ from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.certificate.manifest import read_manifest
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from oneleader.tools.report.archive import pack_directory, unpack
 from oneleader.tools.report.certificates import OTHER_WORLD, _covers_spec_environment, recheck_archive
 from oneleader.tools.report.verify import parse_report

@@ -16,7 +16,7 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.report import claims, phrases
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.guarantees import list_lease_terms

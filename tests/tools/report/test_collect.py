@@ -6,7 +6,7 @@ import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.report.build import report_of
 from oneleader.tools.report.collect import collect_inputs
 from oneleader.tools.report.model import ClaimStatus, Report

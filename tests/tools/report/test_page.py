@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.report.build import report_of
 from oneleader.tools.report.collect import collect_inputs
 from oneleader.tools.report.html import render_page

@@ -13,7 +13,7 @@ import pytest
 from oneleader.codegen.python.package import generate_package
 from oneleader.generated.raft.node import PROCESS
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.tune.distributions import Constant, Uniform
 from oneleader.tools.tune.importance_sampling import Windows
 from oneleader.tools.tune.measurements import (

@@ -6,7 +6,7 @@ import pytest
 
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from oneleader.tools.tune.timer_roles import TimerRolesError, infer_timer_roles
 from tests.paths import ROOT
 

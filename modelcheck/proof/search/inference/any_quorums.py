@@ -16,9 +16,9 @@ from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.trusted.set_sizes import match_majority_of
 from oneleader.spec import protocol as ir
-from oneleader.spec.definitions import build_majority
-from oneleader.spec.own_quorum import find_local_quorum
+from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.traversal import find_nodes
+from oneleader.spec.typechecking.definitions import build_majority
 from oneleader.spec.types import BOOL as BOOL_TYPE
 from oneleader.spec.types import SetType
 

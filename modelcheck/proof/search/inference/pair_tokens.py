@@ -12,9 +12,9 @@ from typing import Any
 from oneleader.modelcheck.proof.search.inference.relational.fact import Form, list_fact_types
 from oneleader.modelcheck.proof.search.inference.relational.lemmas import Lemma
 from oneleader.spec import protocol as ir
-from oneleader.spec.order import compare_pairs, decode_pair
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import contains_node, map_children, substitute_self
+from oneleader.spec.typechecking.order import compare_pairs, decode_pair
 
 
 def reduce_pair_token(protocol: Protocol) -> Protocol | None:

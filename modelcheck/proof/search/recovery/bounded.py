@@ -24,7 +24,7 @@ from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.own_quorum import find_local_quorum
+from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.protocol import IN_EVERY_STATE, Compare, Comparison, Constant, Property, Protocol, Read, Self
 from oneleader.spec.types import NatType, ProcessType
 

@@ -27,11 +27,11 @@ from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.trusted.encode.values import make_founders_set
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, Z3Pool, open_z3_pool, z3_answers
 from oneleader.modelcheck.semantics.properties import quorum_definitions
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.protocol import Property, Read, Self
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import BoolType, EnumType, NatType, kind_of
 
 QUERY_SECONDS = 5.0

@@ -17,7 +17,7 @@ from oneleader.modelcheck.semantics import handlers, reference
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.modelcheck.semantics.initial_states import read_given_values
 from oneleader.modelcheck.semantics.model import Model, Packet, ProcessState, State
-from oneleader.spec.constants import find_constant_quorum
+from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.protocol import OnAction, OnTimeout
 
 MAX_ROUNDS = 12

@@ -28,18 +28,18 @@ from oneleader.modelcheck.proof.trusted.statements import (
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
 from oneleader.spec import syntax
-from oneleader.spec.constants import describe_assumption
+from oneleader.spec.analysis.constants import describe_assumption
+from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import reads_of_step
-from oneleader.spec.own_quorum import QUORUM
-from oneleader.spec.parser import parse
+from oneleader.spec.linting.lint import reads_of_step
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import NO_ERRORS_SUFFIX, Local, PropertyKind, Protocol
-from oneleader.spec.show import show
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError, read_text
 from oneleader.spec.traversal import map_children
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 TOTAL_SECONDS = re.compile(r"(?<=\| )[0-9]{1,9}\.[0-9]{2}(?= \|$)", re.MULTILINE)
 """The last cell in a row of the report's table of obligations."""

@@ -13,8 +13,8 @@ from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELE
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT
 from oneleader.modelcheck.proof.trusted.statements import STEP_SUFFIX
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS
+from oneleader.spec.formatting.show import show_duration
 from oneleader.spec.protocol import Clocks, Fault, FaultKind
-from oneleader.spec.show import show_duration
 
 VERSION = 2
 PROPERTY_TEXTS = {

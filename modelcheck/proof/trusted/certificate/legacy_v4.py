@@ -6,7 +6,7 @@ Those quote the typed form, which has since been corrected in two ways. The clai
 from __future__ import annotations
 
 from oneleader.spec import protocol as ir
-from oneleader.spec.show import show
+from oneleader.spec.formatting.show import show
 from oneleader.spec.traversal import transform_tree
 
 VERSION = 4

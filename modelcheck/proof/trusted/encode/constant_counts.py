@@ -17,9 +17,9 @@ from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.set_counts import format_arithmetic
 from oneleader.modelcheck.semantics.initial_states import list_values
 from oneleader.spec import protocol as ir
-from oneleader.spec.constants import list_constants_read
+from oneleader.spec.analysis.constants import list_constants_read
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.show import show
 from oneleader.spec.traversal import inline_definitions
 from oneleader.spec.types import BoolType, EnumType, NatType, SetType, Type, Value, is_number, kind_of
 

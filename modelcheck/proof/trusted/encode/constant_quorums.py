@@ -32,9 +32,9 @@ from oneleader.modelcheck.semantics.initial_states import (
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import find_disjoint_quorums
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.formatting.show import show
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.show import show
 
 SAMPLED_ASSIGNMENTS = 200
 """The number of assignments in which to look for disjoint quorums if there are too many to enumerate."""

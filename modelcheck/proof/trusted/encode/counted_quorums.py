@@ -22,8 +22,8 @@ from oneleader.modelcheck.proof.trusted.encode.values import as_members
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.properties import is_quorum
 from oneleader.modelcheck.semantics.reference import take_initial_step
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Definition, Expression
-from oneleader.spec.show import show
 
 
 class QuorumObligation(NamedTuple):

@@ -31,7 +31,7 @@ from oneleader.modelcheck.proof.trusted.encode.values import (
 from oneleader.modelcheck.proof.trusted.set_sizes import expand_small_count, match_majority_of, split_conditional
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.pairs import expand_pair_quantifier
+from oneleader.spec.lowering.pairs import expand_pair_quantifier
 from oneleader.spec.traversal import contains_node, find_nodes, walk_with_callees
 from oneleader.spec.types import IntType, ProcessType, SetType, is_number, kind_of
 

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
 from oneleader.spec import protocol as ir
-from oneleader.spec.clock_limits import NOT_ARMED
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.clock_limits import NOT_ARMED
 from oneleader.spec.protocol import FaultKind, Protocol, TimerClock
 from oneleader.spec.traversal import find_nodes, walk_with_callees
 from oneleader.spec.types import NAT, IntType, ProcessType

@@ -56,7 +56,7 @@ from oneleader.modelcheck.proof.trusted.encode.transitions.units import POST_STA
 from oneleader.modelcheck.proof.trusted.encode.values import founders_name
 from oneleader.modelcheck.proof.trusted.solvers import BEGIN
 from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, STANDARD_TEXTS
-from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE, Constant
 from oneleader.spec.types import SetType, kind_of

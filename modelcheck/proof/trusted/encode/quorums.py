@@ -23,8 +23,8 @@ from oneleader.modelcheck.proof.trusted.encode.values import from_columns
 from oneleader.modelcheck.proof.trusted.set_sizes import match_majority_of
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec import protocol as ir
-from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.show import show
+from oneleader.spec.analysis.own_quorum import find_local_quorum
+from oneleader.spec.formatting.show import show
 from oneleader.spec.traversal import contains_node, find_nodes, inline_definitions, walk_with_callees
 from oneleader.spec.types import ProcessType, kind_of
 

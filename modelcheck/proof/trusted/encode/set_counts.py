@@ -11,8 +11,8 @@ from typing import Any, assert_never
 
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.spec import protocol as ir
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.show import show
 from oneleader.spec.traversal import inline_definitions, map_children, walk_nodes
 from oneleader.spec.types import is_number
 

@@ -24,9 +24,9 @@ from oneleader.modelcheck.proof.trusted.encode.quorum_systems import (
 from oneleader.modelcheck.proof.trusted.encode.sorts import enum_sort, process_sort, set_sort, sort_of
 from oneleader.modelcheck.semantics.initial_states import pick_given_values
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.constants import find_constant_quorum
+from oneleader.spec.analysis.constants import find_constant_quorum
+from oneleader.spec.analysis.founders import assign_founders
 from oneleader.spec.environment import may_be_down, may_be_split
-from oneleader.spec.founders import assign_founders
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Definition, Fault, GivenConstraint, Let, Message, Network, ProcessKind, Protocol
 from oneleader.spec.traversal import find_nodes

@@ -10,7 +10,7 @@ from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.numbers import encode_is_natural
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, View, default_term, fresh_variable, literal
 from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort, set_sort
-from oneleader.spec.founders import FOUNDERS
+from oneleader.spec.analysis.founders import FOUNDERS
 from oneleader.spec.immutable import immutable
 from oneleader.spec.types import (
     BoolType,

@@ -35,8 +35,8 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import (
 from oneleader.modelcheck.proof.trusted.recovery.smtlib import write_query
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec import protocol as ir
-from oneleader.spec.founders import find_founder_variables
-from oneleader.spec.own_quorum import find_local_quorum
+from oneleader.spec.analysis.founders import find_founder_variables
+from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NatType, ProcessType

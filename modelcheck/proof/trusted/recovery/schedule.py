@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Literal
 
-from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.analysis.founders import find_founder_variables
+from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.immutable import immutable
-from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Handler, Network, OnAction, OnMessage, OnTimeout, Property, PropertyKind, Protocol
 
 EventKind = Literal["timeout", "action", "deliver"]

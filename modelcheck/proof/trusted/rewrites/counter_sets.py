@@ -18,14 +18,14 @@ from oneleader.modelcheck.proof.trusted.rewrites.majorities import rewrite_major
 from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import VoteCounter
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
+from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.own_quorum import QUORUM
-from oneleader.spec.parser import parse
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE, Source, Span
 from oneleader.spec.traversal import find_nodes, list_statements, walk_nodes, walk_with_callees
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import IntType
 
 HEADING = "# Declarations that replace the vote counters, added by `oneleader prove`."

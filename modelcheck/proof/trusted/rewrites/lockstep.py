@@ -21,10 +21,10 @@ from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.result import SourceMismatchError, report_mismatch
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
-from oneleader.spec.founders import assign_founders
+from oneleader.spec.analysis.founders import assign_founders
+from oneleader.spec.formatting.show import show_value
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.show import show_value
 
 SIZES = (1, 2, 3, 4, 5)
 EVENTS_PER_SIZE = 400

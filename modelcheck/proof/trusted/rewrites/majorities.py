@@ -20,8 +20,7 @@ from oneleader.modelcheck.proof.trusted.set_sizes import (
     split_conditional,
 )
 from oneleader.spec import protocol as ir
-from oneleader.spec.definitions import build_majority
-from oneleader.spec.own_quorum import QUORUM
+from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import (
@@ -32,6 +31,7 @@ from oneleader.spec.traversal import (
     walk_nodes,
     walk_with_callees,
 )
+from oneleader.spec.typechecking.definitions import build_majority
 from oneleader.spec.types import BOOL, SetType, is_number
 
 CodeT = TypeVar("CodeT")

@@ -17,9 +17,9 @@ from oneleader.modelcheck.proof.trusted.runtime_models.roles import (
     list_stored,
 )
 from oneleader.spec import protocol as ir
+from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.show import show
 from oneleader.spec.traversal import find_nodes, find_reads, walk_nodes, walk_with_callees
 from oneleader.spec.types import NatType, ProcessType
 

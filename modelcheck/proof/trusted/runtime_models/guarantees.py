@@ -23,8 +23,8 @@ from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import (
     list_fixed_sizes,
 )
 from oneleader.modelcheck.semantics.initial_states import find_given_values
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.environment import StateLoss, find_state_losses
-from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import FaultKind, Protocol
 

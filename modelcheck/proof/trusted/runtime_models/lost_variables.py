@@ -52,8 +52,8 @@ from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import (
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_step import NodeState, conjoin, disjoin
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec import protocol as ir
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Fault, FaultKind, Protocol
-from oneleader.spec.show import show
 from oneleader.spec.traversal import contains_node, find_reads, list_operands, walk_nodes, walk_with_callees
 from oneleader.spec.types import NAT, NatType, OptionType, ProcessType, SetType
 

@@ -21,7 +21,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.roles import (
 )
 from oneleader.modelcheck.proof.trusted.set_sizes import match_majority_of
 from oneleader.spec import protocol as ir
-from oneleader.spec.conditions import conjuncts
+from oneleader.spec.analysis.conditions import conjuncts
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import contains_node, find_nodes, inline_definitions, list_free_locals, walk_nodes

@@ -9,8 +9,8 @@ from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.proof.trusted.runtime_models.gaps import UnmetError
 from oneleader.spec import protocol as ir
+from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.immutable import immutable
-from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_nodes, walk_nodes
 from oneleader.spec.types import BoolType, EnumType, NatType, OptionType, ProcessType, SetType, Type

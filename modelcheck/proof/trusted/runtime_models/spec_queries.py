@@ -60,11 +60,11 @@ from oneleader.modelcheck.proof.trusted.runtime_models.spec_obligations import (
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_step import Contains, NodeState, SpecStep, conjoin, disjoin
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec import protocol as ir
+from oneleader.spec.analysis.founders import find_founder_variables
+from oneleader.spec.analysis.own_quorum import QUORUM, find_local_quorum
 from oneleader.spec.environment import StateLoss
-from oneleader.spec.founders import find_founder_variables
-from oneleader.spec.own_quorum import QUORUM, find_local_quorum
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Fault, FaultKind, Protocol
-from oneleader.spec.show import show
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import find_reads, walk_with_callees
 

@@ -26,7 +26,7 @@ from oneleader.modelcheck.proof.trusted.encode.values import (
 )
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_token_variable
 from oneleader.modelcheck.semantics.model import StepKind
-from oneleader.spec.own_quorum import find_local_quorum
+from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Expression, OnMessage
 
 Contains = Callable[[Term], Term]

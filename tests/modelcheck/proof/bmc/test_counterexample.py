@@ -25,8 +25,8 @@ from oneleader.modelcheck.render.trace_svg import render_trace_svg
 from oneleader.modelcheck.semantics.model import State
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.trace import is_behaviour
-from oneleader.spec.overrides import parse_network
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.overrides import parse_network
+from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
 
 SHIPPED = ROOT / "spec" / "protocols"

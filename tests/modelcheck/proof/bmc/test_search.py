@@ -14,10 +14,10 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE, is_hit_in_state, is_hit_in_step, list_checked_properties
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.trace import is_behaviour
-from oneleader.spec.overrides import parse_faults, parse_network
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.overrides import parse_faults, parse_network
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.paths import ROOT
 from tests.properties.declarations import Tape
 from tests.properties.protocols import text_of

@@ -10,7 +10,7 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import is_hit_in_state, list_checked_properties
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.timed_specs import SPECS
 
 WRONG = [

@@ -8,7 +8,7 @@ from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.counterexamples import list_larger_checks, list_shallow_checks
 from oneleader.spec.protocol import Bound
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 TEXT = "protocol p\nprocess node:\n    leads: bool = false\ncheck small: 2, 3 nodes\n"
 UNCHECKED = """protocol p

@@ -3,7 +3,7 @@
 from oneleader.modelcheck.proof.explain.counterexamples import warn_about_dead_code
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 IDLE = """protocol idle
 process node:

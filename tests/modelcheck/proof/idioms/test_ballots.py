@@ -10,7 +10,7 @@ from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.solvers import z3_answer
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.questions import instance_of, questions
 
 PAXOS = Path(__file__).with_name("paxos_with_invariant.elect").read_text(encoding="utf-8")

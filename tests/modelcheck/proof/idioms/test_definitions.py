@@ -6,7 +6,7 @@ import pytest
 
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 TEXT = """protocol p
 process node:

@@ -6,7 +6,7 @@ from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.paths import ROOT
 
 HERE = ROOT / "bench/elections"

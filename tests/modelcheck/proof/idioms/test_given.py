@@ -11,7 +11,7 @@ from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.idioms.literal_tokens_support import ELECTION, INVARIANT
 
 RANKED = """protocol ranked

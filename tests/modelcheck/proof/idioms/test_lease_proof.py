@@ -13,7 +13,7 @@ from oneleader.modelcheck.proof.trusted.scope import Assumptions, make_proof_set
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.paths import ROOT
 

@@ -5,7 +5,7 @@ import pytest
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.idioms.literal_tokens_support import ELECTION, INVARIANT
 
 

@@ -12,7 +12,7 @@ from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 
 LEARNERS = Path(__file__).with_name("learners.elect")
 ONE_REPLY = LEARNERS.with_name("learners_with_one_reply.elect")

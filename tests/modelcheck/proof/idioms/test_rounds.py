@@ -15,7 +15,7 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import AT_GOAL_SUFFIX
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solving.discharge import choose_hypotheses
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem
-from oneleader.spec.show import show
+from oneleader.spec.formatting.show import show
 from tests.paths import ROOT
 
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)

@@ -30,8 +30,8 @@ from oneleader.modelcheck.proof.trusted.encode.message_ages import list_timed_me
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import FaultKind
-from oneleader.spec.show import show
 from tests.paths import ROOT
 
 SHAPES = Path(__file__).with_name("shapes")

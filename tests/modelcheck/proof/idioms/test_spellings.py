@@ -15,7 +15,7 @@ from oneleader.modelcheck.proof.trusted.rewrites.majorities import declare_major
 from oneleader.modelcheck.proof.trusted.set_sizes import expand_small_count
 from oneleader.modelcheck.semantics.properties import meets_definition
 from oneleader.spec import protocol as ir
-from oneleader.spec.show import show
+from oneleader.spec.formatting.show import show
 from oneleader.spec.traversal import contains_node, find_nodes
 from tests.paths import ROOT
 from tests.support.profiles import examples

@@ -20,7 +20,7 @@ from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.questions import Key, Questions, questions
 from tests.spec.broken_support import fixed_text, promised, text_of, untimed_names
 

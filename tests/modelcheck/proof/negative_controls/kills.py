@@ -15,7 +15,7 @@ from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.scope import format_size
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.negative_controls.mutants import mutants
 from tests.modelcheck.proof.questions import Key, Questions, questions
 from tests.paths import ROOT

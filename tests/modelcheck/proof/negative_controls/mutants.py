@@ -12,7 +12,7 @@ from functools import cache
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 HANDLER = re.compile(r"on |action |input ")
 CLAUSE = re.compile(r"(?:invariant|safety) (\w+)")

@@ -18,7 +18,7 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.negative_controls.helped import (
     INVARIANTS,
     NOT_THERE,

@@ -13,7 +13,7 @@ from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 # A voter may have forgotten its vote in a later term, and the votes are no longer in flight. On this network,
 # nothing says any more why there is one leader.

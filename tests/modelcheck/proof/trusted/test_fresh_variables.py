@@ -14,8 +14,8 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck import proof
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
-from oneleader.spec.clocks import MAX_NAMES
-from oneleader.spec.pairs import FRESH_LOCAL_OFFSET
+from oneleader.spec.lowering.clocks import MAX_NAMES
+from oneleader.spec.lowering.pairs import FRESH_LOCAL_OFFSET
 from oneleader.spec.protocol import Local
 from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import BOOL, NAT

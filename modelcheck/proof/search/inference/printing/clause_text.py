@@ -21,9 +21,9 @@ from oneleader.modelcheck.proof.search.inference.printing.clause_order import (
 from oneleader.modelcheck.proof.search.inference.templates.shapes import Candidate
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
 from oneleader.spec import protocol as ir
-from oneleader.spec.names import BUILT_IN, RESERVED
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import list_bound_locals, substitute_locals, walk_nodes
+from oneleader.spec.typechecking.names import BUILT_IN, RESERVED
 from oneleader.spec.types import BOOL, NAT, OptionType, ProcessType, SetType, is_number, kind_of
 
 

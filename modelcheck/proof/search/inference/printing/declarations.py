@@ -13,8 +13,8 @@ from oneleader.modelcheck.proof.search.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.search.inference.templates.shapes import Candidate
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.trusted.encode.claims import LEADERS_ARE_RECORDED, MINORITY_CANNOT_ELECT
-from oneleader.spec.names import BUILT_IN, RESERVED, STANDARD_PROPERTIES
 from oneleader.spec.protocol import FaultKind, Protocol
+from oneleader.spec.typechecking.names import BUILT_IN, RESERVED, STANDARD_PROPERTIES
 
 
 def declare_part(

@@ -27,10 +27,9 @@ from oneleader.modelcheck.proof.search.inference.relational.number_families impo
 from oneleader.modelcheck.proof.trusted.effects import list_effects
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
 from oneleader.spec import protocol as ir
-from oneleader.spec.conditions import conjuncts
+from oneleader.spec.analysis.conditions import conjuncts
+from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.immutable import immutable
-from oneleader.spec.order import process_in
-from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import (
     contains_node,
@@ -43,6 +42,7 @@ from oneleader.spec.traversal import (
     substitute_self,
     walk_with_callees,
 )
+from oneleader.spec.typechecking.order import process_in
 from oneleader.spec.types import BOOL, NAT, OptionType, kind_of
 
 

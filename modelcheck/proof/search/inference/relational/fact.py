@@ -26,13 +26,13 @@ from oneleader.modelcheck.proof.search.inference.relational.lease_transfer impor
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec import protocol as ir
-from oneleader.spec.clock_limits import NOT_ARMED
-from oneleader.spec.clocks import hidden_variables
-from oneleader.spec.conditions import conjuncts
+from oneleader.spec.analysis.conditions import conjuncts
 from oneleader.spec.immutable import immutable
-from oneleader.spec.order import process_in
+from oneleader.spec.lowering.clock_limits import NOT_ARMED
+from oneleader.spec.lowering.clocks import hidden_variables
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import substitute_locals, substitute_self, walk_nodes
+from oneleader.spec.typechecking.order import process_in
 from oneleader.spec.types import (
     NAT,
     BoolType,

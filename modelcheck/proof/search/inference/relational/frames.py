@@ -42,12 +42,12 @@ from oneleader.modelcheck.proof.search.inference.templates.invariant_atoms impor
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
 from oneleader.spec import protocol as ir
-from oneleader.spec.clock_limits import NOT_ARMED
 from oneleader.spec.immutable import immutable
-from oneleader.spec.order import compare_processes, process_in
+from oneleader.spec.lowering.clock_limits import NOT_ARMED
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import substitute_locals
+from oneleader.spec.typechecking.order import compare_processes, process_in
 from oneleader.spec.types import BOOL, NAT, BoolType, NumberType, OptionType, ProcessType, Type, is_number
 
 LESS, EQUAL, GREATER = 1, 2, 4

@@ -24,7 +24,7 @@ from oneleader.modelcheck.proof.search.inference.relational.lease_timers import 
 from oneleader.modelcheck.proof.search.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
 from oneleader.spec import protocol as ir
-from oneleader.spec.clock_limits import NOT_ARMED
+from oneleader.spec.lowering.clock_limits import NOT_ARMED
 from oneleader.spec.protocol import Protocol, TimerClock
 from oneleader.spec.traversal import find_nodes, substitute_locals, transform_tree
 from oneleader.spec.types import SetType

@@ -35,7 +35,7 @@ from oneleader.modelcheck.proof.trusted.effects import list_effects
 from oneleader.modelcheck.proof.trusted.encode.message_ages import list_timed_messages, make_clock_bound
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
 from oneleader.spec import protocol as ir
-from oneleader.spec.clock_limits import NOT_ARMED
+from oneleader.spec.lowering.clock_limits import NOT_ARMED
 from oneleader.spec.protocol import Protocol, TimerClock
 from oneleader.spec.traversal import find_nodes, find_reads, substitute_part, substitute_self
 from oneleader.spec.types import NAT, NumberType

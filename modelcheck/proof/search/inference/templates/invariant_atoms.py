@@ -28,9 +28,9 @@ from oneleader.modelcheck.proof.search.inference.templates.message_atoms import 
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
-from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.environment import find_state_losses
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.clocks import hidden_variables
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import substitute_self, walk_nodes
 from oneleader.spec.types import kind_of

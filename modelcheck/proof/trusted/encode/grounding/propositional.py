@@ -30,7 +30,7 @@ from oneleader.modelcheck.proof.trusted.encode.numbers import (
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.encode.smtlib import quorum_kinds
-from oneleader.spec.constants import find_cluster_wide_construct
+from oneleader.spec.analysis.constants import find_cluster_wide_construct
 
 Clause = tuple[int, ...]
 Case = tuple[int, logic.Term | None, int]

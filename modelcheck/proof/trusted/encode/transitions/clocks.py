@@ -1,4 +1,4 @@
-"""Encode discrete time: when a timer may fire, when a tick is enabled, and what it changes. See `spec.clocks`."""
+"""Encode discrete time: when a timer may fire, when a tick is enabled, and what it changes. See `spec.lowering.clocks`."""
 
 from __future__ import annotations
 

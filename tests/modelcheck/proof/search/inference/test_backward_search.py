@@ -5,7 +5,7 @@ import pytest
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.search.inference.backward_search_support import ELECTION, SHORT_TEMPLATES, make_search
 
 pytestmark = pytest.mark.usefixtures("templates_only")

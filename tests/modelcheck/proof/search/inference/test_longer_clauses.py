@@ -8,10 +8,10 @@ import pytest
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search import searches
 from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.show import show
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 ELECTIONS = Path("bench/elections")
 SECONDS = 1800

@@ -9,7 +9,7 @@ from oneleader.modelcheck.checkpoint.result_cache import open_result_cache
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.inference import backward_search
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.search.inference.backward_search_support import ELECTION
 from tests.modelcheck.proof.search.inference.relational.kept_value import TEXT
 

@@ -13,7 +13,7 @@ from oneleader.modelcheck.proof.search.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.trusted.encode.logic import NUMBER, apply, arithmetic, at_most, equal, number
 from oneleader.modelcheck.proof.trusted.encode.transitions.units import actor_term
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
-from oneleader.spec.typecheck import load
+from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.proof.search.inference.relational.kept_value import PROTOCOL
 from tests.paths import ROOT
 

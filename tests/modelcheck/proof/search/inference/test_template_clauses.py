@@ -10,7 +10,7 @@ from oneleader.modelcheck.proof.search.inference.queries import WorldQueries
 from oneleader.modelcheck.proof.search.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.search.inference.templates.shapes import Candidate, build_shapes
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds, make_untimed_setting
-from oneleader.spec.show import show
+from oneleader.spec.formatting.show import show
 from tests.modelcheck.proof.search.inference.backward_search_support import SHORT_TEMPLATES, make_search
 
 GRANTED = "exists granted(token) from sender to receiver: sender == p2 and receiver == p1 and token == t"

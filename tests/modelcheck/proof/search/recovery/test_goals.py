@@ -26,7 +26,7 @@ from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solvers import z3_values
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.models import build_model
-from oneleader.spec.overrides import check_from, parse_network
+from oneleader.spec.typechecking.overrides import check_from, parse_network
 from tests.compiler import needs_compiler
 
 SECONDS = 120.0

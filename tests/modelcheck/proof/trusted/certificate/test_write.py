@@ -27,7 +27,7 @@ from oneleader.modelcheck.proof.trusted.clauses import INFERRED_HEADING
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.modelcheck.proof.trusted.certificate.write_support import SPEC, changed, rechecked, unheard
 from tests.paths import ROOT
 

@@ -2,7 +2,7 @@
 
 from oneleader.modelcheck.proof.trusted.scope import make_proof_setting, resolve_assumptions
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.properties.relation_support import Encoded
 
 

@@ -5,7 +5,7 @@ import pytest
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.grounding.cnf import obligation_to_cnf
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.questions import questions
 from tests.paths import ROOT
 

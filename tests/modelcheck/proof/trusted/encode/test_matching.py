@@ -8,7 +8,7 @@ from oneleader.modelcheck.proof.trusted.solvers import create_sat_solver, is_sat
 from oneleader.modelcheck.proof.trusted.solving.discharge import discharge
 from oneleader.modelcheck.proof.trusted.solving.unsat_core import find_needed_hypotheses
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.questions import questions
 
 PASSED_ON = """protocol passed_on

@@ -11,7 +11,7 @@ from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solvers import ANSWERS, cvc5_answers, z3_answers
 from oneleader.modelcheck.proof.trusted.solving.size_problem import render_obligation_files
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 AWKWARD = """protocol awkward
 

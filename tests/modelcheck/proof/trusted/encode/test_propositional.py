@@ -20,7 +20,7 @@ from oneleader.modelcheck.proof.trusted.encode.logic import (
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solvers import create_sat_solver, is_satisfiable
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 EMPTY = "protocol empty\n\nprocess node:\n    x: bool = false\n\naction a: x := true\n"
 

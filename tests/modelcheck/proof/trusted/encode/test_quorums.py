@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.trusted.solvers import z3_answer
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.paths import ROOT
 
 WITH_VOTES = (ROOT / "tests" / "modelcheck" / "proof" / "votes_with_invariant.elect").read_text(encoding="utf-8")

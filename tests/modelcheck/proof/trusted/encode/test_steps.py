@@ -23,7 +23,7 @@ from oneleader.modelcheck.semantics.properties import is_hit_in_state, list_chec
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.protocol import PropertyKind
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.trusted.encode.concrete_view import (
     Evaluation,
     free_variables,

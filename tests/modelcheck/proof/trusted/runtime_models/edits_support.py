@@ -2,7 +2,7 @@
 
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 VOTED_FOR = "    durable voted_for: node? = none\n"
 COUNT = "on vote(t) from voter if role == candidate and t == term:"

@@ -7,7 +7,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarant
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, cvc5_answers
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 
 EXCLUSIVE, REJOIN = Guarantee.EXCLUSIVE, Guarantee.REJOIN
 

@@ -5,7 +5,7 @@ from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solving.discharge import choose_hypotheses
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.search.inference.backward_search_support import ELECTION
 
 LEMMA = "invariant backed: forall n led with t: quorum({v in node if v.voted == n})\n"

@@ -21,10 +21,10 @@ from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds, make_untimed_setting
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, State
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Compare, Expression, Protocol
-from oneleader.spec.show import show
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import ProcessType, is_number
 from tests.golden import assert_golden
 from tests.paths import ROOT

@@ -6,7 +6,7 @@ from oneleader.modelcheck.proof.search.inference.atom import make_sample
 from oneleader.modelcheck.proof.search.inference.relational.long_walks import sample_long_walks
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 TEXT = """protocol kept_value
 process node:

@@ -19,10 +19,10 @@ from oneleader.modelcheck.proof.search.inference.relational.long_walks import sa
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solving import size_solver
 from oneleader.modelcheck.semantics.evaluate import evaluate
+from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Constant, Quantifier
-from oneleader.spec.show import show
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import BOOL
 from tests.modelcheck.proof.search.inference.backward_search_support import make_search
 from tests.paths import ROOT

@@ -6,7 +6,7 @@ from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.inference.relational.lemmas import has_paxos_acceptors, iter_ownership_lemmas
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check, load
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.modelcheck.proof.search.inference.backward_search_support import make_search
 from tests.modelcheck.proof.search.inference.relational.kept_value import PROTOCOL, TEXT, samples
 from tests.paths import ROOT

@@ -14,9 +14,9 @@ from oneleader.modelcheck.proof.search.inferred_clauses import phrase_invariant
 from oneleader.modelcheck.proof.trusted.clauses import append_clauses
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
-from oneleader.spec.show import show
+from oneleader.spec.formatting.show import show
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typechecking.typecheck import check
 
 
 def make_election(variable_type, initial, *, guard="true", extra=""):

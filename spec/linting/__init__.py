@@ -1,0 +1,1 @@
+"""Find the errors and warnings that concern a whole, well-typed `Protocol`."""
