@@ -31,9 +31,9 @@ from bench.tables import document, markdown_table
 from oneleader.modelcheck.analysis.reductions import compute_reductions
 from oneleader.modelcheck.base.outcome import Limits, Outcome
 from oneleader.modelcheck.base.ray_cluster import LOCAL, connect_to_cluster
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.engine import Explorer, NativeSearch, compile_model
-from oneleader.modelcheck.native.shard import add_sharding
+from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, compile_model
+from oneleader.modelcheck.native.bindings.shard import add_sharding
+from oneleader.modelcheck.native.generation.emit import emit
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.sharded.ray_pool import RayPool

@@ -21,9 +21,9 @@ from bench.measure import ROOT, describe_machine
 from bench.tables import document, markdown_table
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.native.checkpoint import CheckpointedSearch, compile_with_checkpoints
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.engine import NativeSearch
+from oneleader.modelcheck.native.bindings.checkpoint import CheckpointedSearch, compile_with_checkpoints
+from oneleader.modelcheck.native.bindings.engine import NativeSearch
+from oneleader.modelcheck.native.generation.emit import emit
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.typechecking.overrides import check_from

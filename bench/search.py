@@ -15,11 +15,11 @@ from typing import Any
 from bench.measure import ROOT, run_process
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.native.build import build_target
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.engine import NativeSearch, compile_model, compile_tiered
-from oneleader.modelcheck.native.shard import add_sharding
-from oneleader.modelcheck.native.tiers import plan_tiers
+from oneleader.modelcheck.native.bindings.engine import NativeSearch, compile_model, compile_tiered
+from oneleader.modelcheck.native.bindings.shard import add_sharding
+from oneleader.modelcheck.native.compilation.build import build_target
+from oneleader.modelcheck.native.compilation.tiers import plan_tiers
+from oneleader.modelcheck.native.generation.emit import emit
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch

@@ -19,8 +19,8 @@ from bench.explorer import ORACLE
 from bench.measure import ROOT, describe_machine
 from bench.tables import RESULTS, markdown_table, replace_block
 from oneleader.modelcheck.analysis.reductions import compute_reductions
-from oneleader.modelcheck.native.build import build, load
-from oneleader.modelcheck.native.emit import emit
+from oneleader.modelcheck.native.compilation.build import build, load
+from oneleader.modelcheck.native.generation.emit import emit
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.typechecking.overrides import check_from

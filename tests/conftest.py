@@ -12,7 +12,7 @@ from importlib import import_module
 import pytest
 
 from oneleader.cli.main import GC_THRESHOLD_OBJECTS
-from oneleader.modelcheck.native import build
+from oneleader.modelcheck.native.compilation import build
 from tests.paths import ROOT
 from tests.support.profiles import register_profiles
 

@@ -11,11 +11,11 @@ from dataclasses import replace
 
 from oneleader.modelcheck.diff.product import ProductProtocol
 from oneleader.modelcheck.diff.trace_inclusion import build_initial_event
-from oneleader.modelcheck.native.emit import ModelSource, assemble_program
-from oneleader.modelcheck.native.emit_context import EmitContext
-from oneleader.modelcheck.native.expressions import emit_expression
-from oneleader.modelcheck.native.flags import emit_flag_test
-from oneleader.modelcheck.native.handlers import (
+from oneleader.modelcheck.native.generation.emit import ModelSource, assemble_program
+from oneleader.modelcheck.native.generation.emit_context import EmitContext
+from oneleader.modelcheck.native.generation.expressions import emit_expression
+from oneleader.modelcheck.native.generation.flags import emit_flag_test
+from oneleader.modelcheck.native.generation.handlers import (
     Emitter,
     EventFunction,
     ReturnTemplates,
@@ -23,12 +23,12 @@ from oneleader.modelcheck.native.handlers import (
     emit_event_function,
     emit_load,
 )
-from oneleader.modelcheck.native.rows import block_masks
+from oneleader.modelcheck.native.generation.rows import block_masks
+from oneleader.modelcheck.native.generation.steps import expand
+from oneleader.modelcheck.native.generation.time import emit_advance_clocks, may_fire
+from oneleader.modelcheck.native.generation.values import c_type, field_name, kind_name, restart_names
 from oneleader.modelcheck.native.source import read_c_source
-from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
-from oneleader.modelcheck.native.steps import expand
-from oneleader.modelcheck.native.time import emit_advance_clocks, may_fire
-from oneleader.modelcheck.native.values import c_type, field_name, kind_name, restart_names
+from oneleader.modelcheck.native.states.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Step, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import CheckedProperty
 from oneleader.spec.environment import Flag

@@ -20,11 +20,17 @@ from oneleader.modelcheck.diff.trace_inclusion import (
     build_initial_event,
     iter_events,
 )
-from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
-from oneleader.modelcheck.native.checkpoint import CheckpointedSearch, compile_with_checkpoints
-from oneleader.modelcheck.native.engine import Explorer, NativeSearch, NumberOverflowError, Words, compile_tiered
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
-from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError
+from oneleader.modelcheck.native.bindings.checkpoint import CheckpointedSearch, compile_with_checkpoints
+from oneleader.modelcheck.native.bindings.engine import (
+    Explorer,
+    NativeSearch,
+    NumberOverflowError,
+    Words,
+    compile_tiered,
+)
+from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
+from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 
 Watch = Callable[[Progress], None]
 

@@ -27,9 +27,9 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
 from oneleader.modelcheck.liveness.elections import CUT, ELECTS, IN_OFFICE, Elections, explore_elections
 from oneleader.modelcheck.liveness.needs import NO_AIDS, Aids
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
-from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
-from oneleader.modelcheck.native.engine import NumberOverflowError
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.bindings.engine import NumberOverflowError
+from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.protocol import FaultKind, Protocol, Row

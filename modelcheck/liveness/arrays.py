@@ -10,8 +10,8 @@ from numpy.typing import NDArray
 from oneleader.modelcheck.liveness.fair_scc import WAITS, Edges, find_reachable
 from oneleader.modelcheck.liveness.packed_graph import Graph
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.native.components import find_strong_components
-from oneleader.modelcheck.native.labels import SHIFT_BITS, SORT_BITS
+from oneleader.modelcheck.native.bindings.components import find_strong_components
+from oneleader.modelcheck.native.states.labels import SHIFT_BITS, SORT_BITS
 
 STEP_BYTES, STATE_BYTES = 100, 40
 """The approximate memory per edge and per state, including the arrays that are derived from them."""

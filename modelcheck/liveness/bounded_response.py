@@ -3,7 +3,7 @@
 Time is measured from every reachable state in which each process is up, running and connected, or is permanently down
 if the property says so. Enabled steps then occur in any order, but time cannot advance while a timer is due or a
 message has reached its maximum delay. This is a longest-path problem, measured in ticks, over the states in which the
-goal is false. See `modelcheck/native/bounded_response.c`.
+goal is false. See `modelcheck/native/c/bounded_response.c`.
 
 Symmetry and the other reductions merge only bisimilar states and preserve ticks, so merged states have the same
 worst-case time. A run that exceeds a bound counts up to that point. The time beyond the bound of a variable could be
@@ -52,8 +52,8 @@ from oneleader.modelcheck.liveness.reference_recovers import (
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, Reason
 from oneleader.modelcheck.liveness.survivors import count_max_down, list_crash_groups
 from oneleader.modelcheck.liveness.violations import describe_late_run
+from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.native.source import declare_functions
-from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.semantics.model import Model, Name, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import list_successors
 from oneleader.modelcheck.traces.trace import Trace

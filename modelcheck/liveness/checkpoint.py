@@ -1,6 +1,6 @@
 """Manage the checkpoint file, or tape, from which a liveness check resumes.
 
-See `modelcheck/native/liveness_checkpoint.c`.
+See `modelcheck/native/c/liveness_checkpoint.c`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from dataclasses import field
 from pathlib import Path
 
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.native.engine import Explorer
+from oneleader.modelcheck.native.bindings.engine import Explorer
 from oneleader.modelcheck.native.source import declare_functions
 from oneleader.spec.immutable import immutable
 

@@ -22,7 +22,7 @@ from oneleader.modelcheck.liveness.fairness_strength import strength_of
 from oneleader.modelcheck.liveness.independent_timers import find_independent_timers, is_timeout_of
 from oneleader.modelcheck.liveness.model_preparation import raise_caps
 from oneleader.modelcheck.liveness.phases import FAULT_STEPS, Phase
-from oneleader.modelcheck.native.labels import Action, ActionKind, action_of, without_arguments
+from oneleader.modelcheck.native.states.labels import Action, ActionKind, action_of, without_arguments
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import advance_clocks, list_successors
 from oneleader.modelcheck.traces.step_text import describe_step

@@ -23,7 +23,7 @@ from oneleader.modelcheck.liveness.packed_graph import (
     open_graph,
 )
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.native.emit_context import Goals
+from oneleader.modelcheck.native.generation.emit_context import Goals
 from oneleader.modelcheck.semantics.model import Model, Name
 
 ELECTS, IN_OFFICE, CUT = 1, 2, 4

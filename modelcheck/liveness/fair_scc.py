@@ -25,7 +25,7 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.native.components import find_strong_components
+from oneleader.modelcheck.native.bindings.components import find_strong_components
 from oneleader.spec.immutable import immutable
 
 BEYOND = 2**32 - 1

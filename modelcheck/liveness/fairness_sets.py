@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.liveness.fair_scc import FairnessSets
 from oneleader.modelcheck.liveness.independent_timers import find_independent_timers, is_timeout_of
-from oneleader.modelcheck.native.labels import TICK, Action, ActionKind
+from oneleader.modelcheck.native.states.labels import TICK, Action, ActionKind
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import ActionClass, Fairness, FairnessAssumption, Strength
 from oneleader.spec.protocol import OnInput

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from oneleader.modelcheck.native.labels import Action, ActionKind
+from oneleader.modelcheck.native.states.labels import Action, ActionKind
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import ActionClass, Fairness, Strength
 from oneleader.spec.protocol import OnInput

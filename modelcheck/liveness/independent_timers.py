@@ -6,7 +6,7 @@ messages change nothing else, they leave no step in the graph that would show th
 
 from __future__ import annotations
 
-from oneleader.modelcheck.native.labels import Action, ActionKind
+from oneleader.modelcheck.native.states.labels import Action, ActionKind
 from oneleader.spec.protocol import OnStart, OnTimeout, Protocol, Reset
 from oneleader.spec.traversal import walk_with_callees
 

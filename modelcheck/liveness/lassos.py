@@ -12,8 +12,8 @@ from oneleader.modelcheck.liveness.crashed_counters import find_always_down, nor
 from oneleader.modelcheck.liveness.model_preparation import get_initial_state
 from oneleader.modelcheck.liveness.packed_graph import CompiledModel, Graph
 from oneleader.modelcheck.liveness.reference_recovers import drop_undeliverable
-from oneleader.modelcheck.native.labels import action_of, without_arguments
-from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError
+from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
+from oneleader.modelcheck.native.states.labels import action_of, without_arguments
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.reference import list_successors
 from oneleader.modelcheck.semantics.renaming import (

@@ -75,12 +75,12 @@ from oneleader.modelcheck.liveness.replay import confirm_violation
 from oneleader.modelcheck.liveness.results import NO_FAIRNESS, LeadsToResult, Reason
 from oneleader.modelcheck.liveness.timelock import is_forced
 from oneleader.modelcheck.liveness.violations import describe_lasso, measure_epoch_increases
-from oneleader.modelcheck.native.handlers import name_bounds
-from oneleader.modelcheck.native.labels import (
+from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
+from oneleader.modelcheck.native.generation.handlers import name_bounds
+from oneleader.modelcheck.native.states.labels import (
     action_of,
     without_arguments,
 )
-from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.modelcheck.semantics.reference import list_successors

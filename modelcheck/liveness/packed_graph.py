@@ -1,4 +1,4 @@
-"""Graphs of packed states, built by the compiled model. See `modelcheck/native/liveness.c`."""
+"""Graphs of packed states, built by the compiled model. See `modelcheck/native/c/liveness.c`."""
 
 from __future__ import annotations
 
@@ -24,15 +24,21 @@ from oneleader.modelcheck.liveness.model_preparation import (
 from oneleader.modelcheck.liveness.needs import OLD_MESSAGES, Aids
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.reference_recovers import with_faulty_phase_bounds
-from oneleader.modelcheck.native.build import QUICKLY_COMPILED
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.emit_context import Goals, goals_of
-from oneleader.modelcheck.native.engine import Explorer, NumberOverflowError, SearchOptions, Words, run_cancellable
-from oneleader.modelcheck.native.labels import Action, ActionKind, list_actions
-from oneleader.modelcheck.native.precompile import find_reductions
+from oneleader.modelcheck.native.bindings.engine import (
+    Explorer,
+    NumberOverflowError,
+    SearchOptions,
+    Words,
+    run_cancellable,
+)
+from oneleader.modelcheck.native.bindings.trace_reconstruction import follow_path
+from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
+from oneleader.modelcheck.native.compilation.precompile import find_reductions
+from oneleader.modelcheck.native.compilation.tiers import load_tiered, precompile_specialized
+from oneleader.modelcheck.native.generation.emit import emit
+from oneleader.modelcheck.native.generation.emit_context import Goals, goals_of
 from oneleader.modelcheck.native.source import declare_functions
-from oneleader.modelcheck.native.tiers import load_tiered, precompile_specialized
-from oneleader.modelcheck.native.trace_reconstruction import follow_path
+from oneleader.modelcheck.native.states.labels import Action, ActionKind, list_actions
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.immutable import immutable

@@ -42,7 +42,7 @@ from oneleader.modelcheck.liveness.model_preparation import list_subjects, raise
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.replay import confirm_violation
 from oneleader.modelcheck.liveness.violations import describe_lasso, measure_epoch_increases
-from oneleader.modelcheck.native.labels import Action, ActionKind, action_of
+from oneleader.modelcheck.native.states.labels import Action, ActionKind, action_of
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import process_state

@@ -21,9 +21,9 @@ from oneleader.modelcheck.liveness.packed_graph import (
 )
 from oneleader.modelcheck.liveness.reference_recovers import VisitCallback
 from oneleader.modelcheck.liveness.results import BaseResult
-from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
-from oneleader.modelcheck.native.emit_context import goals_of
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.generation.emit_context import goals_of
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.immutable import immutable

@@ -51,9 +51,9 @@ from oneleader.modelcheck.liveness.results import Reason, RecoversResult
 from oneleader.modelcheck.liveness.survivors import count_max_down, list_crash_groups
 from oneleader.modelcheck.liveness.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.liveness.violations import describe_dead_end
-from oneleader.modelcheck.native.build import CompilationError
+from oneleader.modelcheck.native.bindings.trace_reconstruction import follow_path
+from oneleader.modelcheck.native.compilation.build import CompilationError
 from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
-from oneleader.modelcheck.native.trace_reconstruction import follow_path
 from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
 from oneleader.spec.environment import LOSSES
 from oneleader.spec.protocol import MessageQuantification, Property

@@ -20,7 +20,7 @@ from oneleader.modelcheck.liveness.reference_recovers import (
 )
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.timelock import is_forced
-from oneleader.modelcheck.native.labels import TICK, Action, ActionKind, action_of
+from oneleader.modelcheck.native.states.labels import TICK, Action, ActionKind, action_of
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import advance_clocks, list_successors

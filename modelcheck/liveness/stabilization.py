@@ -47,7 +47,7 @@ from oneleader.modelcheck.liveness.recovers import list_bound_increments
 from oneleader.modelcheck.liveness.reference_recovers import VisitCallback
 from oneleader.modelcheck.liveness.results import Reason, StaysResult
 from oneleader.modelcheck.liveness.violations import describe_flapping
-from oneleader.modelcheck.native.labels import TICK, Action, ActionKind
+from oneleader.modelcheck.native.states.labels import TICK, Action, ActionKind
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import OnInput, Property

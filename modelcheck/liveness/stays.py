@@ -42,7 +42,7 @@ from oneleader.modelcheck.liveness.reference_recovers import VisitCallback
 from oneleader.modelcheck.liveness.results import Reason, StaysResult
 from oneleader.modelcheck.liveness.stays_model import build_stays_model, describe_free_timers, iter_protected_quorums
 from oneleader.modelcheck.liveness.violations import describe_lost_condition
-from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError
+from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.semantics.renaming import (

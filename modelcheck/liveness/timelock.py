@@ -15,7 +15,7 @@ from __future__ import annotations
 import numpy as np
 
 from oneleader.modelcheck.liveness.fair_scc import BEYOND, Edges, Flags, find_reachable
-from oneleader.modelcheck.native.labels import Action, ActionKind
+from oneleader.modelcheck.native.states.labels import Action, ActionKind
 from oneleader.spec.protocol import Clocks
 
 

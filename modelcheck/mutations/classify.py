@@ -18,7 +18,7 @@ from oneleader.modelcheck.diff.search import search
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem
 from oneleader.modelcheck.mutations.mutants import Mutation
 from oneleader.modelcheck.mutations.refinement import REFINES, Core
-from oneleader.modelcheck.native.build import QUICKLY_COMPILED, UNOPTIMISED
+from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED, UNOPTIMISED
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.models import describe_sizes

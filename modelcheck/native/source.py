@@ -9,7 +9,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-HERE = Path(__file__).parent
+C_DIRECTORY = Path(__file__).with_name("c")
 _EXPORTED_FUNCTION = re.compile(r"^API (?:const )?(?:struct )?(\w+) (\*?)(\w+)\((.*?)\)", re.MULTILINE)
 _SCALAR_TYPES: dict[str, Any] = {
     "int": ctypes.c_int,
@@ -46,4 +46,4 @@ def read_c_source(name: str, words: Mapping[str, object] | None = None) -> str:
 
 @cache
 def _read(name: str) -> str:
-    return (HERE / name).read_text(encoding="utf-8")
+    return (C_DIRECTORY / name).read_text(encoding="utf-8")

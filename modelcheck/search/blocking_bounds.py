@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
-from oneleader.modelcheck.native.build import QUICKLY_COMPILED
+from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import iter_raisable_bounds

@@ -18,7 +18,7 @@ from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.liveness.check import liveness_properties
-from oneleader.modelcheck.native.precompile import allow_precompilation
+from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.background import BackgroundExplorer
 from oneleader.modelcheck.search.combine import build_verdict

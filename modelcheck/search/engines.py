@@ -16,8 +16,7 @@ from oneleader.modelcheck.analysis.abstraction import Abstraction, find_abstract
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, steps_commute
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Watch
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
-from oneleader.modelcheck.native.checkpoint import (
+from oneleader.modelcheck.native.bindings.checkpoint import (
     RESTARTED_REMARK,
     CheckpointedSearch,
     CheckpointError,
@@ -25,15 +24,16 @@ from oneleader.modelcheck.native.checkpoint import (
     compile_with_checkpoints,
     get_checkpoint_path,
 )
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.engine import NativeSearch, NumberOverflowError, compile_model, compile_tiered
-from oneleader.modelcheck.native.fingerprints import bound_collision_probability
+from oneleader.modelcheck.native.bindings.engine import NativeSearch, NumberOverflowError, compile_model, compile_tiered
+from oneleader.modelcheck.native.bindings.shard import add_sharding
+from oneleader.modelcheck.native.bindings.trace_reconstruction import reconstruct_trace
+from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.compilation.precompile import find_reductions
+from oneleader.modelcheck.native.compilation.tiers import precompile_specialized
+from oneleader.modelcheck.native.generation.emit import emit
 from oneleader.modelcheck.native.partial_order.expand_trace import as_asked, expand_trace
-from oneleader.modelcheck.native.precompile import find_reductions
-from oneleader.modelcheck.native.shard import add_sharding
-from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
-from oneleader.modelcheck.native.tiers import precompile_specialized
-from oneleader.modelcheck.native.trace_reconstruction import reconstruct_trace
+from oneleader.modelcheck.native.states.fingerprints import bound_collision_probability
+from oneleader.modelcheck.native.states.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.adaptive_abstraction import AbstractingSearch
 from oneleader.modelcheck.search.adaptive_por import ReducingSearch, Search

@@ -11,11 +11,11 @@ from oneleader.modelcheck.base.outcome import Outcome
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.liveness.packed_graph import precompile_leads_to
-from oneleader.modelcheck.native.build import CompilerNotFoundError
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.precompile import can_start_build, prepare
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
-from oneleader.modelcheck.native.tiers import precompile_shared
+from oneleader.modelcheck.native.compilation.build import CompilerNotFoundError
+from oneleader.modelcheck.native.compilation.precompile import can_start_build, prepare
+from oneleader.modelcheck.native.compilation.tiers import precompile_shared
+from oneleader.modelcheck.native.generation.emit import emit
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.engines import precompile_search
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.semantics.model import Model

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from oneleader import format_install_command
 from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.liveness.check import liveness_properties
-from oneleader.modelcheck.native.build import (
+from oneleader.modelcheck.native.compilation.build import (
     CompilationError,
     CompilerNotFoundError,
     build,

@@ -17,7 +17,7 @@ from pathlib import Path
 from oneleader import IMPORT_TIME, __version__, modelcheck, spec
 from oneleader.modelcheck.base.earlier_runs import RESULTS, REUSE_VARIABLE
 from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
-from oneleader.modelcheck.native.build import identify_compilers
+from oneleader.modelcheck.native.compilation.build import identify_compilers
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.model import Model

@@ -12,12 +12,12 @@ from dataclasses import replace
 from oneleader.modelcheck.analysis.reductions import SYMMETRY
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Status, Watch
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
-from oneleader.modelcheck.native.engine import Explorer, NativeSearch, NumberOverflowError
-from oneleader.modelcheck.native.precompile import find_reductions
-from oneleader.modelcheck.native.random_walk import compile_walker, walk
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
-from oneleader.modelcheck.native.trace_reconstruction import reconstruct_trace
+from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, NumberOverflowError
+from oneleader.modelcheck.native.bindings.random_walk import compile_walker, walk
+from oneleader.modelcheck.native.bindings.trace_reconstruction import reconstruct_trace
+from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.compilation.precompile import find_reductions
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.engines import Engine, EngineUnavailableError, describe_symmetry
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Sampling
 from oneleader.modelcheck.semantics.model import Model

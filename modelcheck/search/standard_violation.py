@@ -11,7 +11,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base.outcome import Hit
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
-from oneleader.modelcheck.native.build import QUICKLY_COMPILED
+from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.exploration import search_safety
 from oneleader.modelcheck.search.options import Options

@@ -17,8 +17,8 @@ from dataclasses import astuple
 from pathlib import Path
 from typing import BinaryIO
 
-from oneleader.modelcheck.native.checkpoint import CheckpointError
-from oneleader.modelcheck.native.shard import PackedStates
+from oneleader.modelcheck.native.bindings.checkpoint import CheckpointError
+from oneleader.modelcheck.native.bindings.shard import PackedStates
 from oneleader.spec.immutable import immutable
 
 HEADER = json.dumps({"format": "oneleader-levels", "version": 1}).encode() + b"\n"

@@ -18,9 +18,9 @@ import msgspec
 
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status
 from oneleader.modelcheck.base.signals import intercept_interrupts
-from oneleader.modelcheck.native.checkpoint import RESUMED_REMARK, CheckpointError, get_checkpoint_path
-from oneleader.modelcheck.native.engine import Explorer, Words
-from oneleader.modelcheck.native.shard import ShardStatistics
+from oneleader.modelcheck.native.bindings.checkpoint import RESUMED_REMARK, CheckpointError, get_checkpoint_path
+from oneleader.modelcheck.native.bindings.engine import Explorer, Words
+from oneleader.modelcheck.native.bindings.shard import ShardStatistics
 from oneleader.modelcheck.sharded.journal import Journal
 from oneleader.modelcheck.sharded.replication import ReplicaMap
 from oneleader.modelcheck.sharded.totals import Totals

@@ -9,9 +9,9 @@ from operator import or_
 import msgspec
 
 from oneleader.modelcheck.base.outcome import Hit, Outcome, Status
-from oneleader.modelcheck.native.emit import ModelSource
-from oneleader.modelcheck.native.engine import Words
-from oneleader.modelcheck.native.shard import ShardStatistics
+from oneleader.modelcheck.native.bindings.engine import Words
+from oneleader.modelcheck.native.bindings.shard import ShardStatistics
+from oneleader.modelcheck.native.generation.emit import ModelSource
 
 
 class Totals(msgspec.Struct, frozen=True):

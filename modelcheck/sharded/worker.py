@@ -8,8 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.memory import get_default_memory_limit, is_in_memory
-from oneleader.modelcheck.native.engine import Words
-from oneleader.modelcheck.native.shard import PackedStates, Shard, ShardStatistics
+from oneleader.modelcheck.native.bindings.engine import Words
+from oneleader.modelcheck.native.bindings.shard import PackedStates, Shard, ShardStatistics
 from oneleader.modelcheck.sharded.journal import Journal, JournalRecord
 from oneleader.spec.immutable import immutable
 

@@ -18,7 +18,7 @@ from oneleader.api.errors import InputError, public, require_child_processes, re
 from oneleader.api.generating import build_package
 from oneleader.api.results import Progress, Result, ignore
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.native.precompile import allow_precompilation
+from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import Beginning

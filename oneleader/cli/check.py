@@ -46,7 +46,7 @@ from oneleader.modelcheck.analysis.reductions import (
 )
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, Lookahead
-from oneleader.modelcheck.native.precompile import allow_precompilation, start_engine_build
+from oneleader.modelcheck.native.compilation.precompile import allow_precompilation, start_engine_build
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.render.summary import Findings, describe_findings, summarize_findings
 from oneleader.modelcheck.search.checks import Options

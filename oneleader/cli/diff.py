@@ -22,7 +22,7 @@ from oneleader.modelcheck.diff.as_json import differences_to_json
 from oneleader.modelcheck.diff.as_text import SizeComparison, report
 from oneleader.modelcheck.diff.search import search
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem, Variable
-from oneleader.modelcheck.native.checkpoint import CheckpointError
+from oneleader.modelcheck.native.bindings.checkpoint import CheckpointError
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.exploration import watch_search
 from oneleader.modelcheck.search.models import describe_sizes

@@ -9,7 +9,7 @@ from pathlib import Path
 from oneleader import __version__
 from oneleader.cli.atomic_write import write_whole
 from oneleader.cli.console import fail
-from oneleader.modelcheck.native.checkpoint import SUFFIX
+from oneleader.modelcheck.native.bindings.checkpoint import SUFFIX
 
 ABOUT = "about.json"
 FORMAT = {"format": "oneleader-searches", "version": 1}

@@ -34,7 +34,7 @@ from oneleader.cli.preflight import print_warnings
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.native.build import OPTIMISED, QUICKLY_COMPILED
+from oneleader.modelcheck.native.compilation.build import OPTIMISED, QUICKLY_COMPILED
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.search.checks import Options

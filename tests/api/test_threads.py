@@ -9,7 +9,7 @@ import pytest
 
 from oneleader import api
 from tests.compiler import needs_compiler
-from tests.modelcheck.native.blocked_compiler import BlockedCompiler
+from tests.modelcheck.native.compilation.blocked_compiler import BlockedCompiler
 from tests.modelcheck.proof.search.test_previous_invariant import SPEC as STAGES
 
 ENDLESS = "9 nodes, term <= 9"

@@ -6,7 +6,7 @@ import pytest
 
 from oneleader.cli.check import REDUCTIONS
 from oneleader.modelcheck.liveness import packed_graph
-from oneleader.modelcheck.native import precompile
+from oneleader.modelcheck.native.compilation import precompile
 from oneleader.modelcheck.search import engines
 from oneleader.spec.protocol import FaultKind, PropertyKind
 from tests.compiler import needs_compiler

@@ -4,7 +4,7 @@ import signal
 import subprocess
 
 from tests.compiler import needs_compiler
-from tests.modelcheck.native.blocked_compiler import BlockedCompiler
+from tests.modelcheck.native.compilation.blocked_compiler import BlockedCompiler
 from tests.support.commands import cli_command, cli_environment
 
 TERMINATED = 128 + signal.SIGTERM

@@ -19,7 +19,7 @@ from oneleader.spec.protocol import PropertyKind
 from oneleader.spec.traversal import walk_nodes
 from tests.exported import model_of
 from tests.modelcheck.native import models
-from tests.modelcheck.native.history_variables_support import KINDS, LOOKS, NETWORKS
+from tests.modelcheck.native.generation.history_variables_support import KINDS, LOOKS, NETWORKS
 from tests.support.rumur import run_rumur
 from tests.support.tlc import run_tlc
 

@@ -9,7 +9,7 @@ import pytest
 from oneleader.codegen.murphi.program import export_murphi
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
+from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.spec.protocol import PropertyKind
 from oneleader.spec.typechecking.typecheck import load
 from tests.codegen.murphi_specs_support import SMALLER, SMALLER_ROWS, build_quick_model, model_of_broken

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import HealthCheck, Phase, settings
 
 from oneleader.modelcheck.base.outcome import Limits, Outcome
-from oneleader.modelcheck.native.engine import Explorer, NativeSearch
+from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from tests.properties.protocols import Explored
 from tests.support.profiles import examples

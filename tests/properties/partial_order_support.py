@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions, steps_commute
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.native.engine import Explorer, NativeSearch, build_explorer
+from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, build_explorer
 from oneleader.modelcheck.native.partial_order.expand_trace import as_asked, expand_trace
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import is_hit_in_state

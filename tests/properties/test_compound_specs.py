@@ -6,7 +6,7 @@ from oneleader import api
 from oneleader.api.generating import generate_and_validate
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.native.engine import build_explorer
+from oneleader.modelcheck.native.bindings.engine import build_explorer
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.source_check.compare import compare_with_text

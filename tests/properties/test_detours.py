@@ -11,7 +11,7 @@ from random import Random
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.native.engine import build_explorer
+from oneleader.modelcheck.native.bindings.engine import build_explorer
 from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
 from tests.properties.engines_support import everything

@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 from oneleader.codegen.instance import InexpressibleError
 from oneleader.codegen.murphi.program import export_murphi
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, compute_reductions
-from oneleader.modelcheck.native.engine import build_explorer
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.bindings.engine import build_explorer
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer

@@ -11,9 +11,9 @@ from hypothesis import given, settings
 
 from oneleader.modelcheck.analysis.reductions import compute_reductions
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.native.checkpoint import CheckpointedSearch, compile_with_checkpoints
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.engine import NativeSearch
+from oneleader.modelcheck.native.bindings.checkpoint import CheckpointedSearch, compile_with_checkpoints
+from oneleader.modelcheck.native.bindings.engine import NativeSearch
+from oneleader.modelcheck.native.generation.emit import emit
 from tests.compiler import needs_compiler
 from tests.properties.engines_support import drawn
 from tests.properties.protocols import Explored, models

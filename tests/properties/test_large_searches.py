@@ -16,7 +16,7 @@ from oneleader.modelcheck.liveness import recovers, reference_recovers
 from oneleader.modelcheck.liveness.model_preparation import prepare_model
 from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, open_graph
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.native.emit_context import goals_of
+from oneleader.modelcheck.native.generation.emit_context import goals_of
 from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions

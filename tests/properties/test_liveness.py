@@ -22,8 +22,8 @@ from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.liveness.replay import confirm_violation
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.unreachable_goals import UnreachabilityAnalysis
-from oneleader.modelcheck.native.emit_context import goals_of
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.generation.emit_context import goals_of
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.fairness import ActionClass, Fairness, FairnessAssumption, Strength

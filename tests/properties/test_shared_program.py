@@ -16,11 +16,11 @@ from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.liveness.model_preparation import prepare_model
 from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, open_graph
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.native import tiers
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.emit_context import goals_of
-from oneleader.modelcheck.native.engine import NativeSearch, compile_tiered
-from oneleader.modelcheck.native.tiers import plan_tiers
+from oneleader.modelcheck.native.bindings.engine import NativeSearch, compile_tiered
+from oneleader.modelcheck.native.compilation import tiers
+from oneleader.modelcheck.native.compilation.tiers import plan_tiers
+from oneleader.modelcheck.native.generation.emit import emit
+from oneleader.modelcheck.native.generation.emit_context import goals_of
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer
@@ -28,7 +28,7 @@ from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import PropertyKind
 from oneleader.spec.typechecking.overrides import check_from
 from tests.compiler import needs_compiler
-from tests.modelcheck.native.emit_support import CASES
+from tests.modelcheck.native.generation.emit_support import CASES
 from tests.properties.liveness_support import drawn
 from tests.properties.protocols import models
 

@@ -16,9 +16,9 @@ from oneleader.modelcheck.liveness.arrays import copy_edges
 from oneleader.modelcheck.liveness.fair_scc import BEYOND
 from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, open_graph
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.native.emit_context import Goals
-from oneleader.modelcheck.native.labels import Action, action_of, list_actions
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.generation.emit_context import Goals
+from oneleader.modelcheck.native.states.labels import Action, action_of, list_actions
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model, Packet, State, Step
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.spec.instance import Caps

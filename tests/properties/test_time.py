@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, compute_reductions
-from oneleader.modelcheck.native.engine import build_explorer
+from oneleader.modelcheck.native.bindings.engine import build_explorer
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer

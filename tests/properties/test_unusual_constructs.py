@@ -16,8 +16,8 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.analysis.reductions import ALL, Reductions, compute_reductions
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.native.engine import NumberOverflowError, build_explorer
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.bindings.engine import NumberOverflowError, build_explorer
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting

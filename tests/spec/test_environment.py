@@ -15,7 +15,7 @@ import oneleader
 from oneleader.codegen.murphi.program import export_murphi
 from oneleader.codegen.tla.module import export_tla
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.native.emit import emit
+from oneleader.modelcheck.native.generation.emit import emit
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
 from oneleader.modelcheck.render.report import describe_model_faults

@@ -6,10 +6,10 @@ from ctypes import c_uint64
 from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Hit
-from oneleader.modelcheck.native.engine import Explorer, Words
-from oneleader.modelcheck.native.partial_order.as_c import TOO_MUCH
+from oneleader.modelcheck.native.bindings.engine import Explorer, Words
+from oneleader.modelcheck.native.bindings.trace_reconstruction import reconstruct_trace, without_loops
+from oneleader.modelcheck.native.generation.partial_order import TOO_MUCH
 from oneleader.modelcheck.native.source import declare_functions
-from oneleader.modelcheck.native.trace_reconstruction import reconstruct_trace, without_loops
 from oneleader.modelcheck.semantics.properties import list_checked_properties
 from oneleader.modelcheck.traces.trace import Trace
 

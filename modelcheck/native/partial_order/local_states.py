@@ -19,8 +19,8 @@ from math import prod
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.engine import Explorer, NativeSearch, Words, compile_tiered
+from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, Words, compile_tiered
+from oneleader.modelcheck.native.generation.emit import emit
 from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.semantics.model import Model
 

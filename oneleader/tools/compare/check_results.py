@@ -9,9 +9,9 @@ from dataclasses import field, replace
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.needs import Need
-from oneleader.modelcheck.native.build import UNOPTIMISED, CompilerNotFoundError
-from oneleader.modelcheck.native.precompile import can_start_build
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.compilation.build import UNOPTIMISED, CompilerNotFoundError
+from oneleader.modelcheck.native.compilation.precompile import can_start_build
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.lookahead import precompile_size
 from oneleader.modelcheck.search.models import build_models

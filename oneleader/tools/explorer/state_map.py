@@ -7,9 +7,9 @@ from collections.abc import Callable, Sequence
 from statistics import fmean
 
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES, SYMMETRY, compute_reductions
-from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
-from oneleader.modelcheck.native.engine import build_explorer
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.bindings.engine import build_explorer
+from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.render.state_graph import TooManyStatesError, build_state_graph
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.modelcheck.semantics.properties import is_hit_in_state, iter_leaders, list_checked_properties

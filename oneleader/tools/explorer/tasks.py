@@ -12,7 +12,7 @@ from oneleader.api.results import ignore
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.native.build import QUICKLY_COMPILED
+from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
 from oneleader.modelcheck.render.conditions import qualify
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.render.state_graph import TooManyStatesError

@@ -15,7 +15,7 @@ from random import Random
 from typing import Any
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.native.build import (
+from oneleader.modelcheck.native.compilation.build import (
     QUICKLY_COMPILED,
     CompilationError,
     CompilerNotFoundError,
@@ -23,7 +23,7 @@ from oneleader.modelcheck.native.build import (
     clamp_level,
     load,
 )
-from oneleader.modelcheck.native.precompile import finish_build, start_build
+from oneleader.modelcheck.native.compilation.precompile import finish_build, start_build
 from oneleader.runtime.configuration.lease_terms import MAX_PROMISE_SECONDS, LeaseTerms
 from oneleader.runtime.execution.fast_failover import PREVOTE_STAGGER_FRACTION, STAGGER_FRACTION
 from oneleader.runtime.lease.confirmation import MAX_SENT_MESSAGES

@@ -18,7 +18,7 @@ from oneleader.modelcheck.liveness.leads_to import check_leads_to
 from oneleader.modelcheck.liveness.model_preparation import prepare_model
 from oneleader.modelcheck.liveness.permanent_crash import count_down_processes, extend_with_permanent_crash
 from oneleader.modelcheck.liveness.replay import confirm_violation
-from oneleader.modelcheck.native.trace_reconstruction import follow_path
+from oneleader.modelcheck.native.bindings.trace_reconstruction import follow_path
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import claim_of, model

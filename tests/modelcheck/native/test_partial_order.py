@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL, steps_commute
-from oneleader.modelcheck.native.engine import build_explorer
+from oneleader.modelcheck.native.bindings.engine import build_explorer
 from oneleader.spec.protocol import Fault, FaultKind
 from tests.compiler import needs_compiler
 from tests.modelcheck.native import models

@@ -9,7 +9,7 @@ import pytest
 from oneleader.modelcheck.analysis.reductions import ALL, PARTIAL_ORDER, SYMMETRY
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.native.engine import NativeSearch
+from oneleader.modelcheck.native.bindings.engine import NativeSearch
 from oneleader.modelcheck.search.adaptive_por import ABANDONED_REMARK, ReducingSearch
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.options import EngineOptions

@@ -13,7 +13,7 @@ import pytest
 from oneleader.cli.preflight import list_warnings
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
-from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
+from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.render.report import format_exploration
 from oneleader.modelcheck.search import checks, exploration
 from oneleader.modelcheck.search.python_engine import PythonSearch

@@ -6,7 +6,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.native import build
+from oneleader.modelcheck.native.compilation import build
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions

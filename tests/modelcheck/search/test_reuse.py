@@ -10,7 +10,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import earlier_runs
-from oneleader.modelcheck.native.build import find_compilers
+from oneleader.modelcheck.native.compilation.build import find_compilers
 from oneleader.modelcheck.search import checks, reuse
 from tests.support.commands import run_cli
 

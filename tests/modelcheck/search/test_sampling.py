@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from oneleader.modelcheck.native.engine import NativeSearch
+from oneleader.modelcheck.native.bindings.engine import NativeSearch
 from oneleader.modelcheck.search import sampling
 from oneleader.modelcheck.search.checks import Options, explore
 from tests.compiler import needs_compiler

@@ -8,7 +8,7 @@ import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, compute_reductions
 from oneleader.modelcheck.base.outcome import Limits, Outcome
-from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
+from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.search.checks import Options, explore, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer

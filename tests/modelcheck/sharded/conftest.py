@@ -3,9 +3,9 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.native.engine import Explorer
+from oneleader.modelcheck.native.bindings.engine import Explorer
 from tests.modelcheck.native import models
-from tests.modelcheck.native.search_support import ORACLE
+from tests.modelcheck.native.bindings.search_support import ORACLE
 from tests.modelcheck.sharded.searches import parted_explorer
 
 

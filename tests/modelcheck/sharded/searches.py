@@ -9,9 +9,9 @@ from typing import Any
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Outcome
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.engine import Explorer, NativeSearch, Words, compile_model
-from oneleader.modelcheck.native.shard import add_sharding
+from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, Words, compile_model
+from oneleader.modelcheck.native.bindings.shard import add_sharding
+from oneleader.modelcheck.native.generation.emit import emit
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch
 from oneleader.modelcheck.sharded.worker import Worker

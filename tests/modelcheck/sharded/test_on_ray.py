@@ -16,12 +16,12 @@ from oneleader.modelcheck.base.executor import open_workers
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.ray_cluster import ClusterError, connect_to_cluster, list_machines
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.native.engine import Explorer
+from oneleader.modelcheck.native.bindings.engine import Explorer
 from oneleader.modelcheck.sharded.ray_pool import RayPool
 from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch
 from oneleader.modelcheck.sharded.worker_pool import Promise
 from tests.compiler import needs_compiler
-from tests.modelcheck.native.search_support import oracle
+from tests.modelcheck.native.bindings.search_support import oracle
 from tests.modelcheck.sharded.clusters import cluster_of
 from tests.modelcheck.sharded.searches import by_team, in_one_table, parted_explorer
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.modelcheck.base.outcome import Limits, Status
-from oneleader.modelcheck.native.engine import Explorer
+from oneleader.modelcheck.native.bindings.engine import Explorer
 from oneleader.modelcheck.sharded import worker
 from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch
 from oneleader.modelcheck.sharded.worker_pool import LocalPool

@@ -1,6 +1,6 @@
 import pytest
 
-from oneleader.modelcheck.native.build import CompilerNotFoundError
+from oneleader.modelcheck.native.compilation.build import CompilerNotFoundError
 from oneleader.tools.explorer import state_map
 from oneleader.tools.explorer.schema import Rejection, SearchResult, StateMap
 from oneleader.tools.explorer.settings import Settings, build_setup

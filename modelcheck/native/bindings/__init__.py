@@ -1,0 +1,1 @@
+"""Run compiled searches through ctypes, and convert their results to Python objects and traces."""

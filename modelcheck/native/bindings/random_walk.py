@@ -1,0 +1,139 @@
+"""Run random walks on a compiled model. This is the binding of `walk.c`."""
+
+from __future__ import annotations
+
+import ctypes
+from collections.abc import Callable
+from ctypes import byref, c_double, c_uint32, c_uint64, c_void_p
+from functools import partial
+
+from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, SamplingInfo, Status
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.native.bindings.engine import (
+    Explorer,
+    NumberOverflowError,
+    Words,
+    compile_model,
+    run_cancellable,
+)
+from oneleader.modelcheck.native.bindings.trace_reconstruction import without_loops
+from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
+from oneleader.modelcheck.native.generation.emit import emit
+from oneleader.modelcheck.native.generation.features import emit_features
+from oneleader.modelcheck.native.source import declare_functions, read_c_source
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.immutable import immutable
+
+MAX_WALK_STEPS = 1000
+"""The default maximum length of a walk, in steps."""
+
+
+class _Options(ctypes.Structure):
+    _fields_ = [
+        ("seed", c_uint64),
+        ("walks", c_uint64),
+        ("memory_bytes", c_uint64),
+        ("seconds", c_double),
+        ("threads", c_uint32),
+        ("max_depth", c_uint32),
+    ]
+
+
+@immutable
+class WalkResult:
+    """The result of random walks. If there is a violation, `way` holds the canonical states that lead to it."""
+
+    outcome: Outcome
+    way: tuple[Words, ...]
+
+
+def compile_walker(model: Model, reductions: Reductions, run: RunContext = DEFAULT_RUN) -> Explorer:
+    """Compile an explorer that also supports random walks.
+
+    Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
+    """
+    emitted = emit(model, reductions)
+    extended = emitted.extend(emit_features(emitted.layout), read_c_source("swarm_weights.c"), read_c_source("walk.c"))
+    explorer = compile_model(extended, QUICKLY_COMPILED, run)
+    declare_functions(explorer.core, "walk.c")
+    return explorer
+
+
+def walk(
+    explorer: Explorer, limits: Limits, seed: int, walks: int = 0, watch: Callable[[Progress], None] | None = None
+) -> WalkResult:
+    """Run random walks until a property is violated or a limit is reached.
+
+    Args:
+        explorer: An explorer from `compile_walker`.
+        limits: The limits on time, memory, threads and depth.
+        seed: The random seed.
+        walks: The maximum number of walks, or 0 for no limit.
+        watch: Called periodically with the progress.
+
+    Raises:
+        NumberOverflowError: A multiplication overflowed 64 bits.
+    """
+    library, emitted = explorer.core, explorer.emitted
+    max_depth = MAX_WALK_STEPS if limits.max_depth is None else limits.max_depth
+    options = _Options(seed, walks, limits.memory_bytes, limits.seconds, limits.threads, max_depth)
+    handle = c_void_p(library.walks_new(byref(options)))
+    if handle.value is None:
+        raise MemoryError("not enough memory to start the random walks")
+    points = len(explorer.model.protocol.points)
+
+    class Figures(ctypes.Structure):
+        _fields_ = [
+            *((name, c_uint64) for name in ("walks", "steps", "states", "depth", "bytes", "bounds")),
+            ("covered", c_uint64 * max((points + 63) // 64, 1)),
+            *((name, c_uint32) for name in ("property", "in_step", "length")),
+        ]
+
+    def read_counters() -> Figures:
+        counters = Figures()
+        library.walks_figures(handle, byref(counters))
+        return counters
+
+    def report_progress() -> None:
+        counters = read_counters()
+        if watch is not None:
+            watch(Progress(counters.states, 0, counters.depth, counters.bytes))
+
+    try:
+        call, cancel = partial(library.walks_run, handle), partial(library.walks_cancel, handle)
+        code = run_cancellable(call, cancel, limits.run, explorer.optimizer, report_progress)
+        if library.search_too_large():
+            raise NumberOverflowError("a computation in this spec overflows 64 bits")
+        counters = read_counters()
+        levels = (c_uint64 * (counters.depth + 1))()
+        library.walks_levels(handle, levels)
+        width = emitted.layout.words
+        states = (c_uint64 * (counters.length * width))()
+        if counters.length:
+            library.walks_way(handle, states)
+        path = without_loops([tuple(states[i * width : (i + 1) * width]) for i in range(counters.length)])
+        hits = [
+            Hit(checked, 0, None, is_shortest=False)
+            for number, checked in enumerate(emitted.checked)
+            if not checked.is_violation and library.walks_witnessed(handle, number)
+        ]
+        if path:
+            hits.append(
+                Hit(emitted.checked[counters.property], len(path) - 1 + counters.in_step, path[-1], is_shortest=False)
+            )
+        outcome = Outcome(
+            Status.from_native(code, limits.run),
+            counters.states,
+            counters.steps,
+            tuple(levels),
+            tuple(hits),
+            emitted.start.taken | {point for point in range(points) if counters.covered[point // 64] >> point % 64 & 1},
+            frozenset(name for i, name in enumerate(emitted.bounds.names) if counters.bounds >> i & 1),
+            library.walks_seconds(handle),
+            counters.bytes,
+            SamplingInfo(seed, counters.walks),
+        )
+        return WalkResult(outcome, path)
+    finally:
+        library.walks_free(handle)

@@ -1,0 +1,154 @@
+"""Arrange a model's C code and the engine into translation units.
+
+A single unit is the fastest, because the compiler specializes the engine for the model. Two units are much quicker to
+build, because the engine's unit is the same for nearly all models and is compiled only once. The model's unit can
+be parameterized as well, so that it is the same for all bounds and properties; see `parameters`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import cached_property
+
+from oneleader.modelcheck.native.compilation.parameters import (
+    ParameterizedCode,
+    emit_number,
+    parameterize,
+    round_up_capacity,
+    specialize,
+)
+from oneleader.modelcheck.native.source import read_c_source
+from oneleader.modelcheck.native.states.labels import SHIFT_BITS, SORT_BITS, ActionKind
+from oneleader.spec.immutable import immutable
+
+MIN_STATE_CAPACITY, MIN_PROPERTY_CAPACITY, MIN_COVER_CAPACITY = 16, 32, 4
+"""Array lengths in the separately compiled engine. A model that needs more gets an engine with the next power of 2."""
+
+
+@immutable
+class Dimensions:
+    """The number of 64-bit words in a state, and the numbers of properties, coverage points and bounds."""
+
+    words: int
+    properties: int
+    covers: int
+    bounds: int
+
+
+SMALL_MODEL = Dimensions(1, 1, 1, 1)
+
+
+@immutable
+class Program:
+    """A model's C code, and the choice of engine code that goes with it.
+
+    Attributes:
+        macros: Definitions that describe the model.
+        model: The functions that were emitted for the model. Like `macros` and `extensions`, this is a template.
+        is_shared: Whether the template can be parameterized.
+        engine_macros: Definitions that select a variant of the engine, such as hash compaction.
+        extensions: Code that follows the engine and uses its internals.
+    """
+
+    dimensions: Dimensions
+    macros: str
+    model: str
+    has_liveness: bool = False
+    is_shared: bool = False
+    engine_macros: tuple[str, ...] = ()
+    extensions: tuple[str, ...] = ()
+    has_partial_order: bool = False
+
+    def specialize(self, macros: str) -> Program:
+        return replace(self, engine_macros=(*self.engine_macros, macros))
+
+    def extend(self, *sources: str) -> Program:
+        return replace(self, extensions=(*self.extensions, *sources))
+
+    @property
+    def is_separable(self) -> bool:
+        """Whether the program uses the standard engine, which can be compiled separately."""
+        return not self.engine_macros and not self.extensions
+
+    @property
+    def text(self) -> str:
+        """The program as one translation unit."""
+        return _join(
+            self._specialized_model, _engine(has_liveness=self.has_liveness), *map(specialize, self.extensions)
+        )
+
+    @property
+    def model_unit(self) -> str:
+        """The translation unit of the model, to be linked with `engine_unit`."""
+        return _join("#define SEPARATE_ENGINE", _capacities(self.dimensions), self._specialized_model, _exports())
+
+    @property
+    def shared_unit(self) -> ParameterizedCode:
+        """As `model_unit`, with run-time parameters. The same code serves safety and liveness searches."""
+        return parameterize(
+            _join(
+                "#define SEPARATE_ENGINE", _capacities(self.dimensions), _liveness_macros(), self._model(), _exports()
+            )
+        )
+
+    @property
+    def engine_unit(self) -> str:
+        """The translation unit of the engine, which reads the model's dimensions at run time."""
+        return emit_engine_unit(self.dimensions)
+
+    @property
+    def combined_unit(self) -> str:
+        """As `text`, with the data layout of the separate units, so that it can take over a search from them."""
+        return _join(_capacities(self.dimensions), self.text, _exports())
+
+    @cached_property
+    def _specialized_model(self) -> str:
+        return _join(_liveness_macros() if self.has_liveness else "", specialize(self._model()))
+
+    def _model(self) -> str:
+        sizes = self.dimensions
+        dimensions = (
+            f"#define MODEL_WORDS {emit_number(sizes.words)}\n"
+            f"#define MODEL_PROPERTIES {emit_number(sizes.properties)}\n"
+            f"#define MODEL_COVERS {sizes.covers}\n#define MODEL_BOUNDS {sizes.bounds}"
+        )
+        macros = dimensions, self.macros, *self.engine_macros
+        return _join(*macros, read_c_source("search.h"), read_c_source("model.h"), self.model)
+
+
+def emit_engine_unit(dimensions: Dimensions = SMALL_MODEL) -> str:
+    """Return the translation unit of the engine. The default serves all but the largest models."""
+    headers = map(read_c_source, ("model_code.h", "model_imports.h", "search.h"))
+    return _join(_capacities(dimensions), _liveness_macros(), *headers, _engine(has_liveness=True))
+
+
+def _capacities(sizes: Dimensions) -> str:
+    return _define(
+        {
+            "STATE_CAPACITY": round_up_capacity(sizes.words, MIN_STATE_CAPACITY),
+            "PROPERTY_CAPACITY": round_up_capacity(sizes.properties, MIN_PROPERTY_CAPACITY),
+            "COVER_CAPACITY": round_up_capacity(-(-sizes.covers // 64), MIN_COVER_CAPACITY),
+        }
+    )
+
+
+def _exports() -> str:
+    return _join(read_c_source("model_code.h"), read_c_source("model_exports.c"))
+
+
+def _engine(*, has_liveness: bool) -> str:
+    liveness = ("liveness_checkpoint.c", "liveness.c", "bounded_response.c") if has_liveness else ()
+    return _join(*map(read_c_source, ("search.c", *liveness)))
+
+
+def _liveness_macros() -> str:
+    values = {"MODEL_LIVENESS": 1, "SORT_BITS": SORT_BITS, "SHIFT_BITS": SHIFT_BITS}
+    return _define(values | {f"SORT_{sort.name}": int(sort) for sort in ActionKind})
+
+
+def _define(values: dict[str, int]) -> str:
+    return "\n".join(f"#define {name} {value}" for name, value in values.items())
+
+
+def _join(*parts: str) -> str:
+    return "\n\n".join(parts)

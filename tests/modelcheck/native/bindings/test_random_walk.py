@@ -1,0 +1,54 @@
+"""Random walks by themselves: what they depend on, and where they end."""
+
+from __future__ import annotations
+
+import pytest
+
+from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.native.bindings.engine import NativeSearch
+from oneleader.modelcheck.native.bindings.random_walk import WalkResult, compile_walker, walk
+from oneleader.modelcheck.native.bindings.trace_reconstruction import without_loops
+from tests.compiler import needs_compiler
+from tests.modelcheck.native import models
+from tests.paths import ROOT
+
+pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+
+
+def run_walks(limits: Limits, seed: int = 1, walks: int = 100) -> WalkResult:
+    model = models.model(models.VOTING, (3,), {"term": 1})
+    return walk(compile_walker(model, Reductions(symmetry=True)), limits, seed, walks)
+
+
+def test_walks_depend_on_the_seed_alone() -> None:
+    one, four = (run_walks(Limits(threads=threads)).outcome for threads in (1, 4))
+    assert (one.levels, one.steps, one.covered) == (four.levels, four.steps, four.covered)
+    assert one.steps != run_walks(Limits(), seed=2).outcome.steps
+
+
+def test_walks_stop_at_count_depth_or_time_limit() -> None:
+    found = run_walks(Limits(), walks=70).outcome
+    assert found.sampled is not None
+    assert (found.status, found.sampled.walks) == (Status.WALKS, 70)
+    assert run_walks(Limits(max_depth=3)).outcome.depth == 3
+    assert run_walks(Limits(seconds=1e-9), walks=0).outcome.status is Status.TIME
+
+
+def test_walks_visit_all_states_of_small_model() -> None:
+    explorer = compile_walker(models.model(models.VOTING, (3,), {"term": 1}), Reductions(symmetry=True))
+    with NativeSearch(explorer, Limits()) as search:
+        assert walk(explorer, Limits(), 1, 3000).outcome.states == search.run().states
+
+
+@pytest.mark.parametrize("seed", [1, 2, 3])
+def test_walks_find_bug_that_needs_consecutive_maximal_delays(seed: int) -> None:
+    text = (ROOT / "spec/broken/consul_lock_delay.elect").read_text(encoding="utf-8")
+    model = models.model(text, (2, 1, 1), {"lock_index": 2})
+    found = walk(compile_walker(model, Reductions(symmetry=True)), Limits(), seed, 40_000)
+    assert [hit.checked.name for hit in found.outcome.violations] == ["writes_follow_tokens"]
+
+
+def test_without_loops_removes_cycles_from_path() -> None:
+    a, b, c, d = ((number,) for number in range(4))
+    assert without_loops([a, b, b, c, b, d]) == (a, b, d)

@@ -1,0 +1,185 @@
+"""Background builds: they are reused, and they never outlive their scope."""
+
+from __future__ import annotations
+
+import os
+import select
+import signal
+import subprocess
+from contextlib import ExitStack, suppress
+
+import pytest
+
+from oneleader.modelcheck.base.run import DEFAULT_RUN, STOP_ERRORS
+from oneleader.modelcheck.native.compilation import build, precompile, tiers
+from oneleader.modelcheck.native.compilation.build import UNOPTIMISED, CompilationError, Target
+from oneleader.modelcheck.native.compilation.precompile import (
+    allow_precompilation,
+    finish_build,
+    prepare,
+    start_build,
+    take_prepared,
+)
+from oneleader.modelcheck.search import lookahead
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.verdict import Answer, Result
+from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.typechecking.overrides import check_from
+from oneleader.spec.typechecking.typecheck import load
+from tests.compiler import needs_compiler
+from tests.modelcheck.native.compilation.blocked_compiler import BlockedCompiler
+
+TARGET = Target("int x;", UNOPTIMISED)
+
+
+def check_raft(within):
+    protocol, _ = load(list_builtin_specs()["raft"])
+    return run_check(protocol, check_from(within, protocol, "--within"), Options())
+
+
+def count_calls(monkeypatch, module, name):
+    calls, function = [], getattr(module, name)
+    monkeypatch.setattr(module, name, lambda *args, **kwargs: calls.append(args) or function(*args, **kwargs))
+    return calls
+
+
+@needs_compiler
+def test_started_build_is_not_repeated(tmp_path, monkeypatch):
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
+    runs = count_calls(monkeypatch, build, "run_compiler")
+    with allow_precompilation(DEFAULT_RUN) as run:
+        start_build(TARGET, run)
+        start_build(TARGET, run)
+        library = finish_build(TARGET, run)
+    assert len(runs) == 1
+    assert list(tmp_path.iterdir()) == [library]
+
+
+@needs_compiler
+def test_error_is_raised_when_the_library_is_needed():
+    target = Target("this is not C", UNOPTIMISED)
+    with allow_precompilation(DEFAULT_RUN) as run:
+        start_build(target, run)
+        with pytest.raises(CompilationError):
+            finish_build(target, run)
+
+
+def test_prepared_result_is_used_once_and_only_in_its_scope():
+    with allow_precompilation(DEFAULT_RUN) as run:
+        prepare({"key": 1}, lambda: "early", run)
+        assert take_prepared({"key": 2}, lambda: "late", run) == "late"
+        with allow_precompilation(run) as inner:
+            assert take_prepared({"key": 1}, lambda: "late", inner) == "early"
+        assert take_prepared({"key": 1}, lambda: "late", run) == "late"
+        prepare("unused", lambda: "early", run)
+    assert take_prepared("unused", lambda: "late", DEFAULT_RUN) == "late"
+
+
+@pytest.mark.parametrize("ending", ["return", "ctrl-c", "time limit"])
+def test_compiler_is_stopped_when_the_scope_ends(ending, tmp_path, monkeypatch):
+    compiler = BlockedCompiler(tmp_path, monkeypatch)
+    with ExitStack() as stack:
+        with suppress(*STOP_ERRORS), allow_precompilation(DEFAULT_RUN) as run:
+            start_build(TARGET, run)
+            pipe = stack.enter_context(compiler.started())
+            if ending == "ctrl-c":
+                signal.raise_signal(signal.SIGINT)
+            elif ending == "time limit":
+                finish_build(TARGET, run.within(0.01))
+        compiler.assert_stopped(pipe)
+
+
+def test_ctrl_c_while_the_compiler_is_starting_stops_it(tmp_path, monkeypatch):
+    compiler, popen, pipes = BlockedCompiler(tmp_path, monkeypatch), subprocess.Popen, []
+    with ExitStack() as stack:
+
+        def start_and_interrupt(*args, **kwargs):
+            process = popen(*args, **kwargs)
+            pipes.append(stack.enter_context(compiler.started()))
+            signal.raise_signal(signal.SIGINT)
+            return process
+
+        monkeypatch.setattr(subprocess, "Popen", start_and_interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            finish_build(TARGET, DEFAULT_RUN)
+        compiler.assert_stopped(pipes[0])
+
+
+@pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")
+def test_forked_child_leaves_the_parents_compiler_alone(tmp_path, monkeypatch):
+    compiler = BlockedCompiler(tmp_path, monkeypatch)
+    with ExitStack() as stack, ExitStack() as scope:
+        run = scope.enter_context(allow_precompilation(DEFAULT_RUN))
+        start_build(TARGET, run)
+        pipe = stack.enter_context(compiler.started())
+        if (child := os.fork()) == 0:
+            status = 1
+            try:
+                scope.close()
+                status = 0
+            finally:
+                os._exit(status)
+        assert os.waitpid(child, 0)[1] == 0
+        assert select.select([pipe], [], [], 0)[0] == []
+        assert list(compiler.cache.iterdir())
+        scope.close()
+        compiler.assert_stopped(pipe)
+
+
+@pytest.fixture
+def _quick_builds_only(tmp_path, monkeypatch):
+    """Start with an empty cache, and make the number of builds independent of the machine's speed."""
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
+    monkeypatch.setattr(precompile, "BUILDS_PER_JOB", 100)
+    monkeypatch.setattr(tiers.Optimizer, "poll", lambda _: None)
+
+
+@needs_compiler
+@pytest.mark.usefixtures("_quick_builds_only")
+def test_check_compiles_one_library_per_size(monkeypatch):
+    check_raft("2 nodes, term <= 2")  # This also compiles the engine.
+    runs = count_calls(monkeypatch, build, "run_compiler")
+    assert check_raft("3, 4 nodes, term <= 2").answer is Answer.HOLDS
+    assert len(runs) == 2
+    assert check_raft("3 nodes, term <= 3").answer is Answer.HOLDS
+    assert len(runs) == 2
+
+
+@needs_compiler
+@pytest.mark.usefixtures("_quick_builds_only")
+def test_long_searches_are_analyzed_once_and_use_their_early_builds(monkeypatch):
+    monkeypatch.setattr(lookahead, "LONG_SAFETY_STEPS", 0)
+    monkeypatch.setattr(lookahead, "LONG_LIVENESS_STEPS", 0)
+    started = count_calls(monkeypatch, precompile, "start_build")
+    finished = count_calls(monkeypatch, precompile, "finish_build")
+    analyses = count_calls(monkeypatch, precompile, "compute_reductions")
+    verdict = check_raft("2, 3 nodes, term <= 2")
+    assert [exploration.answer for exploration in verdict.explorations] == [Answer.HOLDS] * 2
+    assert len(analyses) == 2 + 6  # the safety searches, and the liveness properties
+    assert len(started) == 3  # the second safety search, and the `leads_to` at both sizes
+    assert {target for target, _ in started} <= {target for target, _ in finished}
+
+
+@needs_compiler
+def test_interrupt_while_precompiling_keeps_the_safety_result(monkeypatch):
+    monkeypatch.setattr(
+        "oneleader.modelcheck.search.exploration.precompile_ahead", lambda *_, **__: signal.raise_signal(signal.SIGINT)
+    )
+    (exploration,) = check_raft("3, 4 nodes, term <= 2").explorations
+    results = {result.name: result.result for result in exploration.properties}
+    assert exploration.is_interrupted
+    assert (results["one_leader_per_token"], results["a_leader_emerges"]) == (Result.HOLDS, Result.UNDECIDED)
+
+
+@needs_compiler
+@pytest.mark.usefixtures("_quick_builds_only")
+def test_next_check_is_compiled_ahead_and_only_once(monkeypatch):
+    protocol, _ = load(list_builtin_specs()["raft"])
+    first, second = (check_from(f"{size} nodes, term <= 2", protocol, "--within") for size in (2, 3))
+    options = Options(only=frozenset({"a_leader_emerges"}))
+    runs = count_calls(monkeypatch, build, "run_compiler")
+    with allow_precompilation(DEFAULT_RUN) as run:
+        run_check(protocol, first, options.with_run(run), next_check=second)
+        started = len(runs)
+        assert run_check(protocol, second, options.with_run(run)).explorations[0].answer is Answer.HOLDS
+    assert len(runs) == started
