@@ -19,9 +19,9 @@ from bench.measure import ROOT, describe_machine
 from bench.tables import RESULTS, markdown_table, replace_block
 from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.leads_to import check_leads_to
-from oneleader.modelcheck.liveness.model_preparation import LEADS_TO_REDUCTIONS
-from oneleader.modelcheck.liveness.recovers import check_recovers
+from oneleader.modelcheck.liveness.models.model_preparation import LEADS_TO_REDUCTIONS
+from oneleader.modelcheck.liveness.searches.leads_to import check_leads_to
+from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model, build_models

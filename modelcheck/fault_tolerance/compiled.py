@@ -24,9 +24,9 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     check_with_needs,
     permute_sides,
 )
-from oneleader.modelcheck.liveness.elections import CUT, ELECTS, IN_OFFICE, Elections, explore_elections
-from oneleader.modelcheck.liveness.needs import NO_AIDS, Aids
-from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
+from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
+from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids
+from oneleader.modelcheck.liveness.searches.elections import CUT, ELECTS, IN_OFFICE, Elections, explore_elections
 from oneleader.modelcheck.native.bindings.engine import NumberOverflowError
 from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError

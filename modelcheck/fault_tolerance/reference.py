@@ -26,8 +26,8 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     describe_group,
     permute_sides,
 )
-from oneleader.modelcheck.liveness.model_preparation import remove_inputs
-from oneleader.modelcheck.liveness.needs import NO_AIDS, Aids
+from oneleader.modelcheck.liveness.models.model_preparation import remove_inputs
+from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids
 from oneleader.modelcheck.semantics.explore import list_valid_targets, pause_garbage_collector
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, State, Step, StepKind

@@ -44,7 +44,7 @@ from dataclasses import replace
 from enum import Enum
 from itertools import combinations, product
 
-from oneleader.modelcheck.liveness.needs import NO_AIDS, Aids, Attempt, Need, find_needs, list_inputs
+from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids, Attempt, Need, find_needs, list_inputs
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import ProcessKind, Protocol

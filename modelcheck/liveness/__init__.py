@@ -1,5 +1,9 @@
 """Check the liveness properties `recovers`, `recovers ... within`, `leads_to` and `stays`.
 
+`check` is the entry point. `models` prepares the model of a property, `graphs` builds its state graph, `searches`
+decides it, and `counterexamples` describes and validates a violation. `reference` has the slow counterpart of each
+search.
+
 Reductions that are sound for safety can be unsound for liveness. The issue tracker of TLC has examples for symmetry
 (tlaplus/tlaplus#59, #644), bounds that contradict fairness (#839), parallel search (#971), and fairness that is judged
 from states without their steps (#201). The design below avoids each of these.

@@ -10,11 +10,9 @@ from pathlib import Path
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import STOP_ERRORS, is_only_thread
 from oneleader.modelcheck.checkpoint.serialization import digest
-from oneleader.modelcheck.liveness.checkpoint import checkpoint_graphs
-from oneleader.modelcheck.liveness.early_proofs import try_proofs, try_proofs_in_background
-from oneleader.modelcheck.liveness.model_preparation import select_leads_to_reductions
-from oneleader.modelcheck.liveness.needs import summarize_certainty
-from oneleader.modelcheck.liveness.recovers import RecoveryProver, check_recovers, try_proof
+from oneleader.modelcheck.liveness.graphs.checkpoint import checkpoint_graphs
+from oneleader.modelcheck.liveness.models.model_preparation import select_leads_to_reductions
+from oneleader.modelcheck.liveness.models.needs import summarize_certainty
 from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
     LeadsToResult,
@@ -23,6 +21,8 @@ from oneleader.modelcheck.liveness.results import (
     RecoversResult,
     StaysResult,
 )
+from oneleader.modelcheck.liveness.searches.early_proofs import try_proofs, try_proofs_in_background
+from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, check_recovers, try_proof
 from oneleader.modelcheck.native.bindings.checkpoint import SUFFIX
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
@@ -160,20 +160,20 @@ def _check_property(
     limits = replace(limits, run=limits.run.labelled(claim.name))
     # These modules are imported late because NumPy is slow to import.
     if claim.kind is PropertyKind.RECOVERS and claim.within is not None:
-        from oneleader.modelcheck.liveness.bounded_response import check_bounded_response
+        from oneleader.modelcheck.liveness.searches.bounded_response import check_bounded_response
 
         return check_bounded_response(model, claim, limits, reductions, native=native)
     if claim.kind is PropertyKind.STAYS and claim.quorum_of is None:
-        from oneleader.modelcheck.liveness.stabilization import check_stabilization
+        from oneleader.modelcheck.liveness.searches.stabilization import check_stabilization
 
         return check_stabilization(model, claim, limits, reductions, native=native)
     if claim.kind is PropertyKind.STAYS:
-        from oneleader.modelcheck.liveness.stays import check_stays
+        from oneleader.modelcheck.liveness.searches.stays import check_stays
 
         return check_stays(model, claim, limits, reductions, native=native)
     if claim.kind is PropertyKind.RECOVERS:
         return check_recovers(model, claim, limits, reductions, native=native, may_reduce=may_reduce)
-    from oneleader.modelcheck.liveness.leads_to import check_leads_to
+    from oneleader.modelcheck.liveness.searches.leads_to import check_leads_to
 
     return check_leads_to(model, claim, limits, select_leads_to_reductions(reductions), native=native)
 

@@ -6,8 +6,8 @@ from enum import Enum
 from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.liveness.blocked_run import BlockedRun
-from oneleader.modelcheck.liveness.needs import Need, summarize_certainty
+from oneleader.modelcheck.liveness.counterexamples.blocked_run import BlockedRun
+from oneleader.modelcheck.liveness.models.needs import Need, summarize_certainty
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.fairness import Fairness

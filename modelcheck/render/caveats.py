@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.base.outcome import bound_omission_probability, describe_probability
+from oneleader.modelcheck.liveness.counterexamples.violations import describe_network_assumption
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, LeadsToResult, StaysResult
-from oneleader.modelcheck.liveness.violations import describe_network_assumption
 from oneleader.modelcheck.render.columns import (
     Columns,
     collect_properties,

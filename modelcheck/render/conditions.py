@@ -1,10 +1,10 @@
-"""State the conditions under which a positive verdict holds. See `modelcheck.liveness.needs`."""
+"""State the conditions under which a positive verdict holds. See `modelcheck.liveness.models.needs`."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from oneleader.modelcheck.liveness.needs import Need, describe_needs
+from oneleader.modelcheck.liveness.models.needs import Need, describe_needs
 from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict, collect_needs
 

@@ -11,7 +11,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from oneleader.modelcheck.liveness.needs import OLD_MESSAGES, Need
+from oneleader.modelcheck.liveness.models.needs import OLD_MESSAGES, Need
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol

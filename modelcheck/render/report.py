@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import assert_never
 
 from oneleader.modelcheck.base.outcome import Status, bound_omission_probability
+from oneleader.modelcheck.liveness.counterexamples.violations import describe_network_assumption
 from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
     LeadsToResult,
@@ -14,7 +15,6 @@ from oneleader.modelcheck.liveness.results import (
     RecoversResult,
     StaysResult,
 )
-from oneleader.modelcheck.liveness.violations import describe_network_assumption
 from oneleader.modelcheck.render.conditions import describe_conditions, describe_risk, qualify
 from oneleader.modelcheck.render.labels import quote_description
 from oneleader.modelcheck.render.layout import count

@@ -150,8 +150,8 @@ def explain_violation(trace: Trace, name: str) -> Violation:
     """Explain how a trace violates the property `name`. Raises ReplayError if it does not."""
     if is_about_the_future(trace.model, name):
         # These modules are slow to import, and few traces are about liveness.
+        from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
         from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
-        from oneleader.modelcheck.liveness.replay import confirm_violation
 
         try:
             return confirm_violation(

@@ -235,7 +235,7 @@ def _build_model(file: File, protocol: Protocol) -> Model:
 
 def _build_stays_model(file: File, rest: RestPart, protocol: Protocol) -> Model:
     """Build the model for a counterexample to `stays`, with the property's timing and network assumptions."""
-    from oneleader.modelcheck.liveness.stays_model import build_stays_model, iter_protected_quorums
+    from oneleader.modelcheck.liveness.models.stays_model import build_stays_model, iter_protected_quorums
 
     name = file.shows.property if file.shows is not None else ""
     claim = next(
@@ -255,7 +255,7 @@ def _build_stays_model(file: File, rest: RestPart, protocol: Protocol) -> Model:
 
 def _build_bounded_response_model(file: File, protocol: Protocol) -> Model:
     """Build the model for a counterexample to `recovers ... within`, with the property's timing assumptions."""
-    from oneleader.modelcheck.liveness.bounded_response_model import build_timed_protocol
+    from oneleader.modelcheck.liveness.models.bounded_response_model import build_timed_protocol
 
     name = file.shows.property if file.shows is not None else ""
     needs_time_limit = {ir.PropertyKind.RECOVERS: True, ir.PropertyKind.STAYS: False}

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from enum import Enum, auto
 from typing import NamedTuple
 
-from oneleader.modelcheck.liveness.model_preparation import is_channel_bound
+from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.models import DEFAULT_CHANNEL

@@ -10,7 +10,7 @@ from oneleader.modelcheck.analysis.reductions import SYMMETRY, compute_reduction
 from oneleader.modelcheck.base.outcome import Outcome
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.check import liveness_properties
-from oneleader.modelcheck.liveness.packed_graph import precompile_leads_to
+from oneleader.modelcheck.liveness.graphs.packed_graph import precompile_leads_to
 from oneleader.modelcheck.native.compilation.build import CompilerNotFoundError
 from oneleader.modelcheck.native.compilation.precompile import can_start_build, prepare
 from oneleader.modelcheck.native.compilation.tiers import precompile_shared

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import combinations
 
-from oneleader.modelcheck.liveness.model_preparation import is_channel_bound
+from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import DEFAULT_CHANNEL
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
-from oneleader.modelcheck.liveness import bounded_response_model
+from oneleader.modelcheck.liveness.models import bounded_response_model
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.initial_states import enumerate_given_values
 from oneleader.modelcheck.semantics.model import Model

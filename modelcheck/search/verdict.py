@@ -7,7 +7,7 @@ from enum import Enum, auto
 from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Outcome, Status
-from oneleader.modelcheck.liveness.needs import Need, merge_needs
+from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.liveness.results import GoalResult, LivenessResult
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import property_names

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import assert_never
 
-from oneleader.modelcheck.liveness.needs import Need, describe_needs
+from oneleader.modelcheck.liveness.models.needs import Need, describe_needs
 from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.render.environment import state_faults
 from oneleader.modelcheck.render.facts import Fact

@@ -9,7 +9,7 @@ from functools import cache, partial
 
 from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.liveness.needs import Need, merge_needs, rename_inputs
+from oneleader.modelcheck.liveness.models.needs import Need, merge_needs, rename_inputs
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.background import BackgroundExplorer
 from oneleader.modelcheck.search.checks import Options, explore, plan_models, recall_check, run_check

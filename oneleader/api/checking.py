@@ -16,7 +16,7 @@ from oneleader.api.errors import InputError, make_run, public, require_positive
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.liveness.needs import describe_needs
+from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.summary import Findings, describe_findings

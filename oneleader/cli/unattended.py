@@ -13,7 +13,7 @@ from pathlib import Path
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
-from oneleader.modelcheck.liveness.needs import Need, merge_needs
+from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError

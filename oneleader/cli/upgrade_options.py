@@ -16,7 +16,7 @@ from oneleader.cli.resume import open_run
 from oneleader.cli.upgrade import choose_display_names, choose_search_options, exit_if_incompatible, show_summary
 from oneleader.codegen.python.package import Follows
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.liveness.needs import describe_needs
+from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.render.labels import label_property
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from oneleader.cli.check import REDUCTIONS
-from oneleader.modelcheck.liveness import packed_graph
+from oneleader.modelcheck.liveness.graphs import packed_graph
 from oneleader.modelcheck.native.compilation import precompile
 from oneleader.modelcheck.search import engines
 from oneleader.spec.protocol import FaultKind, PropertyKind

@@ -12,10 +12,11 @@ from hypothesis import strategies as st
 from oneleader.modelcheck.analysis.abstraction import SLICED, find_abstraction
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions, steps_commute
 from oneleader.modelcheck.base.outcome import Limits, Status
-from oneleader.modelcheck.liveness import recovers, reference_recovers
-from oneleader.modelcheck.liveness.model_preparation import prepare_model
-from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, open_graph
-from oneleader.modelcheck.liveness.phases import Phase
+from oneleader.modelcheck.liveness.graphs.packed_graph import compile_with_goals, open_graph
+from oneleader.modelcheck.liveness.models.model_preparation import prepare_model
+from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.reference import recovers as reference_recovers
+from oneleader.modelcheck.liveness.searches import recovers
 from oneleader.modelcheck.native.generation.emit_context import goals_of
 from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
 from oneleader.modelcheck.search.checks import Options, explore

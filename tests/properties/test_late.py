@@ -10,12 +10,12 @@ from hypothesis import Phase as Stage
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.base.outcome import Limits, Status
-from oneleader.modelcheck.liveness.bounded_response import check_bounded_response
-from oneleader.modelcheck.liveness.bounded_response_model import build_bounded_response_model
-from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
-from oneleader.modelcheck.liveness.reference_bounded_response import compute_worst_case_delay
-from oneleader.modelcheck.liveness.replay import confirm_violation
-from oneleader.modelcheck.liveness.survivors import list_crash_groups
+from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
+from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
+from oneleader.modelcheck.liveness.models.bounded_response_model import build_bounded_response_model
+from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
+from oneleader.modelcheck.liveness.reference.bounded_response import compute_worst_case_delay
+from oneleader.modelcheck.liveness.searches.bounded_response import check_bounded_response
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import LeaderQuantification, MessageQuantification, PropertyKind

@@ -12,16 +12,17 @@ from hypothesis import strategies as st
 
 from oneleader.modelcheck.analysis.reductions import ALL, REBASED, Reductions, compute_reductions
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness import leads_to, reference_leads_to
-from oneleader.modelcheck.liveness import reference_recovers as reference
-from oneleader.modelcheck.liveness.arrays import read_recovery_flags
-from oneleader.modelcheck.liveness.model_preparation import LEADS_TO_REDUCTIONS, prepare_model
-from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, open_graph
-from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.liveness.recovers import check_recovers
-from oneleader.modelcheck.liveness.replay import confirm_violation
+from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
+from oneleader.modelcheck.liveness.graphs.arrays import read_recovery_flags
+from oneleader.modelcheck.liveness.graphs.packed_graph import compile_with_goals, open_graph
+from oneleader.modelcheck.liveness.models.model_preparation import LEADS_TO_REDUCTIONS, prepare_model
+from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
+from oneleader.modelcheck.liveness.reference import leads_to as reference_leads_to
+from oneleader.modelcheck.liveness.reference import recovers as reference
 from oneleader.modelcheck.liveness.results import Reason
-from oneleader.modelcheck.liveness.unreachable_goals import UnreachabilityAnalysis
+from oneleader.modelcheck.liveness.searches import leads_to
+from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.native.generation.emit_context import goals_of
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model

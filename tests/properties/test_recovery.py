@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from oneleader import api
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.recovers import check_recovers
-from oneleader.modelcheck.liveness.reference_recovers import crash_and_heal
+from oneleader.modelcheck.liveness.reference.recovers import crash_and_heal
+from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.proof.search.recovery.bounded import prove_recovers
 from oneleader.modelcheck.proof.search.recovery.synthesis import ConcreteRounds
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError

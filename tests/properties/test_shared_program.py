@@ -11,11 +11,11 @@ from hypothesis import given
 from oneleader import api
 from oneleader.modelcheck.analysis.reductions import ALL, DEAD_MESSAGES, REBASED, SYMMETRY, compute_reductions
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.arrays import copy_edges, evaluate_goal
 from oneleader.modelcheck.liveness.check import liveness_properties
-from oneleader.modelcheck.liveness.model_preparation import prepare_model
-from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, open_graph
-from oneleader.modelcheck.liveness.phases import Phase
+from oneleader.modelcheck.liveness.graphs.arrays import copy_edges, evaluate_goal
+from oneleader.modelcheck.liveness.graphs.packed_graph import compile_with_goals, open_graph
+from oneleader.modelcheck.liveness.models.model_preparation import prepare_model
+from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, compile_tiered
 from oneleader.modelcheck.native.compilation import tiers
 from oneleader.modelcheck.native.compilation.tiers import plan_tiers

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.recovers import check_recovers
+from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import claim_of, model, recovered
 from tests.support.profiles import examples

@@ -10,15 +10,15 @@ from hypothesis import Phase as Stage
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.base.outcome import Limits, Status
-from oneleader.modelcheck.liveness.bounded_response_model import build_bounded_response_model
-from oneleader.modelcheck.liveness.model_preparation import prepare_model, reads_leader_history
-from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
-from oneleader.modelcheck.liveness.reference_stays import check_stays_with_quorum, check_stays_without_quorum
-from oneleader.modelcheck.liveness.replay import confirm_violation
+from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
+from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
+from oneleader.modelcheck.liveness.models.bounded_response_model import build_bounded_response_model
+from oneleader.modelcheck.liveness.models.model_preparation import prepare_model, reads_leader_history
+from oneleader.modelcheck.liveness.models.stays_model import build_stays_model, iter_protected_quorums
+from oneleader.modelcheck.liveness.reference.stays import check_stays_with_quorum, check_stays_without_quorum
 from oneleader.modelcheck.liveness.results import Reason
-from oneleader.modelcheck.liveness.stabilization import check_stabilization
-from oneleader.modelcheck.liveness.stays import check_stays
-from oneleader.modelcheck.liveness.stays_model import build_stays_model, iter_protected_quorums
+from oneleader.modelcheck.liveness.searches.stabilization import check_stabilization
+from oneleader.modelcheck.liveness.searches.stays import check_stays
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import LeaderQuantification, MessageQuantification, PropertyKind

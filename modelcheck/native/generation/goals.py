@@ -111,7 +111,7 @@ def _emit_others_down(context: EmitContext) -> Iterator[str]:
 def _emit_not_minimal_quorum(context: EmitContext) -> Iterator[str]:
     """Yield C code that returns 1 unless the survivors are a minimal quorum, if quorums are defined per process.
 
-    This mirrors `is_least_quorum` in `modelcheck.liveness.survivors`.
+    This mirrors `is_least_quorum` in `modelcheck.liveness.models.survivors`.
     """
     protocol = context.protocol
     own = find_local_quorum(protocol)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from oneleader.modelcheck.liveness.needs import describe_needs, merge_needs
+from oneleader.modelcheck.liveness.models.needs import describe_needs, merge_needs
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.tools.compare.number_format import format_availability, format_count, format_size
 from oneleader.tools.compare.result import PROVED, Comparison, SizeResult

@@ -6,7 +6,7 @@ import csv
 import io
 import math
 
-from oneleader.modelcheck.liveness.needs import describe_needs
+from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.number_format import partition
 from oneleader.tools.compare.result import Comparison, SizeResult

@@ -8,7 +8,7 @@ from dataclasses import field, replace
 
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.liveness.needs import Need
+from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.native.compilation.build import UNOPTIMISED, CompilerNotFoundError
 from oneleader.modelcheck.native.compilation.precompile import can_start_build
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError

@@ -11,7 +11,7 @@ from itertools import pairwise
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, describe_scenario
-from oneleader.modelcheck.liveness.needs import describe_needs
+from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.analysis.constants import describe_assumption
 from oneleader.spec.immutable import immutable

@@ -15,7 +15,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     iter_crash_scenarios,
     iter_partition_scenarios,
 )
-from oneleader.modelcheck.liveness.needs import Need, merge_needs
+from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol

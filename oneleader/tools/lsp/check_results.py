@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from oneleader.modelcheck.liveness.needs import describe_needs
+from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.render.json_parts import read_need
 from oneleader.modelcheck.render.verdict_schema import ExplorationPart, VerdictFile
 from oneleader.modelcheck.search.verdict import Answer, Result

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.modelcheck.liveness.fair_actions import is_promised
+from oneleader.modelcheck.liveness.models.fair_actions import is_promised
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.environment import FAULTS, LOSSES, ProcessStep, is_covered

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 
-from oneleader.modelcheck.liveness.bounded_response_model import has_stricter_timing, list_omitted_causes
-from oneleader.modelcheck.liveness.model_preparation import is_channel_bound
+from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
+from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
 from oneleader.modelcheck.liveness.results import BoundedResponseResult
 from oneleader.modelcheck.proof.trusted.recovery.claims import ELECTION_CLAIMS
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 
-from oneleader.modelcheck.liveness.needs import Need
+from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.leads_to import check_leads_to
-from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.liveness.results import LeadsToResult, RecoversResult
+from oneleader.modelcheck.liveness.searches.leads_to import check_leads_to
+from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.model import Model

@@ -8,9 +8,10 @@ import pytest
 
 from oneleader.api.checking import check as check_protocol
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.liveness import leads_to, recovers, replay
-from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
+from oneleader.modelcheck.liveness.counterexamples import replay
+from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.results import Reason
+from oneleader.modelcheck.liveness.searches import leads_to, recovers
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check

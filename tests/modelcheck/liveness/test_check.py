@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.liveness import check as liveness
-from oneleader.modelcheck.liveness import leads_to
+from oneleader.modelcheck.liveness.searches import leads_to
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from oneleader.modelcheck.liveness.stays_model import build_stays_model, iter_protected_quorums
+from oneleader.modelcheck.liveness.models.stays_model import build_stays_model, iter_protected_quorums
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer

@@ -9,7 +9,7 @@ import pytest
 
 from oneleader.api.checking import check as check_protocol
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.recovers import check_recovers
+from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.render.report import report
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check

@@ -24,7 +24,7 @@ from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
-from tests.modelcheck.liveness.checkpoint_support import TRIES
+from tests.modelcheck.liveness.graphs.checkpoint_support import TRIES
 from tests.modelcheck.mutations.classify_support import PROMISES
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]

@@ -12,7 +12,7 @@ from oneleader.tools.report.collect import collect_inputs
 from oneleader.tools.report.model import ClaimStatus, Report
 from oneleader.tools.report.optional_sections import Extras
 from oneleader.tools.report.wording import load_wording
-from tests.modelcheck.liveness.test_bounded_response import PINGS
+from tests.modelcheck.liveness.searches.test_bounded_response import PINGS
 
 NOBODY = """protocol idle
 process node:

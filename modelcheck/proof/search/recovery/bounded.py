@@ -12,7 +12,7 @@ from functools import lru_cache
 
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.liveness.survivors import list_crashable_groups
+from oneleader.modelcheck.liveness.models.survivors import list_crashable_groups
 from oneleader.modelcheck.proof.search.recovery.goals import is_provable
 from oneleader.modelcheck.proof.search.recovery.lemmas import QUERY_SECONDS, derive_lemmas, to_claim
 from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate, claim_from_expression

@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.liveness.reference_recovers import holds
+from oneleader.modelcheck.liveness.reference.recovers import holds
 from oneleader.modelcheck.proof.search.inference.sampled_states import sample_initial_models, sample_reachable_states
 from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate, claim_from_expression
 from oneleader.modelcheck.proof.trusted.encode.logic import conjunction, disjunction, subterms

@@ -8,7 +8,7 @@ from functools import cache
 from itertools import product
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.liveness.reference_recovers import holds
+from oneleader.modelcheck.liveness.reference.recovers import holds
 from oneleader.modelcheck.proof.trusted.encode.grounding.concrete_states import Raw, decode_state
 from oneleader.modelcheck.proof.trusted.recovery.obligation import GREATEST_TOKEN, RecoveryObligation
 from oneleader.modelcheck.proof.trusted.recovery.schedule import Event, Round, Schedule, Strategy, list_events

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from oneleader.modelcheck.analysis.reductions import ALL, REBASED, compute_reductions
-from oneleader.modelcheck.liveness.model_preparation import prepare_model
+from oneleader.modelcheck.liveness.models.model_preparation import prepare_model
 from oneleader.modelcheck.native.generation.emit import ModelSource, emit
 from oneleader.modelcheck.native.generation.emit_context import Goals
 from oneleader.modelcheck.semantics.model import Model

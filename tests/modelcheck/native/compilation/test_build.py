@@ -19,7 +19,7 @@ import pytest
 from oneleader.cli.status_line import LOGGED_STATUS
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions
-from oneleader.modelcheck.liveness.model_preparation import prepare_election_model
+from oneleader.modelcheck.liveness.models.model_preparation import prepare_election_model
 from oneleader.modelcheck.native.bindings.shard import add_sharding
 from oneleader.modelcheck.native.compilation.build import FLAGS, OPTIMISED, iter_compilers
 from oneleader.modelcheck.native.compilation.build import build as build_library

@@ -12,9 +12,9 @@ import pytest
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.liveness import packed_graph
-from oneleader.modelcheck.liveness.arrays import copy_edges
-from oneleader.modelcheck.liveness.phases import Phase
+from oneleader.modelcheck.liveness.graphs import packed_graph
+from oneleader.modelcheck.liveness.graphs.arrays import copy_edges
+from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, NumberOverflowError, compile_model, compile_tiered
 from oneleader.modelcheck.native.compilation import build, tiers
 from oneleader.modelcheck.native.compilation.build import OPTIMISED, QUICKLY_COMPILED, UNOPTIMISED, Target

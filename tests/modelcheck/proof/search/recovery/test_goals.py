@@ -7,7 +7,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.recovers import check_recovers
+from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.mutations.mutants import generate_mutants
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.recovery.bounded import prove_recovers

@@ -1,0 +1,82 @@
+"""Validate a saved counterexample to `recovers ... within`, using only the reference semantics."""
+
+from __future__ import annotations
+
+from oneleader.modelcheck.liveness.counterexamples.violations import describe_late_run
+from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
+from oneleader.modelcheck.liveness.models.phases import FAULT_STEPS
+from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
+from oneleader.modelcheck.liveness.reference.recovers import (
+    are_survivors_running,
+    drop_undeliverable,
+    holds,
+    is_covered_state,
+)
+from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
+from oneleader.modelcheck.semantics.reference import advance_clocks, process_state
+from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.spec.protocol import Property
+
+
+def replay_bounded_response(trace: Trace, claim: Property) -> Violation:
+    """Return the violation that a valid trace demonstrates, or raise `InvalidCounterexampleError` if it demonstrates
+    none.
+    """
+    model, begin = trace.model, trace.calm
+    clocks = model.protocol.clocks
+    if begin is None or clocks is None:
+        raise InvalidCounterexampleError("the trace does not record the step after which faults stop")
+    gone = _find_down_processes(model, claim, trace.states[begin])
+    for number, taken in enumerate(trace.steps[begin:], begin + 1):
+        if taken.step.kind in FAULT_STEPS or taken.step.kind is StepKind.RECOVER:
+            raise InvalidCounterexampleError(
+                f"step {number} is a fault or a recovery, but the trace claims that faults stop after step {begin}"
+            )
+    (timed,) = model.protocol.properties
+    passed, latest = 0, 0
+    for number, state in enumerate(trace.states[begin:], begin):
+        passed += number > begin and trace.steps[number - 1].step.kind is StepKind.TICK
+        latest = passed * clocks.timing.tick
+        if holds(model, timed, timed.expression, state):
+            if number < len(trace) or trace.loop is not None:
+                raise InvalidCounterexampleError(f"the goal is already true after step {number}")
+            break
+    else:
+        if trace.loop is not None:
+            return _validate_cycle(trace, claim, gone, trace.loop)
+        if advance_clocks(model, trace.states[-1], clocks) == trace.states[-1]:
+            return describe_late_run(claim, None, gone, only_time_passes=True)
+    assert claim.within is not None
+    if latest <= claim.within:
+        raise InvalidCounterexampleError(
+            f"the goal is reached after {latest} ms, within the limit of {claim.within} ms"
+        )
+    return describe_late_run(claim, latest, gone)
+
+
+def _find_down_processes(model: Model, claim: Property, state: State) -> tuple[Name, ...]:
+    """Return the processes that are down when faults stop.
+
+    Raises:
+        InvalidCounterexampleError: The property does not cover that set, or a process is paused or partitioned.
+    """
+    gone = tuple(name for names in model.names for name in names if not process_state(model, state, name).up)
+    if state.sides or not are_survivors_running(model, state, gone):
+        raise InvalidCounterexampleError("a process is still paused or partitioned when faults are claimed to stop")
+    if set(gone) not in [set(group) for group in list_crash_groups(model, claim)[0]] or not is_covered_state(
+        model, claim, state, gone
+    ):
+        raise InvalidCounterexampleError(
+            f"the property does not cover runs with {' and '.join(map(str, gone)) or 'no process'} permanently down"
+        )
+    return gone
+
+
+def _validate_cycle(trace: Trace, claim: Property, gone: tuple[Name, ...], loop: int) -> Violation:
+    ends = (trace.states[at]._replace(led=frozenset()) for at in (loop, -1))
+    first, last = (drop_undeliverable(trace.model, state) for state in ends)
+    if trace.calm is None or loop < trace.calm or first != last:
+        raise InvalidCounterexampleError("the cycle does not return to the state in which it starts")
+    if not any(taken.step.kind is StepKind.TICK for taken in trace.steps[loop:]):
+        raise InvalidCounterexampleError("no time passes in the cycle")
+    return describe_late_run(claim, None, gone)

@@ -1,0 +1,243 @@
+"""Validate a saved liveness counterexample, using only the reference semantics.
+
+For `recovers` and `stays`, all fault-free successors are explored. `modelcheck.liveness.counterexamples.cycle_replay` validates the
+cycle of a `leads_to`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from typing import NamedTuple, assert_never
+
+from oneleader.modelcheck.analysis.shiftable_numbers import find_epochs
+from oneleader.modelcheck.liveness.counterexamples.bounded_response_replay import replay_bounded_response
+from oneleader.modelcheck.liveness.counterexamples.cycle_replay import MAX_CYCLE_STEPS, CycleChecker
+from oneleader.modelcheck.liveness.counterexamples.dead_ends import is_same_state
+from oneleader.modelcheck.liveness.counterexamples.stabilization_replay import replay_stabilization
+from oneleader.modelcheck.liveness.counterexamples.violations import (
+    describe_dead_end,
+    describe_lasso,
+    describe_lost_condition,
+    measure_epoch_increases,
+    read_epoch_counter,
+)
+from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
+from oneleader.modelcheck.liveness.models.crashed_counters import (
+    drop_links_to,
+    find_always_down,
+    find_unread_processes,
+    normalize_crashed_counters,
+)
+from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, list_subjects, prepare_model
+from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
+from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
+from oneleader.modelcheck.liveness.reference import recovers as reference
+from oneleader.modelcheck.liveness.reference.stays import is_steady, is_true, iter_timely_steps
+from oneleader.modelcheck.liveness.results import NO_FAIRNESS
+from oneleader.modelcheck.liveness.searches.recovers import (
+    MAX_EXTRA_CAPACITY,
+    build_recovers_model,
+    list_bound_increments,
+)
+from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
+from oneleader.modelcheck.semantics.model import Model, Name, State
+from oneleader.modelcheck.semantics.reference import list_successors
+from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.spec.formatting.show import show
+from oneleader.spec.protocol import Property, PropertyKind
+
+MAX_STATES = 50_000
+"""The maximum number of fault-free states to explore."""
+
+
+def confirm_violation(trace: Trace, claim: Property) -> Violation:
+    """Return the violation that a valid trace demonstrates, or raise `InvalidCounterexampleError` if it demonstrates
+    none.
+    """
+    if trace.steps and trace.steps[-1].failure is not None:
+        raise InvalidCounterexampleError("the last step is a runtime error, so the run cannot continue")
+    match claim.kind:
+        case PropertyKind.RECOVERS:
+            return _replay_recovers(trace, claim) if claim.within is None else replay_bounded_response(trace, claim)
+        case PropertyKind.LEADS_TO:
+            return _replay_leads_to(trace, claim)
+        case PropertyKind.STAYS:
+            return _replay_stays(trace, claim) if claim.quorum_of is not None else replay_stabilization(trace, claim)
+        case PropertyKind.SAFETY | PropertyKind.INVARIANT | PropertyKind.STEP | PropertyKind.REACHABLE:
+            raise InvalidCounterexampleError(f"`{claim.name}` is not a liveness property")
+        case _:
+            assert_never(claim.kind)
+
+
+def _follow_trace(prepared: Model, trace: Trace) -> list[State]:
+    """Return the states of a trace in a prepared model."""
+    states = [get_initial_state(prepared)]
+    for number, successor in enumerate(trace.steps, 1):
+        assert successor.state is not None
+        fitting = (
+            s.state for s in list_successors(prepared, states[-1]) if s.step == successor.step and s.beyond is None
+        )
+        state = next((after for after in fitting if after is not None and is_same_state(after, successor.state)), None)
+        if state is None:
+            raise InvalidCounterexampleError(f"step {number} exceeds a bound")
+        states.append(state)
+    return states
+
+
+# recovers ------------------------------------------------------------------------------------------------------------
+
+
+def _replay_recovers(trace: Trace, claim: Property) -> Violation:
+    if trace.loop is not None:
+        raise InvalidCounterexampleError(
+            f"the trace has a cycle, but a counterexample to `{claim.name}` ends in a single state"
+        )
+    model = trace.model
+    groups, phase = list_crash_groups(model, claim)
+    reasons: list[str] = []
+    extra_capacities = () if model.network.is_growing_set else range(1, MAX_EXTRA_CAPACITY + 1)
+    attempts = [(raised_by, 0) for raised_by in list_bound_increments(model)] + [
+        (list_bound_increments(model)[-1], extra) for extra in extra_capacities
+    ]
+    for raised, extra_capacity in attempts:
+        prepared = build_recovers_model(model, claim, raised, extra_capacity)
+        last = _follow_trace(reference.with_faulty_phase_bounds(prepared), trace)[-1]
+        reasons = reasons if extra_capacity else []
+        too_large = None
+        for gone in groups:
+            if (seed := reference.begin_stable_phase(prepared, claim, last, gone, phase)) is None:
+                continue
+            try:
+                reason, size, bounds = _explore_suffix(prepared, claim, seed, gone, phase)
+            except InvalidCounterexampleError as error:
+                too_large = error  # Another group of survivors may still be stuck.
+                continue
+            if not reason:
+                return describe_dead_end(claim, gone, size, True, bounds)
+            if not extra_capacity:
+                reasons.append(reason)
+        if too_large is not None:
+            raise too_large
+    raise InvalidCounterexampleError(
+        reasons[-1] if reasons else "a process is down, but the property has no `with a quorum` that covers this"
+    )
+
+
+class _SuffixResult(NamedTuple):
+    """The outcome of exploring the fault-free states after a trace."""
+
+    reason: str
+    state_count: int
+    blocking_bounds: tuple[str, ...]
+
+
+def _explore_suffix(prepared: Model, claim: Property, seed: State, gone: Sequence[Name], phase: Phase) -> _SuffixResult:
+    """Explore the fault-free states after `seed`.
+
+    Returns:
+        The reason why the goal may still be reached (empty if it cannot), the number of reachable states (0 if there
+            are too many to count), and the bounds that blocked steps.
+    """
+
+    list_steps = partial(reference.iter_stable_steps, prepared, phase=phase)
+    try:
+        successors, cut = reference.explore_from([seed], list_steps, reference.limit_visits(MAX_STATES))
+    except InvalidCounterexampleError:
+        if UnreachabilityAnalysis(prepared, claim).is_unreachable(seed, gone):
+            return _SuffixResult("", 0, ())
+        raise
+    without = f" with {' and '.join(map(str, gone))} down" if gone else ""
+    if any(reference.holds(prepared, claim, claim.expression, state) for state in successors):
+        return _SuffixResult(f"`{show(claim.expression)}` can still be reached from here{without}", len(successors), ())
+    if cut:
+        bounds = tuple(sorted(reference.find_blocking_bounds(cut, list_steps)))
+        if UnreachabilityAnalysis(prepared, claim).is_unreachable(seed, gone):
+            return _SuffixResult("", len(successors), bounds)
+        return _SuffixResult(
+            f"`{show(claim.expression)}` may be reachable beyond the bound {bounds[0]}{without}",
+            len(successors),
+            bounds,
+        )
+    return _SuffixResult("", len(successors), ())
+
+
+# stays ---------------------------------------------------------------------------------------------------------------
+
+
+def _replay_stays(trace: Trace, claim: Property) -> Violation:
+    if trace.settled is None:
+        raise InvalidCounterexampleError("the trace does not record where the steady state begins")
+    model, subject = trace.model, trace.model.spared[0]
+
+    for number, (state, taken) in enumerate(zip(trace.states, trace.steps[: trace.settled], strict=False), 1):
+        if taken.step not in {successor.step for successor in iter_timely_steps(model, state)}:
+            raise InvalidCounterexampleError(f"step {number} is a fault or a delay, but comes before the steady state")
+    alone = replace(model, protocol=replace(model.protocol, leader=None))
+    rest = trace.states[trace.settled]._replace(led=frozenset())
+    if not is_steady(alone, claim, subject, rest, reference.limit_visits(MAX_STATES, "without faults"))[0]:
+        raise InvalidCounterexampleError(
+            f"after step {trace.settled} the run is not in a steady state in which the condition holds for {subject}"
+        )
+    if is_true(model, claim, subject, trace.states[-1]):
+        raise InvalidCounterexampleError(f"the condition still holds for {subject}")
+    return describe_lost_condition(model, claim, trace.settled)
+
+
+# leads_to ------------------------------------------------------------------------------------------------------------
+
+
+def _replay_leads_to(trace: Trace, claim: Property) -> Violation:
+    model = trace.model
+    fairness = model.protocol.fairness or NO_FAIRNESS
+    subject = _find_failing_subject(trace, claim)
+    prepared = replace(prepare_model(model, claim, 0), lower=None)
+    epochs = find_epochs(prepared)
+    loop = len(trace) if trace.loop is None else trace.loop
+    down, gone = (
+        find_unread_processes(prepared, epochs, trace.states[loop:]),
+        find_always_down(prepared, trace.states[loop:]),
+    )
+    first, last = (
+        normalize_crashed_counters(prepared, drop_links_to(state, gone), epochs, down)
+        for state in (trace.states[loop], trace.states[-1])
+    )
+    rises = [read_epoch_counter(model, last, epoch) - read_epoch_counter(model, first, epoch) for epoch in epochs]
+    if any(increase < 0 for increase in rises):
+        raise InvalidCounterexampleError("a number decreases in the cycle, so the cycle cannot repeat forever")
+    repeated = CycleChecker(prepared, fairness, epochs, tuple(rises), down, gone)
+    if trace.loop is None:
+        repeated.check_can_stop(drop_links_to(_follow_trace(prepared, trace)[-1], gone))
+    else:
+        rounds = repeated.count_rounds(last, first)
+        if rounds * (len(trace) - loop) > MAX_CYCLE_STEPS:
+            raise InvalidCounterexampleError(
+                f"too many iterations to verify: earlier messages become stale only after {rounds:,}"
+            )
+        raised = repeated.with_room(rounds)
+        states = _follow_trace(raised.model, trace)
+        raised.check_can_repeat(states[loop:], [successor.step for successor in trace.steps[loop:]], rounds)
+    return describe_lasso(
+        prepared, trace.steps, loop, measure_epoch_increases(prepared, epochs, trace.steps, loop), fairness, subject
+    )
+
+
+def _find_failing_subject(trace: Trace, claim: Property) -> int:
+    """Return the index of a process for which the premise holds at some point and the goal is false from then on."""
+    assert claim.then is not None
+    subjects = list_subjects(trace.model, claim)
+    loop = len(trace) if trace.loop is None else trace.loop
+    for number, subject in enumerate(subjects):
+        scopes = [build_property_scope(trace.model, state, subject) for state in trace.states]
+        from_here = len(scopes)
+        while from_here and not evaluate(claim.then, scopes[from_here - 1]):
+            from_here -= 1
+        if from_here <= loop and any(evaluate(claim.expression, scope) for scope in scopes[from_here:]):
+            return number
+    first, then = show(claim.expression), show(claim.then)
+    where = "the final state" if trace.loop is None else "the cycle"
+    raise InvalidCounterexampleError(
+        f"`{then}` is true in {where}, or `{first}` is never true after `{then}` was last true"
+    )

@@ -1,0 +1,1 @@
+"""Build state graphs with the compiled model, and find their fair strongly connected components."""

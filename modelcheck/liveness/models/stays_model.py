@@ -1,0 +1,95 @@
+"""Prepare the model in which `modelcheck.liveness.searches.stays` checks a property."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, raise_caps
+from oneleader.modelcheck.liveness.models.survivors import find_minimal_quorums, list_quorum_complements
+from oneleader.modelcheck.semantics.model import Model, Name
+from oneleader.modelcheck.semantics.renaming import begin_alike
+from oneleader.modelcheck.semantics.timed import with_time
+from oneleader.spec.diagnostics import Diagnostic, SpecError
+from oneleader.spec.protocol import ElapsedTicks, FaultKind, Network, OnInput, Property, Protocol, Timing
+from oneleader.spec.traversal import walk_with_callees
+
+IN_ORDER = Network(loss=True, duplication=False, reordering=False)
+STAYS_FAULTS = frozenset((FaultKind.RESTART, FaultKind.CRASH, FaultKind.DISK_LOSS, FaultKind.DRIFT))
+"""The faults that may affect processes outside the quorum, and clock drift, which affects all of them.
+
+Partitions are covered by message loss, and no process is paused.
+"""
+MIN_LINK_CAPACITY = 4
+"""The minimum capacity of a link."""
+
+
+def iter_protected_quorums(model: Model, claim: Property) -> Iterator[tuple[Name, ...]]:
+    """Yield each process that the property is about, followed by the other members of a minimal quorum.
+
+    The quorum contains the process if any minimal quorum does. If processes start identically, one choice represents
+    all of them. Nothing is yielded if there is no quorum. Per-process quorums are taken from the initial state.
+    """
+    assert claim.about is not None and claim.quorum_of is not None
+    of_quorum = model.names[model.kind_index[claim.quorum_of]]
+    start = get_initial_state(model)
+    for subject in model.names[model.kind_index[claim.about]]:
+        if claim.quorum_is_own:
+            quorums = find_minimal_quorums(model, start, subject)
+        else:
+            quorums = [frozenset(of_quorum) - set(others) for others in list_quorum_complements(model, claim.quorum_of)]
+        candidates = [quorum for quorum in quorums if subject in quorum] or quorums
+        for quorum in candidates[:1] if begin_alike(model, claim.quorum_of) else candidates:
+            yield (subject, *sorted(quorum - {subject}))
+        if begin_alike(model, claim.about):
+            return
+
+
+def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *, history: bool = False) -> Model:
+    """Return the timed model in which a `stays` is checked. It keeps the leader history if `history` is true.
+
+    Raises:
+        SpecError: The property counts ticks of another length than those of this model.
+    """
+    written = model.protocol.written or model.protocol
+    if model.protocol.clocks is not None:  # The claim then reads the clock variables of another model.
+        written_claim = next((item for item in written.properties if item.name == claim.name), claim)
+        if model.protocol.clocks.timing.tick != claim.within:
+            _reject_tick_counts(written, written_claim)
+        claim = replace(claim, expression=written_claim.expression)
+    assert claim.within is not None
+    # A free timer could fire in any state, and so hide the steady states in which it is always reset in time.
+    timing = replace(written.timing or Timing(claim.within), tick=claim.within, delay=claim.within, free=())
+    faults = tuple(fault for fault in model.faults if fault.kind in STAYS_FAULTS)
+    protocol = replace(
+        written,
+        timing=timing,
+        properties=(claim,),
+        leader=written.leader if history else None,
+        handlers=tuple(handler for handler in written.handlers if not isinstance(handler.event, OnInput)),
+    )
+    timed = with_time(protocol, IN_ORDER, faults)
+    return Model(
+        timed,
+        model.sizes,
+        raise_caps(model, 0, timed),
+        IN_ORDER,
+        faults,
+        max(model.channel, MIN_LINK_CAPACITY),
+        given=model.given,
+        spared=spared,
+    )
+
+
+def describe_free_timers(model: Model) -> tuple[str, ...]:
+    """Return a line of a verdict for each timer that the spec declares `free`, because this model does not."""
+    timing = model.protocol.timing
+    return tuple(f"the `free` timer `{name}` follows its declared duration" for name in (timing.free if timing else ()))
+
+
+def _reject_tick_counts(protocol: Protocol, claim: Property) -> None:
+    for node in walk_with_callees(protocol, claim):
+        if isinstance(node, ElapsedTicks):
+            problem = f"`{claim.name}` uses `elapsed`, but is checked with ticks of its `within` time"
+            fix = "make the `within` time equal to the spec's `tick`, or state this as a `safety` property"
+            raise SpecError(protocol.source, (Diagnostic("E0509", problem, node.span, "counts the spec's ticks", fix),))

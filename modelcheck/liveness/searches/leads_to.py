@@ -1,0 +1,411 @@
+"""Check `leads_to`: in every fair run, each state that satisfies the premise is eventually followed by the goal.
+
+A counterexample is a fair run in which the premise holds at some point and the goal never holds from then on. Such a
+run ends in a part of the graph that it never leaves, so the search looks for a *lasso*: a path to such a part, and a
+cycle within it.
+
+Fairness applies to each process and each link separately, and permuting the processes permutes the assumptions. Under
+symmetry reduction, a cycle of orbits may pass through one process's turn and then another's, so that no fairness
+assumption is ever seen to be violated. Symmetry reduction is therefore off for the infinite part of a run. It is still
+used to find where that part starts, because every state of an orbit has the same runs up to renaming. The other
+reductions merge only states that have the same labelled steps.
+
+A bound must not end a run either, because a blocked run would appear to violate every fairness assumption. A step that
+exceeds a bound counts as enabled, and a part of the graph with such a step is not considered closed. The bounds are
+raised after faults stop. Counters of which only the order and the successor matter are normalized (see
+`modelcheck.analysis.shiftable_numbers`), so a bound limits the gap between them, and a lasso may pass through any
+number of terms.
+
+In a timed model, a tick is an ordinary step except that every run takes it infinitely often, so a due timer fires
+without a fairness assumption. Anything without a deadline, such as a `free` timer, a message without a `delay` or a
+pause, may be postponed forever unless it is assumed to be fair.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, suppress
+from dataclasses import replace
+from functools import partial
+from itertools import islice
+
+import numpy as np
+
+from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.liveness.counterexamples.blocked_run import BlockedRun, describe_steps, find_runaway
+from oneleader.modelcheck.liveness.counterexamples.dead_ends import replay_in_checked_model
+from oneleader.modelcheck.liveness.counterexamples.lassos import Lasso, RunBuilder
+from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
+from oneleader.modelcheck.liveness.counterexamples.violations import describe_lasso, measure_epoch_increases
+from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
+from oneleader.modelcheck.liveness.graphs.arrays import copy_edges, evaluate_goal, find_blocked_states, map_seeds
+from oneleader.modelcheck.liveness.graphs.fair_scc import (
+    BEYOND,
+    Edges,
+    FairnessSets,
+    find_fair_cycle,
+    find_reachable,
+    iter_fair_sets,
+)
+from oneleader.modelcheck.liveness.graphs.fairness_sets import build_fairness_sets
+from oneleader.modelcheck.liveness.graphs.packed_graph import (
+    CompiledModel,
+    Graph,
+    SearchStoppedError,
+    open_graph,
+)
+from oneleader.modelcheck.liveness.graphs.timelock import is_forced
+from oneleader.modelcheck.liveness.models.crashed_counters import find_always_down, reads_counters
+from oneleader.modelcheck.liveness.models.model_preparation import (
+    LEADS_TO_REDUCTIONS,
+    get_initial_state,
+    get_leads_to_increment,
+    list_subjects,
+    prepare_model,
+)
+from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.reference.recovers import VisitCallback, with_faulty_phase_bounds
+from oneleader.modelcheck.liveness.results import NO_FAIRNESS, LeadsToResult, Reason
+from oneleader.modelcheck.liveness.searches.lasso_search import GraphSearchResult, find_fair_lasso, find_stem
+from oneleader.modelcheck.liveness.searches.permanent_crash import (
+    count_down_processes,
+    extend_with_permanent_crash,
+    may_stay_down,
+)
+from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask
+from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
+from oneleader.modelcheck.native.generation.handlers import name_bounds
+from oneleader.modelcheck.native.states.labels import (
+    action_of,
+    without_arguments,
+)
+from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
+from oneleader.modelcheck.semantics.model import Model, State
+from oneleader.modelcheck.semantics.reference import list_successors
+from oneleader.modelcheck.semantics.renaming import begin_alike
+from oneleader.modelcheck.traces.step_text import describe_step
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.environment import may_be_down
+from oneleader.spec.fairness import Fairness
+from oneleader.spec.protocol import Constant, Property
+
+FIRST_LASSO_SEARCH_STATES = 100_000
+"""The number of expanded states at which a lasso is first looked for."""
+MAX_SCANNED_STATES, MAX_CRASH_ATTEMPTS = 1_000, 3
+"""The number of states to scan for crashed processes, and the number of those from which a lasso is attempted."""
+FIRST_FAIR_RUN_SEARCH_STATES = 1_000
+"""Like `FIRST_LASSO_SEARCH_STATES`, for the search for any fair run."""
+STALE_SEARCH_FACTOR = 4
+"""The search without stale messages expands at most this many times as many states as the exact search found."""
+MAX_REPLAYED_LASSOS = 8
+"""The number of candidate lassos that the search without stale messages replays each time it pauses."""
+
+
+def check_leads_to(
+    model: Model,
+    claim: Property,
+    limits: Limits,
+    reductions: frozenset[str] = LEADS_TO_REDUCTIONS,
+    *,
+    native: bool = True,
+) -> LeadsToResult:
+    """Check a `leads_to` property. See `LivenessTask` for the arguments."""
+    fairness = model.protocol.fairness or NO_FAIRNESS
+    blank = LeadsToResult(claim, fairness=fairness, raised_by=get_leads_to_increment(model))
+    task = LivenessTask(model, blank, limits, reductions & LEADS_TO_REDUCTIONS, native, shares_library=True)
+    prepared = prepare_model(model, claim, blank.raised_by)
+    result = task.search(prepared, _check_natively, _check_with_reference)
+    can_fill_links = may_be_down(model.faults) and not model.network.is_growing_set and may_stay_down(fairness)
+    if result.reason is Reason.BOUND_BEFORE_GOAL and result.engine == "native" and can_fill_links:
+        # The fault-free suffix may be taken to start after the last recovery. Processes that are down then stay down,
+        # and the messages sent to them need not fill a link.
+        retry = task.search(prepared, partial(_check_natively, leaving=True), _check_with_reference)
+        if retry.holds is not None or retry.stopped is not None:
+            result = retry
+    return task.finish(result)
+
+
+def _check_with_reference(task: LivenessTask[LeadsToResult], prepared: Model, on_visit: VisitCallback) -> LeadsToResult:
+    from oneleader.modelcheck.liveness.reference import leads_to as reference_leads_to  # networkx is slow to import
+
+    graphs = reference_leads_to.build_state_graphs(prepared, task.blank.fairness, on_visit)
+    reason = reference_leads_to.decide_leads_to(graphs, task.claim, task.blank.fairness)
+    return replace(task.blank, reason=reason, bounds=tuple(sorted(graphs.bounds)) if reason.holds else ())
+
+
+def _check_natively(
+    task: LivenessTask[LeadsToResult], compiled: CompiledModel, limits: Limits, *, leaving: bool = False
+) -> LeadsToResult:
+    """Run one search. With `leaving`, processes that are down when faults stop never recover."""
+    fairness = task.blank.fairness
+    levelling = leaving and not reads_counters(compiled.model, compiled.epochs)
+    with ExitStack() as stack:
+        if fairness.calm:
+            symmetric = _is_unconditional(task.claim)
+            reached = stack.enter_context(open_graph(compiled, limits, symmetric=symmetric, rebasing=False))
+            reached.add_reachable_states()
+            states = stack.enter_context(
+                open_graph(compiled, limits, symmetric=False, leaving=leaving, levelling=levelling)
+            )
+            states.seed(reached)
+        else:
+            reached = states = stack.enter_context(open_graph(compiled, limits, symmetric=False))
+            reached.add_reachable_states()
+        builder = RunBuilder(
+            task.model,
+            compiled,
+            reached,
+            states,
+            seeds=len(states) if fairness.calm else 0,
+            leaving=leaving,
+            levelling=levelling,
+        )
+        promises = build_fairness_sets(compiled.model, compiled.actions, compiled.epochs, fairness)
+        result = _search_exact_graph(task.blank, builder, promises, limits)
+        if result.reason is not Reason.BOUND_BEFORE_GOAL or not compiled.model.network.is_growing_set:
+            return result
+        trace = _find_lasso_with_crashes(builder, fairness, task.remaining_limits())
+        if trace is None and result.rebased and fairness.calm:
+            trace = _find_lasso_without_stale_messages(builder, promises, fairness, task.remaining_limits())
+        if trace is None:
+            return result
+        return replace(result, reason=Reason.FAIR_COUNTEREXAMPLE, bounds=(), trace=trace, blocked_run=None)
+
+
+def _is_unconditional(claim: Property) -> bool:
+    """Return whether the premise is `true`.
+
+    It then does not matter how a state was reached. One state of each orbit suffices as a seed, because all states of
+    an orbit have the same infinite runs up to renaming."""
+    return claim.expression == Constant(True, claim.expression.type)
+
+
+def _search_exact_graph(
+    blank: LeadsToResult, builder: RunBuilder, promises: FairnessSets, limits: Limits
+) -> LeadsToResult:
+    """Build the graph of the infinite part of a run, and stop as soon as it contains a fair counterexample."""
+    compiled, reached, states = builder.compiled, builder.reached, builder.states
+    fairness, clocks = blank.fairness, compiled.model.protocol.clocks
+    is_unconditional = _is_unconditional(blank.claim)
+    faulty_edges = None
+    if fairness.calm and not is_unconditional:
+        reached.explore(Phase.FAULTY)
+        faulty_edges = copy_edges(reached)
+    if clocks is not None and clocks.delay is not None:
+        states.ignore_links()  # the messages on a full link are delivered first
+    forced = frozenset(
+        number for number, action in enumerate(compiled.actions) if clocks is not None and is_forced(clocks, action)
+    )
+    phase = Phase.LEFT if builder.leaving else _get_phase(fairness)
+    result = replace(blank, rebased=tuple(name for epoch in compiled.epochs for _, name in epoch.variables))
+    findings: dict[int, GraphSearchResult] = {}
+    for expanded in states.explore_in_stages(
+        phase, FIRST_LASSO_SEARCH_STATES, apart=fairness.apart, until=is_unconditional
+    ):
+        edges = copy_edges(states)
+        result = replace(result, states=len(states), steps=len(edges.origin))
+        earlier_edges = None if faulty_edges is None else _renumber_edges(faulty_edges, states, reached)
+        findings = {}
+        for subject in _list_subjects(compiled.model, blank.claim):
+            findings[subject] = find_fair_lasso(
+                edges,
+                earlier_edges,
+                premise=evaluate_goal(states, 0, subject),
+                goal=evaluate_goal(states, 1, subject),
+                promises=promises,
+                expanded=np.arange(len(states)) < expanded,
+                forced=forced,
+                at_bound=find_blocked_states(states),
+            )
+            if (lasso := findings[subject].lasso) is not None:
+                trace = _build_trace(builder, lasso, fairness, subject)
+                return replace(
+                    result, reason=Reason.FAIR_COUNTEREXAMPLE, bounds=_list_bounds(states, findings), trace=trace
+                )
+    return _decide(replace(result, bounds=_list_bounds(states, findings)), builder, findings, promises, limits)
+
+
+def _list_bounds(states: Graph, findings: Mapping[int, GraphSearchResult]) -> tuple[str, ...]:
+    return tuple(sorted(states.bounds)) if any(finding.reaches_bound for finding in findings.values()) else ()
+
+
+def _decide(
+    result: LeadsToResult,
+    builder: RunBuilder,
+    findings: Mapping[int, GraphSearchResult],
+    promises: FairnessSets,
+    limits: Limits,
+) -> LeadsToResult:
+    """Give the verdict for a complete graph without a fair counterexample. `findings` has an entry for each subject."""
+    reached, states = builder.reached, builder.states
+    for subject, finding in findings.items():
+        if finding.blocked is not None:
+            run = None if builder.leaving else _explain_bound(builder, *finding.blocked, subject, result.bounds)
+            return replace(result, reason=Reason.BOUND_BEFORE_GOAL, blocked_run=run)
+    if any(finding.has_timelock for finding in findings.values()):
+        return replace(result, reason=Reason.TIMELOCK)
+    if not any(finding.has_premise for finding in findings.values()):
+        is_bounded = reached.bounds or states.bounds
+        return replace(result, reason=Reason.PREMISE_BEYOND_BOUNDS if is_bounded else Reason.PREMISE_NEVER_TRUE)
+    if _is_unconditional(result.claim):
+        # The states after the goal were not expanded, and stopping at the goal is not a fair run.
+        has_fair_run = _is_any_fair(builder.compiled, limits, promises, result.fairness, reached)
+    else:
+        has_fair_run = any(finding.has_fair_run for finding in findings.values())
+    if not has_fair_run:
+        return replace(result, reason=Reason.NO_FAIR_RUN)
+    faulty_bounds = (
+        _restore_faulty_bounds(builder.compiled.model, reached.bounds) if result.fairness.calm else reached.bounds
+    )
+    return replace(result, reason=Reason.FAIR_RUNS_REACH_GOAL, bounds=tuple(sorted(faulty_bounds | states.bounds)))
+
+
+def _get_phase(fairness: Fairness) -> Phase:
+    return Phase.CALM if fairness.calm else Phase.FAULTY
+
+
+def _explain_bound(builder: RunBuilder, state: int, action: int, subject: int, bounds: tuple[str, ...]) -> BlockedRun:
+    """Return the run to a state in which a bound blocks an action, and whether that action can repeat forever."""
+    run = builder.run(Lasso((state,), ()))
+    prepared = run.prepared
+    (claim,) = prepared.protocol.properties
+    start = get_initial_state(prepared)
+    last = run.steps[-1].state if run.steps else start
+    assert last is not None
+    process = list_subjects(prepared, claim)[subject]
+
+    def is_goal(candidate: State) -> bool:
+        assert claim.then is not None
+        return bool(evaluate(claim.then, build_property_scope(prepared, candidate, process)))
+
+    wanted = without_arguments(builder.compiled.actions[action])
+    steps_of_action = (
+        after.step for after in list_successors(prepared, last) if without_arguments(action_of(after.step)) == wanted
+    )
+    step = next(steps_of_action, None)
+    has_lasting_fault = bool(last.sides or find_always_down(prepared, [last]))
+    return BlockedRun(
+        tuple(describe_steps(prepared, start, run.steps)),
+        "" if step is None else describe_step(prepared, step),
+        bounds,
+        stabilizes_after=run.stabilizes_after if builder.seeds else None,
+        runaway=None if step is None else find_runaway(prepared, last, step, Phase.CALM, is_goal),
+        has_lasting_fault=has_lasting_fault,
+    )
+
+
+def _restore_faulty_bounds(prepared: Model, bounds: frozenset[str]) -> frozenset[str]:
+    """Translate the bounds of a prepared model to the values that they have before faults stop."""
+    lower = name_bounds(with_faulty_phase_bounds(prepared))
+    return frozenset(lower.get(compiled, name) for compiled, name in name_bounds(prepared).items() if name in bounds)
+
+
+def _find_lasso_with_crashes(builder: RunBuilder, fairness: Fairness, limits: Limits) -> Trace | None:
+    """Search for a fair counterexample from an early state in which some processes are down and stay down.
+
+    States with more processes down are tried first, because the remaining processes can do less.
+    """
+    compiled, reached = builder.compiled, builder.reached
+    if not may_stay_down(fairness) or compiled.model.protocol.clocks is not None:
+        return None
+    deadline = time.monotonic() + (limits.seconds or math.inf)
+    first_by_down_count: dict[int, int] = {}
+    for number in range(min(len(reached), MAX_SCANNED_STATES)):
+        state = compiled.explorer.decode(reached.words(number))
+        first_by_down_count.setdefault(count_down_processes(compiled.model, state), number)
+    first_by_down_count.pop(0, None)
+    for _, number in sorted(first_by_down_count.items(), reverse=True)[:MAX_CRASH_ATTEMPTS]:
+        taken, _ = reached.reconstruct_run(number)
+        trace = extend_with_permanent_crash(builder.model, compiled.model, compiled.epochs, fairness, taken, deadline)
+        if trace is not None or time.monotonic() > deadline:
+            return trace
+    return None
+
+
+def _find_lasso_without_stale_messages(
+    exact: RunBuilder, promises: FairnessSets, fairness: Fairness, limits: Limits
+) -> Trace | None:
+    """Look for a fair cycle in which terms grow, although old messages can still have an effect.
+
+    Such a message keeps the smallest term at zero, so the exact graph has no cycle. This search drops it once every
+    process is in a later term. That can disable a delivery that fairness requires, so a lasso is returned only if the
+    reference semantics confirms it with all messages present. Finding none proves nothing."""
+    (claim,) = exact.compiled.model.protocol.properties
+    budget = max(FIRST_LASSO_SEARCH_STATES, STALE_SEARCH_FACTOR * len(exact.states))
+    with suppress(MemoryError), open_graph(exact.compiled, limits, symmetric=False, drop_stale=True) as states:
+        try:
+            states.seed(exact.reached)
+            builder = replace(exact, states=states, seeds=len(states))
+            pause = min(budget, len(states) + FIRST_LASSO_SEARCH_STATES)
+            done = False
+            while not done:
+                done = states.explore(Phase.CALM, apart=fairness.apart, until=_is_unconditional(claim), pause=pause)
+                done |= pause >= budget
+                for lasso, subject in islice(_list_lassos(states, promises, pause), MAX_REPLAYED_LASSOS):
+                    with suppress(InvalidCounterexampleError, EngineMismatchError):
+                        trace = _build_trace(builder, lasso, fairness, subject)
+                        return replace(trace, violation=confirm_violation(trace, claim))
+                pause = min(budget, 2 * pause)
+        except SearchStoppedError as stop:
+            if stop.status is not Status.MEMORY:
+                raise
+    return None
+
+
+def _list_lassos(states: Graph, promises: FairnessSets, expanded: int) -> Iterator[tuple[Lasso, int]]:
+    """Yield a lasso, and the process that it is about, for each fair SCC among the first `expanded` states."""
+    prepared, edges = states.compiled.model, copy_edges(states)
+    (claim,) = prepared.protocol.properties
+    is_expanded = np.arange(len(states)) < expanded
+    for subject in _list_subjects(prepared, claim):
+        premise, waiting = evaluate_goal(states, 0, subject), ~evaluate_goal(states, 1, subject)
+        for members in iter_fair_sets(edges, find_reachable(edges, premise, waiting) & is_expanded, promises):
+            builder = find_stem(edges, premise & waiting, waiting, members)
+            yield Lasso(tuple(builder), tuple(find_fair_cycle(edges, members, promises, builder[-1]))), subject
+
+
+def _is_any_fair(
+    compiled: CompiledModel, limits: Limits, promises: FairnessSets, fairness: Fairness, reached: Graph
+) -> bool:
+    """Return whether any run is fair. The initial state is tried first, since it usually yields one quickly."""
+    with open_graph(compiled, limits, symmetric=False) as states:
+        states.add(compiled.explorer.encode(get_initial_state(compiled.model)))
+        for from_all_states in (False, True):
+            if from_all_states:
+                states.seed(reached)
+            for expanded in states.explore_in_stages(
+                _get_phase(fairness), FIRST_FAIR_RUN_SEARCH_STATES, apart=fairness.apart
+            ):
+                is_expanded = np.arange(len(states)) < expanded
+                if next(iter_fair_sets(copy_edges(states), is_expanded, promises), None) is not None:
+                    return True
+    return False
+
+
+def _renumber_edges(edges: Edges, states: Graph, reached: Graph) -> Edges:
+    """Renumber the edges of `reached` to the states of `states`, which was seeded from it."""
+    names = map_seeds(states, reached, 0, Phase.CALM)
+    beyond = edges.target == BEYOND
+    target = np.where(beyond, np.uint32(BEYOND), names[np.where(beyond, 0, edges.target)])
+    return Edges(len(states), names[edges.origin], target, edges.action, edges.shifts)
+
+
+def _list_subjects(model: Model, claim: Property) -> Iterator[int]:
+    """Yield the indices of the processes to check. One suffices if the graph is closed under permutation."""
+    if claim.about is None or (not _is_unconditional(claim) and begin_alike(model, claim.about)):
+        yield 0
+    else:
+        yield from range(model.size(claim.about))
+
+
+def _build_trace(builder: RunBuilder, lasso: Lasso, fairness: Fairness, subject: int) -> Trace:
+    """Return the trace from the initial state through the lasso, with one pass of the cycle."""
+    run = builder.run(lasso)
+    loop = len(run.steps) - len(lasso.cycle)
+    rises = measure_epoch_increases(run.prepared, builder.compiled.epochs, run.steps, loop)
+    violation = describe_lasso(run.prepared, run.steps, loop, rises, fairness, subject)
+    return replace(
+        replay_in_checked_model(run.model, run.steps), violation=violation, loop=loop if lasso.cycle else None
+    )

@@ -1,0 +1,431 @@
+"""Check `recovers`: from every reachable state, the goal can still be reached once faults stop.
+
+This is a reachability question about single states, so bisimilar states have the same answer. Symmetry and the other
+reductions merge only such states, and therefore preserve every answer. A goal is invariant under permutation, because
+the language cannot name a process.
+
+A bound could change an answer by blocking a recovery. The bounds are therefore raised after faults stop. If they still
+block steps, the goal is reported as unreachable only if that can be shown regardless of the bounds (see
+`modelcheck.liveness.models.unreachable_goals`).
+
+A message in a monotonic set disables no step. If the goal can be reached from every reachable combination of local
+states without any message, it can therefore be reached from every state. A large model tries that first.
+
+If the property holds, further searches withhold inputs and old messages. See `modelcheck.liveness.models.needs`.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from operator import eq
+
+from oneleader.modelcheck.analysis.reductions import ALL, steps_commute
+from oneleader.modelcheck.analysis.shiftable_numbers import find_epochs
+from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.liveness.counterexamples.blocked_run import (
+    CHANNEL,
+)
+from oneleader.modelcheck.liveness.counterexamples.dead_ends import (
+    MAX_RANKED_CANDIDATES,
+    TraceBuilder,
+    explain_blocked_run,
+    replay_in_checked_model,
+    sample_evenly,
+)
+from oneleader.modelcheck.liveness.counterexamples.violations import describe_dead_end
+from oneleader.modelcheck.liveness.graphs.packed_graph import (
+    CompiledModel,
+    Graph,
+    SearchStoppedError,
+    open_graph,
+)
+from oneleader.modelcheck.liveness.models.crashed_counters import find_always_down
+from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound, prepare_model
+from oneleader.modelcheck.liveness.models.needs import (
+    NO_AIDS,
+    OLD_MESSAGES,
+    Aids,
+    Attempt,
+    Need,
+    find_needs,
+    list_inputs,
+)
+from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.models.survivors import count_max_down, list_crash_groups
+from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
+from oneleader.modelcheck.liveness.reference import recovers as reference
+from oneleader.modelcheck.liveness.results import Reason, RecoversResult
+from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask
+from oneleader.modelcheck.native.bindings.trace_reconstruction import follow_path
+from oneleader.modelcheck.native.compilation.build import CompilationError
+from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
+from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
+from oneleader.spec.environment import LOSSES
+from oneleader.spec.protocol import MessageQuantification, Property
+from oneleader.spec.traversal import walk_with_callees
+
+BOUND_INCREMENTS = (1, 2)
+"""The amounts by which bounds are raised after faults stop. The second is used if the first blocks relevant steps."""
+FIRST_STAGE_STATES, STAGE_GROWTH = 25_000, 4
+"""The number of expanded states at which a dead end is first looked for, and the factor between the stages."""
+MAX_EXTRA_CAPACITY = 2
+"""By how much channel capacities may be raised after stabilization, if full channels block the way to the goal."""
+
+
+RecoveryProver = Callable[[Model, Property], bool]
+"""Returns whether it has proved a `recovers` for a model whose safety properties hold."""
+
+
+def try_proof(model: Model, claim: Property, prover: RecoveryProver) -> RecoversResult | None:
+    """Return the result of a `recovers` if the prover can decide it without a search."""
+    start_time = time.monotonic()
+    if not prover(model, claim):
+        return None
+    seconds = time.monotonic() - start_time
+    return RecoversResult(
+        claim, Reason.RECOVERABLE, seconds=seconds, max_down=count_max_down(model, claim), is_proved=True
+    )
+
+
+def list_bound_increments(model: Model) -> tuple[int, ...]:
+    """Return the successive amounts by which to raise the model's bounds after faults stop."""
+    return BOUND_INCREMENTS if model.caps.declared else (0,)
+
+
+def build_recovers_model(model: Model, claim: Property, raised_by: int, extra_capacity: int = 0) -> Model:
+    """Return the model in which a `recovers` is checked. After stabilization, the bounds on numbers are raised by
+    `raised_by`, and those on channels by `extra_capacity`."""
+    prepared = prepare_model(model, claim, raised_by, may_be_down=claim.quorum_of is not None)
+    if not extra_capacity:
+        return prepared
+    return replace(prepared, channel=model.channel + extra_capacity, lower_channel=model.channel)
+
+
+def check_recovers(
+    model: Model,
+    claim: Property,
+    limits: Limits,
+    reductions: frozenset[str] = ALL,
+    *,
+    native: bool = True,
+    may_reduce: bool = False,
+) -> RecoversResult:
+    """Check a `recovers`, raising the bounds while the result is inconclusive.
+
+    With `may_reduce`, the combinations of local states are tried first. See `LivenessTask` for the other arguments.
+    """
+    blank = RecoversResult(claim, max_down=count_max_down(model, claim))
+    task = LivenessTask(model, blank, limits, reductions, native, shares_library=True)
+
+    def search(raised_by: int, extra_capacity: int = 0) -> RecoversResult:
+        prepared = build_recovers_model(model, claim, raised_by, extra_capacity)
+        return task.search(
+            prepared, _check_natively, _check_with_reference, raised_by=raised_by, extra_capacity=extra_capacity
+        )
+
+    def is_inconclusive(result: RecoversResult) -> bool:
+        return result.reason is Reason.NO_PATH_WITHIN_BOUNDS
+
+    def has_uncertain_need(result: RecoversResult) -> bool:
+        return not all(need.is_certain for need in result.needs)
+
+    def search_local_states(raised_by: int) -> RecoversResult:
+        prepared = build_recovers_model(model, claim, raised_by)
+        return task.search(prepared, _check_local_states, lambda task, *_: task.blank, raised_by=raised_by)
+
+    if may_reduce and steps_commute(model) and not _reads_messages(model, claim):
+        increments = list_bound_increments(model)
+        for raised_by in increments:
+            outcome = search_local_states(raised_by)
+            if has_uncertain_need(outcome) and raised_by < increments[-1]:
+                retry = search_local_states(increments[-1])
+                outcome = retry if retry.holds or retry.stopped is Status.CANCELLED else outcome
+            if outcome.holds or outcome.stopped in (Status.CANCELLED, Status.TIME):
+                return task.finish(outcome)
+            if not is_inconclusive(outcome):
+                break
+    first, *later = list_bound_increments(model)
+    outcome = search(first)
+    for more in later:
+        if is_inconclusive(outcome) and not (
+            outcome.engine == "native" and _is_last_search(model, outcome.raised_by, outcome.bounds)
+        ):
+            outcome = search(more)
+        elif has_uncertain_need(outcome):
+            retry = search(more)
+            if retry.stopped is Status.CANCELLED:
+                outcome = retry
+            elif retry.holds:
+                outcome = replace(outcome, needs=retry.needs)
+    while is_inconclusive(outcome) and (extra := _find_needed_capacity(model, outcome)):
+        retry = search(list_bound_increments(model)[-1], extra)
+        if retry.stopped not in (None, Status.CANCELLED):
+            break
+        outcome = retry
+    if is_inconclusive(outcome) and (more := _find_needed_headroom(model, claim, outcome)):
+        retry = search(more, outcome.extra_capacity)
+        outcome = retry if retry.holds or retry.stopped is Status.CANCELLED else outcome
+    return task.finish(outcome)
+
+
+def _find_needed_capacity(model: Model, result: RecoversResult) -> int:
+    """Return by how much to raise channel capacities after stabilization if the goal needs that, or else 0.
+
+    Two full channels block each other's replies. Raising the check's bound would not help: they would fill up again."""
+    needed = dict(result.blocked_run.sufficient) if result.blocked_run is not None else {}
+    extra = needed.get(CHANNEL, model.channel) - model.channel
+    return extra if result.extra_capacity < extra <= MAX_EXTRA_CAPACITY else 0
+
+
+def _find_needed_headroom(model: Model, claim: Property, result: RecoversResult) -> int:
+    """Return by how much to raise the bounds after stabilization if the goal needs several more terms, or else 0.
+
+    The user cannot achieve this by raising the bounds of the check, because faults would use up the new terms."""
+    needed = dict(result.blocked_run.sufficient) if result.blocked_run is not None else {}
+    terms = {place for epoch in find_epochs(build_recovers_model(model, claim, 0)) for place in epoch.variables}
+    limits = {name: limit for (kind, name), limit in model.caps.declared.items() if (kind, name) in terms}
+    if not needed or not needed.keys() <= limits.keys():
+        return 0
+    # The run need not start at the bound, so allow for the worst case that it does.
+    return max(needed.values())
+
+
+def may_lose_old_messages(model: Model) -> bool:
+    """Return whether the network may lose a message that the model nevertheless keeps deliverable forever."""
+    is_lossy = model.network.loss or any(fault.kind in LOSSES for fault in model.faults)
+    return model.network.is_growing_set and is_lossy
+
+
+def _list_aids(model: Model) -> Aids:
+    return list_inputs(model.protocol) | ({OLD_MESSAGES} if may_lose_old_messages(model) else NO_AIDS)
+
+
+def _is_last_search(model: Model, raised_by: int, bounds: Sequence[str]) -> bool:
+    """Return whether the bounds on numbers are final. Higher bounds on numbers are futile if only
+    channel capacities blocked steps."""
+    return raised_by >= list_bound_increments(model)[-1] or all(map(is_channel_bound, bounds))
+
+
+def _classify(failing_states: int, blocked_states: int) -> Reason:
+    if failing_states:
+        return Reason.DEAD_END
+    return Reason.NO_PATH_WITHIN_BOUNDS if blocked_states else Reason.RECOVERABLE
+
+
+def _reads_messages(model: Model, claim: Property) -> bool:
+    return any(isinstance(part, MessageQuantification) for part in walk_with_callees(model.protocol, claim))
+
+
+def _check_local_states(task: LivenessTask[RecoversResult], compiled: CompiledModel, limits: Limits) -> RecoversResult:
+    """Search from each combination of local states, without messages. Only a result that holds is final."""
+    reductions = compiled.explorer.reductions
+    try:
+        words = None if reductions.epochs else list_states_without_messages(compiled.model, reductions, limits)
+    except CompilationError:
+        words = None
+    if words is None:
+        return task.blank
+    groups, phase = list_crash_groups(task.model, task.claim)
+    with open_graph(compiled, limits) as reached:
+        reached.add(words)
+        with open_graph(compiled, limits) as stable:
+            stable.seed(reached, groups, phase)
+            start_states = len(stable)
+            recovery = stable.recover(phase)
+            result = replace(
+                task.blank,
+                reason=_classify(recovery.dead_ends, recovery.blocked),
+                start_states=start_states,
+                states=len(stable),
+                symmetric=reductions.symmetry,
+                ignores_messages=True,
+            )
+        if not result.holds:
+            return result
+        needs = _find_needs_natively(task, reached, list_inputs(task.model.protocol), has_runs=False)
+    # Unless the network can lose them, the messages that were left out might replace an input.
+    return task.blank if needs and not may_lose_old_messages(task.model) else replace(result, needs=needs)
+
+
+def _check_natively(task: LivenessTask[RecoversResult], compiled: CompiledModel, limits: Limits) -> RecoversResult:
+    """Search the reachable states in stages, so that a shallow dead end is found early.
+
+    The states are in breadth-first order, so the first dead end of a stage is also the first of all.
+    """
+    with open_graph(compiled, limits) as reached:
+        pause = FIRST_STAGE_STATES
+        while not reached.add_reachable_states(pause):
+            result = _check_reached(task, reached, limits, is_partial=True)
+            if result.is_violated:
+                return result
+            # Blocked states are expensive, and only the last stage can decide them.
+            pause = pause * STAGE_GROWTH if result.holds else 2**63
+        return _check_reached(task, reached, limits, is_partial=False)
+
+
+def _check_reached(
+    task: LivenessTask[RecoversResult], reached: Graph, limits: Limits, *, is_partial: bool
+) -> RecoversResult:
+    compiled = reached.compiled
+    groups, phase = list_crash_groups(task.model, task.claim)
+    with open_graph(compiled, limits) as stable:
+        stable.seed(reached, groups, phase)
+        start_states = len(stable)
+        recovery = stable.recover(phase)
+        if is_partial and not recovery.dead_ends:
+            return replace(task.blank, reason=_classify(0, recovery.blocked))
+        bounds = tuple(sorted(stable.bounds)) if recovery.blocked or recovery.dead_ends else ()
+        is_last_search = _is_last_search(task.model, task.blank.raised_by, bounds)
+        builder = TraceBuilder(task.model, compiled, reached, stable, phase, groups)
+        failing, blocked = recovery.dead_ends, recovery.blocked
+        trace = blocked_run = None
+        if recovery.first_dead_end is not None:
+            trace = builder.trace(recovery.first_dead_end, is_dead_end=True, bounds=())
+        elif recovery.first_blocked is not None:
+            dead_end = builder.find_proved_dead_end(start_states, limits) if is_last_search else None
+            if dead_end is not None:
+                failing, blocked = 1, blocked - 1
+                trace = builder.trace(dead_end, is_dead_end=True, bounds=bounds)
+            else:
+                trace = builder.trace(recovery.first_blocked, is_dead_end=False, bounds=bounds)
+                blocked_run = builder.explain_bound(recovery.first_blocked, bounds) if is_last_search else None
+        result = replace(
+            task.blank,
+            reason=_classify(failing, blocked),
+            start_states=start_states,
+            states=len(stable),
+            failing_states=failing,
+            blocked_states=blocked,
+            bounds=bounds,
+            symmetric=compiled.explorer.reductions.symmetry,
+            trace=trace,
+            blocked_run=blocked_run,
+            is_partial=is_partial,
+        )
+    if not result.holds:
+        return result
+    return replace(result, needs=_find_needs_natively(task, reached, _list_aids(task.model), has_runs=True))
+
+
+def _find_needs_natively(
+    task: LivenessTask[RecoversResult], reached: Graph, aids: Aids, *, has_runs: bool
+) -> tuple[Need, ...]:
+    """Repeat a successful search without some of the aids. `has_runs` says whether `reached` has paths to its states.
+
+    Losing all old messages is the worst case, since a message in a monotonic set disables no step. The seeds then
+    differ only in the states of the processes, so there are far fewer of them."""
+    groups, phase = list_crash_groups(task.model, task.claim)
+    is_out_of_time = False
+
+    def search(withheld: Aids, limits: Limits) -> Attempt:
+        with open_graph(reached.compiled, limits) as stable:
+            stable.withhold(withheld)
+            stable.seed(reached, groups, phase)
+            seeds = len(stable)
+            recovery = stable.recover(phase, one_is_enough=True)
+            if not recovery.dead_ends and not recovery.blocked:
+                return Attempt(True)
+            builder = TraceBuilder(task.model, reached.compiled, reached, stable, phase, groups, withheld, has_runs)
+            dead_end = recovery.first_dead_end if recovery.dead_ends else builder.find_proved_dead_end(seeds, limits)
+            if dead_end is None:
+                return Attempt(None)
+            return Attempt(False, builder.describe_run(dead_end) if has_runs else ())
+
+    def try_without(withheld: Aids) -> Attempt:
+        nonlocal is_out_of_time
+        try:
+            return Attempt(None) if is_out_of_time else search(withheld, task.remaining_limits())
+        except SearchStoppedError as stop:
+            if stop.status is Status.CANCELLED:
+                raise
+            is_out_of_time = stop.status is Status.TIME
+            return Attempt(None)
+        except MemoryError:
+            return Attempt(None)
+
+    return find_needs(aids, try_without)
+
+
+def _check_with_reference(
+    task: LivenessTask[RecoversResult], prepared: Model, on_visit: reference.VisitCallback
+) -> RecoversResult:
+    (claim,) = prepared.protocol.properties
+    groups, phase = list_crash_groups(task.model, claim)
+    recoverable, failing, blocked = reference.classify_recovery(prepared, claim, phase, groups, on_visit)
+    count = len(recoverable) + len(failing) + len(blocked)
+    result = replace(task.blank, start_states=count, states=count)
+    if not failing and not blocked:
+        needs = find_needs(_list_aids(prepared), partial(_try_with_reference, prepared, recoverable, phase, on_visit))
+        return replace(result, reason=Reason.RECOVERABLE, needs=needs)
+    parents = reference.find_reachable_states(prepared)
+    seeds = [
+        (origin, gone, seed)
+        for origin in parents
+        for gone in groups
+        if (seed := reference.begin_stable_phase(prepared, claim, origin, gone, phase)) is not None
+        and seed in (failing or blocked)
+    ]
+    origin, gone, seed = seeds[0]
+    is_last_search = result.raised_by >= list_bound_increments(task.model)[-1]
+    if not failing and is_last_search:
+        analysis = UnreachabilityAnalysis(prepared, claim)
+        # Without SCCs to rank the candidates, try more of them.
+        for candidate in dict.fromkeys((*sample_evenly(seeds), *sample_evenly(seeds, MAX_RANKED_CANDIDATES))):
+            on_visit()
+            if analysis.is_unreachable(candidate[2], candidate[1]):
+                origin, gone, seed = candidate
+                failing, blocked = {seed}, blocked - {seed}
+                break
+    path = [origin]
+    while (parent := parents[path[-1]]) is not None:
+        path.append(parent)
+    taken, _ = follow_path(
+        reference.with_faulty_phase_bounds(prepared), [partial(eq, state) for state in reversed(path)]
+    )
+    list_steps = partial(reference.iter_stable_steps, prepared, phase=phase)
+    successors, at_bound = reference.explore_from([seed], list_steps)
+    bounds = tuple(sorted(reference.find_blocking_bounds(at_bound, list_steps)))
+    violation = describe_dead_end(claim, gone, len(successors), bool(failing), bounds)
+    is_explained = is_last_search and not failing
+    return replace(
+        result,
+        reason=_classify(len(failing), len(blocked)),
+        failing_states=len(failing),
+        blocked_states=len(blocked),
+        bounds=bounds,
+        trace=replace(replay_in_checked_model(task.model, taken), violation=violation),
+        blocked_run=explain_blocked_run(prepared, taken, seed, gone, phase, bounds) if is_explained else None,
+    )
+
+
+def _try_with_reference(
+    prepared: Model, seeds: set[State], phase: Phase, on_visit: reference.VisitCallback, withheld: Aids
+) -> Attempt:
+    """Repeat a successful search of the reference semantics without some aids."""
+    (claim,) = prepared.protocol.properties
+    if OLD_MESSAGES in withheld:
+        seeds = {seed._replace(packets=frozenset()) for seed in seeds}
+
+    def successors_before_goal(state: State) -> Iterator[Successor]:
+        if not reference.holds(prepared, claim, claim.expression, state):
+            for successor in reference.iter_stable_steps(prepared, state, phase):
+                if not (successor.step.kind is StepKind.INPUT and successor.step.name in withheld):
+                    yield successor
+
+    try:
+        successors, cut = reference.explore_from(list(seeds), successors_before_goal, on_visit)
+    except SearchStoppedError:
+        return Attempt(None)
+    goals = {state for state in successors if reference.holds(prepared, claim, claim.expression, state)}
+    stuck = seeds - reference.find_ancestors(successors, goals)
+    if not stuck or stuck - reference.find_ancestors(successors, cut):
+        return Attempt(not stuck)
+    goal = UnreachabilityAnalysis(prepared, claim, withheld)
+    for state in sample_evenly(sorted(stuck, key=repr)):
+        gone = () if phase is Phase.CALM else tuple(find_always_down(prepared, [state]))
+        if goal.is_unreachable(state, gone):
+            return Attempt(False)
+    return Attempt(None)

@@ -1,0 +1,192 @@
+"""Check a `stays` without a quorum: once faults stop, a condition that is true of a process eventually stays true.
+
+An old message or a long-running clock may still falsify the condition just after faults stop. It is therefore checked
+in the *steady states*: the bottom SCCs of the fault-free graph, where every step that is still possible recurs. If the
+condition is both true and false within such an SCC, it flaps forever. If it is true throughout, it stays true.
+
+A run may be able to avoid the steady states forever. Such runs are a question for `leads_to`, whose fairness
+assumptions constrain the choices.
+
+Symmetry reduction is off, because a condition that moves from one process to another does not stay true of either. No
+inputs occur in a steady state, except those that `fair_actions` turns into timers. A timed model uses the assumptions
+of `recovers ... within` (see `modelcheck.liveness.models.bounded_response_model`), and an SCC in which no time can pass is not
+a steady state.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from oneleader.modelcheck.analysis.reductions import ALL, ALWAYS_ARMED, DEAD_MESSAGES, SYMMETRY
+from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.liveness.counterexamples.dead_ends import replay_in_checked_model
+from oneleader.modelcheck.liveness.counterexamples.lassos import Lasso, RunBuilder
+from oneleader.modelcheck.liveness.counterexamples.violations import describe_flapping
+from oneleader.modelcheck.liveness.graphs.arrays import copy_edges, evaluate_goal
+from oneleader.modelcheck.liveness.graphs.fair_scc import BEYOND, Edges, Flags, build_subgraph, compute_components
+from oneleader.modelcheck.liveness.graphs.packed_graph import (
+    CompiledModel,
+    open_graph,
+)
+from oneleader.modelcheck.liveness.models.bounded_response_model import (
+    BOUND_INCREMENTS,
+    build_bounded_response_model,
+    build_display_model,
+    describe_omitted_runs,
+)
+from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound, list_subjects, prepare_model
+from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.reference import stays as reference
+from oneleader.modelcheck.liveness.reference.recovers import VisitCallback
+from oneleader.modelcheck.liveness.results import Reason, StaysResult
+from oneleader.modelcheck.liveness.searches.bounded_response import build_timed_trace
+from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask, search_with_rising_bounds
+from oneleader.modelcheck.liveness.searches.recovers import list_bound_increments
+from oneleader.modelcheck.native.states.labels import TICK, Action, ActionKind
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.protocol import OnInput, Property
+
+
+def check_stabilization(
+    model: Model, claim: Property, limits: Limits, reductions: frozenset[str] = ALL, *, native: bool = True
+) -> StaysResult:
+    """Check a `stays` without a quorum. See `LivenessTask` for the arguments."""
+    task = LivenessTask(model, StaysResult(claim), limits, reductions & {ALWAYS_ARMED, DEAD_MESSAGES, SYMMETRY}, native)
+    prepare = build_bounded_response_model if model.protocol.timed else prepare_model
+
+    def search(raised_by: int) -> StaysResult:
+        return task.search(
+            prepare(model, claim, raised_by), _check_natively, _check_with_reference, raised_by=raised_by
+        )
+
+    increments = BOUND_INCREMENTS[:2] if model.protocol.timed and model.caps.declared else list_bound_increments(model)
+    found = search_with_rising_bounds(increments, search, lambda last: last.reason is Reason.STEADY_STATE_BEYOND_BOUNDS)
+    return task.finish(replace(found, timing=(*found.timing, *describe_omitted_runs(model.protocol))))
+
+
+def _check_with_reference(task: LivenessTask[StaysResult], prepared: Model, on_visit: VisitCallback) -> StaysResult:
+    (claim,) = prepared.protocol.properties
+    return replace(task.blank, reason=reference.check_stays_without_quorum(prepared, claim, on_visit))
+
+
+def _check_natively(task: LivenessTask[StaysResult], compiled: CompiledModel, limits: Limits) -> StaysResult:
+    with (
+        open_graph(compiled, limits, rebasing=False) as reached,
+        open_graph(compiled, limits, symmetric=False, rebasing=False) as states,
+    ):
+        reached.add_reachable_states()
+        states.seed(reached)
+        builder = RunBuilder(task.model, compiled, reached, states, seeds=len(states))
+        states.explore(Phase.CALM)
+        result = replace(task.blank, states=len(states), bounds=tuple(sorted(states.bounds)))
+        edges = _remove_inputs(compiled, copy_edges(states), states.bounds)
+        component, is_steady, is_blocked, time_passes = _classify_components(compiled, edges)
+        reason = Reason.NO_STEADY_STATE
+        for subject in range(len(list_subjects(compiled.model, task.claim))):
+            is_true = evaluate_goal(states, 0, subject)
+            flaps = is_steady & time_passes & _find_flapping_states(component, is_steady, is_true)
+            if flaps.any():
+                start = int(np.flatnonzero(flaps & is_true)[0])
+                cycle = _find_flapping_cycle(edges, component == component[start], is_true, start)
+                trace = _build_trace(builder, task.claim, Lasso((start,), tuple(cycle)), subject)
+                return replace(result, reason=Reason.FLAPS, trace=trace)
+            if (is_true & is_steady).any():
+                reason = Reason.STABILIZES
+        if is_blocked.any():
+            reason = Reason.STEADY_STATE_BEYOND_BOUNDS
+        elif (is_steady & ~time_passes).any():
+            reason = Reason.TIMELOCK
+        return replace(result, reason=reason, steady_states=int(is_steady.sum()))
+
+
+def _remove_inputs(compiled: CompiledModel, edges: Edges, bounds: frozenset[str]) -> Edges:
+    """Return the edges other than inputs. A step that a full link blocks just waits, so it is dropped too."""
+    inputs = {
+        (kind, event.name)
+        for kind, events in compiled.model.spontaneous.items()
+        for event in events
+        if isinstance(event, OnInput)
+    }
+    asked = [
+        number
+        for number, action in enumerate(compiled.actions)
+        if action.sort is ActionKind.REQUEST
+        and action.process is not None
+        and (action.process.kind, action.name) in inputs
+    ]
+    keep = ~np.isin(edges.action, np.array(asked, np.uint32))
+    if all(map(is_channel_bound, bounds)):
+        keep &= edges.target != BEYOND
+    return Edges(edges.count, edges.origin[keep], edges.target[keep], edges.action[keep], edges.shifts[keep])
+
+
+class _ComponentClasses(NamedTuple):
+    """The SCC of each state, and the properties of that SCC."""
+
+    component: NDArray[np.int32]
+    is_terminal: Flags
+    is_left_only_by_bound: Flags
+    time_passes: Flags
+
+
+def _classify_components(compiled: CompiledModel, edges: Edges) -> _ComponentClasses:
+    """Classify the states by their SCC.
+
+    Returns:
+        For each state: its SCC, whether no step leaves that SCC, whether only steps that exceed a bound leave it, and
+            whether time passes in it (always true if the model is untimed).
+    """
+    number, component, within = compute_components(edges, np.ones(edges.count, np.bool_))
+    left = np.zeros(number, np.bool_)
+    cut = np.zeros(number, np.bool_)
+    moves = np.ones(number, np.bool_)
+    left[component[edges.origin[~within & (edges.target != BEYOND)]]] = True
+    cut[component[edges.origin[edges.target == BEYOND]]] = True
+    if compiled.model.protocol.clocks is not None:
+        tick = compiled.actions.index(Action(ActionKind.FAULT, TICK))
+        moves[:] = False
+        moves[component[edges.origin[within & (edges.action == tick)]]] = True
+    return _ComponentClasses(component, ~(left | cut)[component], (cut & ~left)[component], moves[component])
+
+
+def _find_flapping_states(component: NDArray[np.int32], is_steady: Flags, true: Flags) -> Flags:
+    """Return the states whose bottom SCC contains both a state in `true` and a state outside it."""
+    number = int(component.max(initial=-1)) + 1
+    trues = np.bincount(component[true & is_steady], minlength=number) > 0
+    falses = np.bincount(component[~true & is_steady], minlength=number) > 0
+    is_mixed: Flags = (trues & falses)[component]
+    return is_mixed
+
+
+def _find_flapping_cycle(edges: Edges, members: Flags, true: Flags, start: int) -> list[tuple[int, int]]:
+    """Return a cycle from `start` through a state outside `true`, as pairs of action and target state."""
+    ways = build_subgraph(edges, members)
+    back = np.zeros(edges.count, np.bool_)
+    back[start] = True
+    there = ways.find_shortest_path(start, members & ~true)
+    assert there is not None
+    home = ways.find_shortest_path(there[-1], back)
+    assert home is not None
+    path = [*there, *home[1:]]
+    return [
+        (next(action for action, after, _ in ways.steps(source) if after == target), target)
+        for source, target in pairwise(path)
+    ]
+
+
+def _build_trace(builder: RunBuilder, claim: Property, lasso: Lasso, subject: int) -> Trace:
+    run, calm = builder.run(lasso), None
+    if builder.model.protocol.timed:
+        taken, calm = [successor.step for successor in run.steps], run.stabilizes_after
+        trace = build_timed_trace(build_display_model(builder.model, claim, ()), taken[:calm], (), taken[calm:])
+    else:
+        trace = replay_in_checked_model(run.model, run.steps)
+    process = list_subjects(run.prepared, claim)[subject]
+    loop = len(trace) - len(lasso.cycle)
+    return replace(trace, violation=describe_flapping(claim, process, loop, len(trace)), loop=loop, calm=calm)
