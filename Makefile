@@ -96,7 +96,7 @@ tools: $(RAY) ## install what `make external` needs (uses apt and micromamba)
 	$(PIP) quoracle==0.0.4 'pulp<3'
 
 cluster: $(RAY) ## run one search on a local Ray cluster
-	$(BIN)/python -m pytest --require-tools tests/cli/test_on.py::test_a_local_cluster_gives_the_same_verdict
+	$(BIN)/python -m pytest --require-tools tests/cli/checking/test_on.py::test_a_local_cluster_gives_the_same_verdict
 
 coverage: $(DEV) | $(LINKS) ## measure the line coverage of `make test`, including child processes
 	rm -rf build/coverage

@@ -18,7 +18,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeVar
 
-from oneleader.cli.status_line import LOGGED_STATUS
+from oneleader.cli.output.status_line import LOGGED_STATUS
 
 ResultT = TypeVar("ResultT")
 

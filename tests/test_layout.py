@@ -46,7 +46,7 @@ def test_every_source_directory_is_a_package():
     ("importer", "imported"),
     [
         (None, None),
-        ("modelcheck/search/checks.py", "oneleader.cli.console"),
+        ("modelcheck/search/checks.py", "oneleader.cli.output.console"),
         ("modelcheck/semantics/model.py", "oneleader.modelcheck.search.checks"),
         ("codegen/tla/module.py", "oneleader.runtime.node"),
         ("modelcheck/source_check/text/expressions.py", "oneleader.spec.protocol"),

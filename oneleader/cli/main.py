@@ -16,51 +16,55 @@ from contextlib import AbstractContextManager, nullcontext
 from functools import cache
 from importlib import import_module
 from io import TextIOWrapper
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 import click
 
 from oneleader import __version__
 from oneleader.cli.options.builder import build_command
-from oneleader.cli.status_line import show_status_when_slow
-from oneleader.cli.terminal import filter_standard_streams
+from oneleader.cli.output.status_line import show_status_when_slow
+from oneleader.cli.output.terminal import filter_standard_streams
 
-COMMANDS: Mapping[str, str] = {
-    "check": "checking.CheckOptions",
-    "prove": "proving.ProveOptions",
-    "recheck": "proving.RecheckOptions",
-    "bmc": "checking.BmcOptions",
-    "mutate": "checking.MutateOptions",
-    "diff": "comparing.DiffOptions",
-    "refines": "proving.RefinesOptions",
-    "upgrade": "comparing.UpgradeOptions",
-    "replay": "traces.ReplayOptions",
-    "explore": "traces.ExploreOptions",
-    "graph": "traces.GraphOptions",
-    "report": "reporting.ReportOptions",
-    "demo": "nodes.DemoOptions",
-    "generate": "nodes.GenerateOptions",
-    "bundle": "nodes.BundleOptions",
-    "run": "nodes.RunOptions",
-    "simulate": "nodes.SimulateOptions",
-    "validate-trace": "nodes.ValidateTraceOptions",
-    "compare": "nodes.CompareOptions",
-    "lease": "checking.LeaseOptions",
-    "try": "fault_injection.TryOptions",
-    "fence": "fences.FenceOptions",
-    "tune": "nodes.TuneOptions",
-    "specs": "specs.SpecsOptions",
-    "new": "specs.NewOptions",
-    "show": "specs.ShowOptions",
-    "fmt": "specs.FmtOptions",
-    "lsp": "specs.LspOptions",
-    "export": "specs.ExportOptions",
-    "completion": "specs.CompletionOptions",
+
+class _Command(NamedTuple):
+    """The module that runs a command, relative to this package, and its class of options, relative to `options`."""
+
+    module: str
+    options: str
+
+
+COMMANDS: Mapping[str, _Command] = {
+    "check": _Command("checking.check", "checking.CheckOptions"),
+    "prove": _Command("proving.prove", "proving.ProveOptions"),
+    "recheck": _Command("proving.recheck", "proving.RecheckOptions"),
+    "bmc": _Command("checking.bmc", "checking.BmcOptions"),
+    "mutate": _Command("checking.mutate", "checking.MutateOptions"),
+    "diff": _Command("checking.diff", "comparing.DiffOptions"),
+    "refines": _Command("proving.refines", "proving.RefinesOptions"),
+    "upgrade": _Command("nodes.upgrade", "comparing.UpgradeOptions"),
+    "replay": _Command("checking.replay", "traces.ReplayOptions"),
+    "explore": _Command("checking.explore", "traces.ExploreOptions"),
+    "graph": _Command("checking.graph", "traces.GraphOptions"),
+    "report": _Command("reporting.report", "reporting.ReportOptions"),
+    "demo": _Command("nodes.demo", "nodes.DemoOptions"),
+    "generate": _Command("nodes.generate", "nodes.GenerateOptions"),
+    "bundle": _Command("nodes.bundle", "nodes.BundleOptions"),
+    "run": _Command("nodes.run", "nodes.RunOptions"),
+    "simulate": _Command("nodes.simulate", "nodes.SimulateOptions"),
+    "validate-trace": _Command("nodes.validate_trace", "nodes.ValidateTraceOptions"),
+    "compare": _Command("sizing.compare", "nodes.CompareOptions"),
+    "lease": _Command("third_party.lease", "checking.LeaseOptions"),
+    "try": _Command("third_party.try_elector", "fault_injection.TryOptions"),
+    "fence": _Command("fencing.fence", "fences.FenceOptions"),
+    "tune": _Command("sizing.tune", "nodes.TuneOptions"),
+    "specs": _Command("editing.specs", "specs.SpecsOptions"),
+    "new": _Command("editing.new", "specs.NewOptions"),
+    "show": _Command("editing.show", "specs.ShowOptions"),
+    "fmt": _Command("editing.fmt", "specs.FmtOptions"),
+    "lsp": _Command("editing.lsp", "specs.LspOptions"),
+    "export": _Command("editing.export", "specs.ExportOptions"),
+    "completion": _Command("completion", "specs.CompletionOptions"),
 }
-"""The class of each command's options, relative to `oneleader.cli.options`."""
-
-MODULES = {"try": "try_elector"}
-"""The modules of commands whose names are Python keywords."""
 
 INTERACTIVE_COMMANDS = frozenset({"demo", "explore", "fence", "lsp", "run", "try"})
 """The commands that run until they are stopped or share the terminal with another program.
@@ -96,7 +100,6 @@ GC_THRESHOLD_OBJECTS = 200_000
 
 def _make_runner(name: str) -> Callable[[Any], None]:
     """Return a callback that imports a command's module and calls its `run` function."""
-    module = MODULES.get(name, name.replace("-", "_"))
 
     def run(options: Any) -> None:
         if name not in INTERACTIVE_COMMANDS:  # Those pass their environment on to the user's programs.
@@ -107,7 +110,7 @@ def _make_runner(name: str) -> Callable[[Any], None]:
             nullcontext() if name in INTERACTIVE_COMMANDS else _unwind_on_sigterm(),
             nullcontext() if is_silent else show_status_when_slow(ACTIVITIES[name]),
         ):
-            import_module(f"oneleader.cli.{module}").run(options)
+            import_module(f"oneleader.cli.{COMMANDS[name].module}").run(options)
 
     return run
 
@@ -135,7 +138,7 @@ SECTIONS = {
 
 @cache
 def _load_command(name: str) -> click.Command:
-    module, _, options = COMMANDS[name].partition(".")
+    module, _, options = COMMANDS[name].options.partition(".")
     return build_command(name, getattr(import_module(f"oneleader.cli.options.{module}"), options), _make_runner(name))
 
 

@@ -13,7 +13,7 @@ from oneleader.api.guarantees import (
     prove_node_guarantees,
     withdraw_vacuous_guarantees,
 )
-from oneleader.cli.generate import warn_about_guarantees
+from oneleader.cli.nodes.generate import warn_about_guarantees
 from oneleader.tools.report.archive import unpack
 from oneleader.tools.report.verify import parse_report
 from tests.golden import assert_golden

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.cli.check import REDUCTIONS
+from oneleader.cli.checking.check import REDUCTIONS
 from oneleader.cli.main import COMMANDS, app, main
 from oneleader.cli.options import checking
 from oneleader.modelcheck.search.options import EngineKind
@@ -176,7 +176,7 @@ def test_internal_error_exits_with_3(monkeypatch: pytest.MonkeyPatch, capsys: py
 def test_check_import_does_not_load_liveness_dependencies() -> None:
     """SciPy and its like take as long to be imported as most checks take."""
     slow_modules = {"numpy", "scipy", "networkx", "msgspec", "concurrent.futures"}
-    asked = f"import sys, oneleader.cli.check; print({slow_modules} & set(sys.modules))"
+    asked = f"import sys, oneleader.cli.checking.check; print({slow_modules} & set(sys.modules))"
     done = subprocess.run([sys.executable, "-c", asked], capture_output=True, text=True, check=True)
     assert done.stdout == "set()\n"
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.cli.console import print_verdict
+from oneleader.cli.output.console import print_verdict
 from tests.compiler import needs_compiler
 from tests.support.commands import HOLDS, UNKNOWN, VIOLATED, run_cli
 

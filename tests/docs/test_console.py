@@ -22,7 +22,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.cli.status_line import LOGGED_STATUS
+from oneleader.cli.output.status_line import LOGGED_STATUS
 from tests.docs.markdown import PAGES, Block, apply_diff, blocks, replace_block_text
 from tests.paths import ROOT
 

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from tests.cli.nodes import Nodes
+from tests.cli.nodes.nodes_support import Nodes
 from tests.recipes.recipes_support import RECIPES, edit_production, read_settings
 from tests.support.commands import run_cli
 from tests.support.waiting import eventually

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from tests.cli.nodes import PATIENCE
+from tests.cli.nodes.nodes_support import PATIENCE
 from tests.paths import ROOT
 from tests.released.places import AB86A01
 from tests.released.questions import told

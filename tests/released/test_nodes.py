@@ -14,7 +14,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from tests.cli.nodes import package_in_place_of
+from tests.cli.nodes.nodes_support import package_in_place_of
 from tests.paths import ROOT
 from tests.released.nodes import NEW, OLD, WHEEL, cluster
 from tests.released.places import AB86A01

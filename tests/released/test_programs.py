@@ -13,7 +13,7 @@ import pytest
 from oneleader.spec.analysis.identity import spec_names
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
-from tests.cli.nodes import PATIENCE
+from tests.cli.nodes.nodes_support import PATIENCE
 from tests.paths import ROOT
 from tests.released.nodes import cluster
 from tests.released.places import DEBF372C, V0_2_0, V0_3_0, locate_programs

@@ -12,7 +12,7 @@ from oneleader.modelcheck.trace_validation.trace_file import read_traces
 from oneleader.runtime.process import Name
 from oneleader.runtime.storage import Identity, Storage
 from oneleader.spec.typechecking.typecheck import load
-from tests.cli.nodes import PATIENCE
+from tests.cli.nodes.nodes_support import PATIENCE
 from tests.golden import assert_golden
 from tests.paths import PYTHONPATH, ROOT
 from tests.released.nodes import cluster

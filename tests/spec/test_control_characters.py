@@ -16,7 +16,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from oneleader import api
-from oneleader.cli.formats import GRAPHS, TRACES
+from oneleader.cli.output.formats import GRAPHS, TRACES
 from oneleader.codegen.python.wheel import Wheel, build_wheel
 from oneleader.modelcheck.render.state_graph import build_state_graph
 from oneleader.modelcheck.search.checks import Options, run_check

@@ -19,7 +19,7 @@ from typing import BinaryIO
 import pytest
 
 from oneleader.cli.main import app, main
-from oneleader.cli.status_line import LOGGED_STATUS
+from oneleader.cli.output.status_line import LOGGED_STATUS
 from tests.paths import PYTHONPATH
 
 HOLDS, VIOLATED, BAD_INPUT, UNKNOWN = 0, 1, 2, 3

@@ -5,7 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Annotated
 
-from oneleader.cli.formats import CHART
 from oneleader.cli.options.builder import Argument, Option
 from oneleader.cli.options.shared import (
     PROGRESS,
@@ -24,6 +23,7 @@ from oneleader.cli.options.shared import (
     declared_checks,
     json_option,
 )
+from oneleader.cli.output.formats import CHART
 from oneleader.spec.immutable import immutable
 
 ENGINES = ("auto", "native", "python")

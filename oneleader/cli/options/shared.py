@@ -9,8 +9,8 @@ from typing import Annotated
 
 from click.shell_completion import CompletionItem
 
-from oneleader.cli.formats import TRACES
 from oneleader.cli.options.builder import Argument, Completer, Option
+from oneleader.cli.output.formats import TRACES
 from oneleader.spec.builtin import list_builtin_specs, locate_spec
 from oneleader.spec.text_file import TextDecodeError, read_text
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Annotated
 
-from oneleader.cli.formats import EXPORTERS
 from oneleader.cli.options.builder import Argument, Option
 from oneleader.cli.options.shared import PROGRESS, Faults, NodeCount, Spec, Timed, spec_argument
+from oneleader.cli.output.formats import EXPORTERS
 from oneleader.spec.immutable import immutable
 
 

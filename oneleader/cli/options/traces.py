@@ -5,13 +5,13 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Annotated
 
-from oneleader.cli.formats import CHART, GRAPHS, TRACES
 from oneleader.cli.options.builder import Argument, Option
 from oneleader.cli.options.shared import (
     PROGRESS,
     NodeCount,
     Spec,
 )
+from oneleader.cli.output.formats import CHART, GRAPHS, TRACES
 from oneleader.spec.immutable import immutable
 
 

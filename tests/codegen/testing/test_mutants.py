@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.cli.sampled_steps import sample_reference_steps, select_models
+from oneleader.cli.nodes.sampled_steps import sample_reference_steps, select_models
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.module import map_python_names
 from oneleader.codegen.testing.files import PackageLocation, render_suite

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from ruff import find_ruff_bin  # type: ignore[import-untyped]
 
-from oneleader.cli.sampled_steps import sample_reference_steps, select_models
+from oneleader.cli.nodes.sampled_steps import sample_reference_steps, select_models
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.testing.faults import find_allowed_faults
 from oneleader.codegen.testing.files import PackageLocation, Steps, describe_sizes, file_names, render_suite

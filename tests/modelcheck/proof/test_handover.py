@@ -17,7 +17,7 @@ import pytest
 
 from oneleader import api
 from oneleader.api import proving
-from oneleader.cli import prove as command
+from oneleader.cli.proving import prove as command
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof import diagnosis, handover, induction

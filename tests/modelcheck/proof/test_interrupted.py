@@ -9,8 +9,8 @@ from threading import Event, Timer
 import pytest
 import z3
 
-from oneleader.cli import prove
 from oneleader.cli.options.proving import ProveOptions
+from oneleader.cli.proving import prove
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
 from oneleader.modelcheck.proof.trusted import solvers
 from oneleader.modelcheck.proof.trusted.solvers import check_interruptibly, open_z3_pool, z3_answers

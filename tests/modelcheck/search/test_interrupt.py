@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.cli.preflight import list_warnings
+from oneleader.cli.nodes.preflight import list_warnings
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
@@ -54,7 +54,7 @@ def test_ctrl_c_in_split_brain_search_propagates(pressed_before_each_search: Non
 def test_ctrl_c_in_upgrade_check_aborts_generate(
     pressed_before_each_search: None, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    monkeypatch.setattr("oneleader.cli.preflight._explore", lambda *_: ())
+    monkeypatch.setattr("oneleader.cli.nodes.preflight._explore", lambda *_: ())
     done = run_cli("generate", "prevote", "--upgrades", "raft", "--out", str(tmp_path / "elector"))
     assert (done.returncode, list(tmp_path.iterdir())) == (3, [])
     assert done.stderr.endswith("oneleader: nothing was written: the upgrade check was interrupted\n")

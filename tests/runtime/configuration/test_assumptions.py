@@ -4,7 +4,7 @@ import tomllib
 
 import pytest
 
-from oneleader.cli.deployment import plan_deployment
+from oneleader.cli.nodes.deployment import plan_deployment
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.module import map_python_names

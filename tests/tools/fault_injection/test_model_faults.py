@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.cli import try_specs
-from oneleader.cli.try_specs import make_model_factory
+from oneleader.cli.third_party import try_specs
+from oneleader.cli.third_party.try_specs import make_model_factory
 from oneleader.tools.fault_injection import schedule_synthesis
 from oneleader.tools.fault_injection.faults import FaultKind, SkipReason
 from oneleader.tools.fault_injection.model_faults import ModelFault, RunBlockedError, TimedModel, simulate_fault

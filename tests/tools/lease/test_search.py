@@ -8,7 +8,7 @@ from itertools import pairwise
 
 import pytest
 
-from oneleader.cli import lease
+from oneleader.cli.third_party import lease
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models

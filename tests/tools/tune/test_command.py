@@ -10,7 +10,7 @@ import pytest
 from click.exceptions import Exit
 
 from oneleader.cli.options.nodes import TuneOptions
-from oneleader.cli.tune import run
+from oneleader.cli.sizing.tune import run
 from tests.paths import ROOT
 
 RAFT = "spec/protocols/raft.elect"

@@ -16,7 +16,7 @@ from threading import Thread, main_thread
 
 import pytest
 
-from oneleader.cli.status_line import LOGGED_STATUS
+from oneleader.cli.output.status_line import LOGGED_STATUS
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions
 from oneleader.modelcheck.liveness.models.model_preparation import prepare_election_model

@@ -1,0 +1,1 @@
+"""The commands that look for counterexamples in a spec, and that display them."""

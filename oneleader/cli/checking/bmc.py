@@ -1,0 +1,183 @@
+"""`oneleader bmc`: search for safety violations by bounded model checking with an SMT solver."""
+
+from __future__ import annotations
+
+import json
+import signal
+import sys
+from dataclasses import replace
+
+from click.exceptions import Exit
+
+from oneleader.api.checking import select_properties
+from oneleader.cli.options.checking import BmcOptions
+from oneleader.cli.output.console import exit_on_error, fail, handle_output_errors, read_checked, save_trace, show_trace
+from oneleader.cli.output.formats import CHART
+from oneleader.cli.shared.nodes_option import resolve_sizes
+from oneleader.cli.shared.resume import open_run
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.bmc.report import Instance, format_bmc_report, list_undecided, to_json
+from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, ReplayMismatchError, search
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.scope import make_proof_setting, resolve_assumptions
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, z3_version
+from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, find_disjoint_quorums
+from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.analysis.constants import find_cluster_wide_construct
+from oneleader.spec.protocol import Check, PropertyKind, Protocol
+from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
+from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
+
+LOOKED_FOR = (PropertyKind.SAFETY, PropertyKind.INVARIANT, PropertyKind.STEP)
+"""The kinds of property that a finite trace can violate."""
+
+
+def run(request: BmcOptions) -> None:
+    """Search for a violation at each requested size, and exit with the status of the worst verdict."""
+    protocol = read_checked(request.spec)
+    if (found := find_cluster_wide_construct(protocol)) is not None:
+        fail(f"{protocol.source.name}:{found[1].span.line}: `bmc` does not support {found[0]}; use `check` or `prove`")
+    only = _select_properties(protocol, request)
+    settings = _build_settings(protocol, request, only)
+    try:
+        z3_version()
+    except MissingSolverError as error:
+        print(f"oneleader: {error}", file=sys.stderr)
+        raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None
+    with open_run(request, "bmc", protocol.source.sha256) as context:
+        _search_and_report(protocol, settings, request, context.within(request.seconds))
+
+
+def _search_and_report(
+    protocol: Protocol, settings: list[tuple[Setting, frozenset[str] | None]], request: BmcOptions, context: RunContext
+) -> None:
+    instances: list[Instance] = []
+    for number, (setting, only) in enumerate(settings):
+        instance = _search_instance(setting, Limits(request.depth, request.induction, context), only)
+        is_last = instance.status == EXIT_STATUS[Answer.VIOLATED] or _was_interrupted(instance)
+        pending = [] if is_last else [replace(later.model, only=names) for later, names in settings[number + 1 :]]
+        instances.append(replace(instance, not_decided=list_undecided(protocol, [*instances, instance], pending)))
+        if not request.as_json:
+            _print_instance(instances[-1], request)
+        if is_last:
+            break
+    if request.as_json:
+        documents = [to_json(instance) for instance in instances]
+        with handle_output_errors():
+            print(json.dumps(documents[0] if len(settings) == 1 else documents, indent=2))
+    trace = next((trace for trace in map(_get_trace, instances) if trace is not None), None)
+    if trace is not None and request.trace is not None:
+        save_trace(trace, request.trace, request.spec)
+    statuses = [instance.status for instance in instances]
+    order = [EXIT_STATUS[answer] for answer in (Answer.HOLDS, Answer.UNKNOWN, Answer.VIOLATED)]
+    raise Exit(max(statuses, key=order.index))
+
+
+def _search_instance(setting: Setting, limits: Limits, only: frozenset[str] | None) -> Instance:
+    model = replace(setting.model, only=only)
+    disjoint = find_disjoint_quorums(model) if only is None or QUORUMS_INTERSECT in only else None
+    if disjoint is not None:
+        kind, *sets = disjoint
+        first, second = ("{" + ", ".join(f"{kind}{n + 1}" for n in sorted(members)) + "}" for members in sets)
+        return Instance(
+            model,
+            None,
+            f"{QUORUMS_INTERSECT}: the quorums {first} and {second} do not intersect",
+            violated=QUORUMS_INTERSECT,
+        )
+    try:
+        outcome = search(setting, replace(limits, run=limits.run.labelled(describe_sizes(model))), only)
+    except ValueError as error:
+        return Instance(model, None, f"initialization fails: {error}", violated=FAILURE)
+    except UnprovableError as error:
+        where = f" (line {error.span.line})" if error.span.line else ""
+        return Instance(model, None, f"bmc does not support {error.reason}{where}")
+    except ReplayMismatchError as error:
+        return Instance(model, None, f"the engines disagree, which is a bug in Oneleader: {error}")
+    instance = Instance(model, outcome, induction=limits.induction)
+    if _was_interrupted(instance):
+        # A second Ctrl-C must not discard the partial verdict.
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+    return instance
+
+
+def _was_interrupted(instance: Instance) -> bool:
+    return instance.outcome is not None and instance.outcome.ended is BmcStatus.INTERRUPTED
+
+
+def _build_settings(
+    protocol: Protocol, request: BmcOptions, only: frozenset[str] | None
+) -> list[tuple[Setting, frozenset[str] | None]]:
+    """Build one setting for each size and each set of faults that some properties exclude.
+
+    Each setting is paired with the names of the properties to check, or with None for all of them.
+    """
+    if request.depth < 0:
+        fail("--depth: expected 0 or more")
+    if request.seconds is not None and not request.seconds > 0:
+        fail("--time: expected more than 0 seconds")
+    with exit_on_error():
+        network = parse_network(request.network, protocol, "--network") if request.network is not None else None
+        faults = parse_faults(request.faults, protocol, "--faults") if request.faults is not None else None
+    settings = []
+    rows = _select_check(protocol, request).rows
+    for sizes, excluded_faults, row_network in dict.fromkeys(
+        (sizes, row.without, row.network_of(protocol.network)) for row in rows for sizes in row.sizes
+    ):
+        row_faults = tuple(fault for fault in protocol.faults if fault.kind not in excluded_faults)
+        assumptions = resolve_assumptions(protocol, network or row_network, row_faults if faults is None else faults)
+        for without in group_by_excluded_faults(protocol, assumptions.faults):
+            with exit_on_error():
+                setting = make_proof_setting(protocol, sizes, replace(assumptions, without=without))
+            names = setting.goals
+            if only is not None:
+                known = frozenset((*(p.name for p in setting.protocol.properties), *STANDARD_PROPERTIES))
+                names = only & (known if names is None else names)
+            if names is None or names:
+                settings.append((setting, names))
+    return settings
+
+
+def _select_check(protocol: Protocol, request: BmcOptions) -> Check:
+    """Return the check that supplies the sizes, the network and the excluded faults. Its bounds are not used."""
+    within = resolve_sizes(protocol, request.nodes, request.within, is_bounded=False)
+    if within is None:
+        if not protocol.checks:
+            fail(f"{request.spec} has no check; pass a size, such as --nodes 3")
+        return protocol.checks[0]
+    with exit_on_error():
+        check = check_from(within, protocol, "--within")
+    bounds = [f"{bound.variable} <= {bound.limit}" for row in check.rows for bound in row.bounds]
+    bounds += [f"channel <= {row.channel}" for row in check.rows if row.channel is not None]
+    if bounds:
+        fail(f"--within: bmc does not bound numbers or links; remove `{bounds[0]}`, or use `oneleader check`")
+    return check
+
+
+def _select_properties(protocol: Protocol, request: BmcOptions) -> frozenset[str] | None:
+    kinds = {declared.name: declared.kind for declared in protocol.properties}
+    for name in request.properties:
+        if (kind := kinds.get(name)) is not None and kind not in LOOKED_FOR:
+            fail(
+                f"--property: `{name}` is a `{kind.value}` property, but bmc checks only safety properties; "
+                "use `oneleader check`"
+            )
+    with exit_on_error():
+        return select_properties(protocol, request.properties)
+
+
+def _get_trace(instance: Instance) -> Trace | None:
+    return instance.outcome.trace if instance.outcome is not None else None
+
+
+def _print_instance(instance: Instance, request: BmcOptions) -> None:
+    trace = _get_trace(instance)
+    with handle_output_errors():
+        if trace is not None:
+            show_trace(trace, request.format)
+        if trace is None or request.format == CHART:
+            print(format_bmc_report([instance]), end="")

@@ -1,0 +1,285 @@
+"""`oneleader check`: check the properties of specs by explicit-state model checking."""
+
+from __future__ import annotations
+
+import math
+import os
+import signal
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from click.exceptions import Exit
+
+from oneleader.api.checking import CheckPlan, find_counterexample, plan_checks, run_checks
+from oneleader.cli.options.checking import CheckOptions
+from oneleader.cli.output.annotations import annotate_verdict
+from oneleader.cli.output.console import (
+    exit_on_error,
+    fail,
+    handle_output_errors,
+    make_remark_printer,
+    measure_width,
+    print_verdict,
+    read,
+    save_trace,
+    show_context,
+    show_trace,
+)
+from oneleader.cli.output.formats import CHART
+from oneleader.cli.shared.batch import BatchInterruptedError, Emit, run_for_each_spec
+from oneleader.cli.shared.distribution import open_distribution
+from oneleader.cli.shared.given_option import split_given
+from oneleader.cli.shared.memory import parse_memory
+from oneleader.cli.shared.nodes_option import resolve_sizes
+from oneleader.cli.shared.resume import UnfinishedExit, open_run
+from oneleader.modelcheck.analysis.reductions import (
+    ALL,
+    ALWAYS_ARMED,
+    DEAD_MESSAGES,
+    DEAD_VARIABLES,
+    PARTIAL_ORDER,
+    SYMMETRY,
+    steps_commute,
+)
+from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.run import DEFAULT_RUN, Lookahead
+from oneleader.modelcheck.native.compilation.precompile import allow_precompilation, start_engine_build
+from oneleader.modelcheck.render.report import report
+from oneleader.modelcheck.render.summary import Findings, describe_findings, summarize_findings
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.exploration import RemarkCallback
+from oneleader.modelcheck.search.options import (
+    CHECK_THRESHOLD_STATES,
+    POR_THRESHOLD_STATES,
+    EngineKind,
+    EngineOptions,
+    Sampling,
+)
+from oneleader.modelcheck.search.standard_violation import find_standard_violation
+from oneleader.modelcheck.search.verdict import Exploration, Verdict
+from oneleader.modelcheck.source_check.background import check_source
+from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
+
+REDUCTIONS = {
+    "symmetry": SYMMETRY,
+    "dead-variables": DEAD_VARIABLES,
+    "dead-messages": DEAD_MESSAGES,
+    "always-armed": ALWAYS_ARMED,
+    "partial-order": PARTIAL_ORDER,
+}
+"""The reductions by their names on the command line."""
+SAMPLED_SECONDS = 60.0
+"""The default duration of random sampling."""
+
+
+def run(request: CheckOptions) -> None:
+    """Run the requested checks on each spec, and exit with the status of the worst verdict."""
+    deadline = time.monotonic() + (math.inf if request.total_seconds is None else request.total_seconds)
+    single_only = {"--trace": request.trace, "--resume": request.resume}
+
+    def run_spec(spec: Path, emit: Emit) -> None:
+        with allow_precompilation(DEFAULT_RUN) as early:
+            if request.engine != EngineKind.PYTHON.value and not request.sample:
+                start_engine_build(early)
+            _run(replace(request, spec=spec), deadline, early.lookahead, emit)
+
+    run_for_each_spec((request.spec, *request.more_specs), request.as_json, single_only, run_spec)
+
+
+def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, emit: Emit) -> None:
+    if request.trace is not None and (request.trace.is_dir() or not request.trace.parent.is_dir()):
+        fail(
+            f"--trace: cannot write to {request.trace}; expected a file in an existing directory"
+        )  # fail before the search rather than after it
+    protocol = read(request.spec)
+    if request.nodes is not None:
+        within = resolve_sizes(protocol, request.nodes, request.within, request.checks)
+        request = replace(request, nodes=None, within=within, checks=())
+    plan = _build_plan(protocol, request)
+    printed_remarks: set[str] = set()
+    remark = make_remark_printer(printed_remarks)
+    if request.memory is not None and not request.memory[-1].isalpha() and plan.options.limits.memory_bytes < 2**20:
+        remark(f"--memory: a number without a unit means bytes; did you mean {request.memory}M?")
+    with (
+        open_run(request, "check", protocol.source.sha256) as context,
+        open_distribution(request, plan.options.limits.threads, context, remark) as distribution,
+    ):
+        options = replace(plan.options, checkpoint_directory=request.resume, distribution=distribution)
+        with exit_on_error():
+            on_verdict = partial(_report, request, options, remark)
+            checks_run = replace(context.until(deadline), lookahead=lookahead)
+            result = run_checks(replace(plan, options=options), checks_run, on_verdict, remark)
+        if result.beyond is not None and result.beyond.violated is not None:
+            _report(request, options, remark, result.beyond.violated)
+        # A counterexample in another format is for programs, so nothing else is printed with it.
+        if not request.as_json and (request.format == CHART or not result.counterexample):
+            findings = replace(result.findings, printed_remarks=printed_remarks)
+            _print_findings(findings, request, options.with_run(context.until(deadline)))
+        emit(result)
+        if result.counterexample and request.trace is not None:
+            save_trace(result.counterexample.trace, request.trace, request.spec)
+        if any(verdict.is_interrupted for verdict in result.verdicts) or (result.beyond and result.beyond.interrupted):
+            raise BatchInterruptedError(result.exit_status)
+        outcomes = (exploration.outcome for verdict in result.verdicts for exploration in verdict.explorations)
+        may_be_shorter = any(not hit.is_shortest for outcome in filter(None, outcomes) for hit in outcome.violations)
+        has_more_to_do = may_be_shorter or (request.beyond is not None and bool(result))
+        raise (UnfinishedExit if has_more_to_do else Exit)(result.exit_status)
+
+
+def _print_findings(findings: Findings, request: CheckOptions, options: Options) -> None:
+    """Print the result. The chart comes before the search for a graver violation, so that it is not delayed."""
+    width, violated = measure_width(), findings.violated
+    if not request.verbose:
+        context = summarize_findings(findings, str(request.spec), width).context
+        show_context(context, None if violated is None else violated.trace)
+    if violated is not None and not any(verdict.is_interrupted for verdict in findings.verdicts):
+        options.run.report("checking whether a standard property fails too")
+        findings = replace(findings, standard=find_standard_violation(violated, options))
+    if request.verbose:
+        print_verdict([*check_source(findings.decisive.protocol).describe(), "", *describe_findings(findings, width)])
+    else:
+        print_verdict(summarize_findings(findings, str(request.spec), width).conclusion)
+
+
+def _report(request: CheckOptions, options: Options, remark: RemarkCallback, verdict: Verdict) -> None:
+    """Print the details of one check if they were requested, and a counterexample that needs no summary before it."""
+    if verdict.is_interrupted:
+        # A second Ctrl-C must not discard the partial verdict.
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+    if not request.as_json and (request.verbose or request.format != CHART):
+        counterexample = find_counterexample(verdict)
+        with handle_output_errors():
+            if counterexample:
+                show_trace(counterexample.trace, request.format)
+            if request.format == CHART and counterexample:
+                print()
+            if request.verbose and (request.format == CHART or not counterexample):
+                print(report(verdict))
+    annotate_verdict(verdict)
+    if options.distribution is None:
+        for advice in (
+            line for exploration in verdict.explorations for line in _suggest_memory_options(exploration, options)
+        ):
+            remark(advice)
+
+
+def _suggest_memory_options(exploration: Exploration, options: Options) -> Iterator[str]:
+    """Yield advice for a native, in-memory search that ran out of memory."""
+    outcome = exploration.outcome if exploration.engine == "native" else None
+    reduce_after = options.choice.reduced_after
+    if outcome is None or outcome.sampled is not None or outcome.status is not Status.MEMORY:
+        return
+    is_plain = outcome.reduced_after is None and options.limits.max_depth is None
+    if (
+        is_plain
+        and reduce_after is not None
+        and 1000 < outcome.states <= reduce_after
+        and steps_commute(exploration.model)
+    ):
+        yield "pass --reduce-after 1000 to start partial-order reduction before memory runs out"
+    instead = "" if options.choice.fingerprints is None else " instead of --hash-compaction"
+    resume_note = "" if options.checkpoint_directory is None else "; it cannot resume a checkpoint made without --disk"
+    yield f"pass --disk DIR{instead} to spill to disk when memory runs out{resume_note}"
+
+
+def _parse_extra_seconds(text: str | None) -> float:
+    """Parse the value of `--for`, and return 0 if the option was not given."""
+    if text is None:
+        return 0.0
+    from oneleader.runtime.configuration.durations import DurationError, parse_duration  # loads part of the runtime
+
+    try:
+        seconds = parse_duration(text)
+    except DurationError as error:
+        fail(f"--for: {error}")
+    if not seconds:
+        fail("--for: the duration must be greater than zero")
+    return seconds
+
+
+def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
+    """Translate the command-line options into a plan, or exit with status 2."""
+    if request.within is not None and request.checks:
+        fail("--within cannot be combined with --check, because it replaces the spec's checks")
+    threads = request.threads if request.threads is not None else os.cpu_count() or 1
+    if threads < 1:
+        fail("--threads: expected 1 or more")
+    if request.depth is not None and request.depth < 0:
+        fail("--depth: expected 0 or more")
+    if request.seconds is not None and not request.seconds > 0:
+        fail("--time: expected more than 0 seconds")
+    if request.total_seconds is not None and not request.total_seconds > 0:
+        fail("--total-time: expected more than 0 seconds")
+    sampling = _build_sampling(request)
+    is_unlimited = sampling is not None and not sampling.walks
+    seconds = request.seconds or (SAMPLED_SECONDS if is_unlimited else 0.0)
+    with exit_on_error():
+        plan = plan_checks(
+            protocol,
+            request.checks,
+            request.within,
+            request.properties,
+            network=request.network,
+            faults=request.faults,
+            fairness=request.fairness,
+            timed=request.timed,
+            given=split_given(request.given),
+        )
+    limits = Limits(
+        threads=threads, memory_bytes=parse_memory(request.memory), seconds=seconds, max_depth=request.depth
+    )
+    options = replace(plan.options, limits=limits, choice=_choose_engine(request), sampling=sampling)
+    if request.resume is not None and (request.sample or request.engine == EngineKind.PYTHON.value):
+        fail(
+            "--resume needs an exhaustive search by the native engine; remove "
+            f"{'--sample' if request.sample else '--engine'}"
+        )
+    if _parse_extra_seconds(request.beyond) and request.sample:
+        fail("--for cannot be combined with --sample, because it needs an exhaustive search")
+    if request.beyond is not None and request.given:
+        fail("--for cannot be combined with --given, because it also tries larger clusters")
+    liveness = {declared.name for declared in protocol.properties if declared.kind in LIVENESS_KINDS}
+    if request.sample and options.only is not None and options.only <= liveness:
+        fail(f"--sample cannot check the liveness property `{min(options.only)}`; remove --sample or --property")
+    return replace(plan, options=options, beyond_seconds=_parse_extra_seconds(request.beyond))
+
+
+def _choose_engine(request: CheckOptions) -> EngineOptions:
+    is_native = not request.sample and request.engine != EngineKind.PYTHON.value
+    # These options need fully optimized builds, so a second search costs seconds.
+    is_slow_to_compile = request.hash_compaction or any((request.resume, request.disk, request.on))
+    threshold = POR_THRESHOLD_STATES if is_slow_to_compile else CHECK_THRESHOLD_STATES
+    reduce_after = threshold if request.reduce_after is None else request.reduce_after
+    if reduce_after < 1:
+        fail("--reduce-after: expected 1 or more")
+    if request.reduce_after is not None and (request.without or request.depth is not None or not is_native):
+        fail("--reduce-after cannot be combined with --without, --depth, --sample or --engine python")
+    if request.hash_compaction and (request.disk is not None or request.on is not None or not is_native):
+        fail("--hash-compaction cannot be combined with --disk, --on, --sample or --engine python")
+    if request.hash_compaction and request.beyond is not None:
+        fail("--for cannot be combined with --hash-compaction, which may miss states")
+    return EngineOptions(
+        EngineKind(request.engine),
+        ALL - {REDUCTIONS[name] for name in request.without},
+        None if request.without else reduce_after,
+        _validate_seed(request) if request.hash_compaction else None,
+    )
+
+
+def _validate_seed(request: CheckOptions) -> int:
+    if not 0 <= request.seed < 2**64:
+        fail("--seed: expected a number from 0 to 2^64 - 1")
+    return request.seed
+
+
+def _build_sampling(request: CheckOptions) -> Sampling | None:
+    if not request.sample:
+        if request.walks is not None:
+            fail("--walks requires --sample")
+        return None
+    if request.walks is not None and request.walks < 1:
+        fail("--walks: expected 1 or more")
+    return Sampling(_validate_seed(request), request.walks or 0)

@@ -1,0 +1,29 @@
+"""`oneleader graph`: export the state graph of a small model."""
+
+from __future__ import annotations
+
+from oneleader.api.exporting import build_model
+from oneleader.cli.options.traces import GraphOptions
+from oneleader.cli.output.console import exit_on_error, fail, read_checked, write
+from oneleader.cli.output.formats import GRAPHS
+from oneleader.cli.shared.nodes_option import resolve_sizes
+from oneleader.modelcheck.render.state_graph import TooManyStatesError, build_state_graph
+
+
+def run(request: GraphOptions) -> None:
+    """Write or print the graph of all reachable states."""
+    if request.limit < 1:
+        fail("--limit: expected 1 or more")
+    protocol = read_checked(request.spec)
+    with exit_on_error():
+        model = build_model(protocol, resolve_sizes(protocol, request.nodes, request.within, is_single=True))
+    try:
+        graph = build_state_graph(model, request.limit)
+    except (TooManyStatesError, ValueError) as error:
+        fail(str(error))
+    text = GRAPHS[request.to](graph)
+    if request.out is None:
+        print(text, end="")
+    else:
+        write(request.out, text)
+        print(f"{request.out}: {graph.number_of_nodes()} states, {graph.number_of_edges()} edges")

@@ -1,0 +1,22 @@
+"""`oneleader new`: create a spec from a template."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from oneleader.cli.options.specs import NewOptions
+from oneleader.cli.output.console import fail, write
+from oneleader.spec.template import new_spec
+
+
+def run(request: NewOptions) -> None:
+    """Write a starter spec. An existing file is never overwritten."""
+    path = request.out or Path(f"{request.name}.elect")
+    try:
+        text = new_spec(request.name)
+    except ValueError as problem:
+        fail(str(problem))
+    if path.exists():
+        fail(f"{path} already exists; choose another name, or another file with --out")
+    write(path, text)
+    print(f"Created {path}. Next, run: oneleader check {path}")

@@ -1,0 +1,1 @@
+"""The `fence` command, which rejects the writes of a deposed leader."""

@@ -1,0 +1,70 @@
+"""`oneleader bundle`: generate a node from a spec and package it as a wheel."""
+
+from __future__ import annotations
+
+import sys
+
+from oneleader import __version__
+from oneleader.cli.nodes.deployment import plan_deployment, write_new
+from oneleader.cli.nodes.generate import (
+    PROVING_EQUIVALENCE,
+    PROVING_GUARANTEES,
+    announce,
+    emit,
+    print_package_summary,
+    vet_spec,
+    warn_about_guarantees,
+)
+from oneleader.cli.nodes.preflight import print_warnings
+from oneleader.cli.nodes.upgrade_options import print_upgrade_advice
+from oneleader.cli.options.nodes import BundleOptions
+from oneleader.cli.output.console import exit_on_error, fail, read, write_bytes
+from oneleader.codegen.python.names import is_reserved
+from oneleader.codegen.python.wheel import NAME, VERSION, Wheel, build_wheel, wheel_name, wheel_version
+
+TAKEN = sys.stdlib_module_names | {"msgspec", "prometheus_client", "uvloop"}
+"""Reserved package names, which would shadow a module that the node imports."""
+
+
+def run(request: BundleOptions) -> None:
+    """Write a wheel that contains the generated package, or print the error and exit."""
+    protocol = read(request.spec)
+    wheel = Wheel(request.name or wheel_name(protocol), request.version or wheel_version(protocol, __version__))
+    _validate_wheel(wheel)
+    if not request.out.is_dir() and (request.out.exists() or not request.out.parent.is_dir()):
+        fail(f"--out: {request.out} is not a directory and cannot be created")
+    deployment = (
+        plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
+    )
+    warnings, predecessor = vet_spec(protocol, request)
+    follows = None if predecessor is None else predecessor.follows
+    with announce(request, PROVING_EQUIVALENCE):
+        generated = emit(protocol, wheel.package, follows=follows)
+    if not request.version:
+        wheel = Wheel(wheel.name, wheel_version(protocol, __version__, generated.files))
+    with exit_on_error(str(request.out)):
+        request.out.mkdir(exist_ok=True)
+    path = request.out / wheel.file
+    write_bytes(path, build_wheel(wheel, protocol, generated.files))
+    write_new(deployment)
+    if not request.quiet:
+        print_package_summary(path, request.spec, protocol, generated)
+        print_upgrade_advice(predecessor)
+        if follows is not None and not request.name and (old_name := wheel_name(follows[0].old)) != wheel.name:
+            print(
+                f"  this wheel does not replace {old_name}: its command is {wheel.name} and its package is "
+                f"{wheel.package}. Update units and imports, or pass --name {old_name}"
+            )
+    with announce(request, PROVING_GUARANTEES):
+        unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None)
+    print_warnings([*unmet, *warnings])
+
+
+def _validate_wheel(wheel: Wheel) -> None:
+    """Exit with status 2 if the wheel name, the package name or the version is invalid."""
+    if not NAME.fullmatch(wheel.name):
+        fail(f"--name: invalid wheel name {wheel.name!r}; use letters, digits and `-`, as in `raft-election`")
+    if is_reserved(wheel.package) or wheel.package in TAKEN:
+        fail(f"--name: the package name `{wheel.package}` is reserved; choose another name")
+    if not VERSION.fullmatch(wheel.version):
+        fail(f"--version: invalid version {wheel.version!r} (examples: `1.2.0`, `1.2.0rc1`)")

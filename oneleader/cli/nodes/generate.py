@@ -1,0 +1,112 @@
+"""`oneleader generate`: generate a Python package that implements a spec."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from oneleader import __version__
+from oneleader.api.buildable import require_buildable
+from oneleader.api.generating import GeneratedPackage, build_package, validate_package_directory, write_package
+from oneleader.api.guarantees import check_spec_obligations
+from oneleader.cli.nodes import generate_tests
+from oneleader.cli.nodes.deployment import plan_deployment, write_new
+from oneleader.cli.nodes.preflight import list_warnings, print_warnings, shrink_check
+from oneleader.cli.nodes.unattended import warn_about_requests
+from oneleader.cli.nodes.upgrade_options import VerifiedUpgrade, print_upgrade_advice, verify_upgrade
+from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
+from oneleader.cli.output.console import exit_on_error, fail, read
+from oneleader.cli.output.progress import progress_line
+from oneleader.codegen.python.package import Follows
+from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
+from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_unmet
+from oneleader.spec.protocol import Check, Protocol
+
+EXIT_UNKNOWN = 3
+PROVING_EQUIVALENCE = "proving the generated code equivalent to the spec"
+PROVING_GUARANTEES = "proving the guarantees of the runtime for this spec"
+
+
+def run(request: GenerateOptions) -> None:
+    """Write a package after proving each of its steps equivalent to the spec, or print the error and exit."""
+    protocol = read(request.spec)
+    with exit_on_error(str(request.out)):
+        name = validate_package_directory(request.out)
+    wheel = Wheel(wheel_name(protocol), wheel_version(protocol, __version__))
+    deployment = (
+        plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
+    )
+    if request.with_deployment is not None and request.out.resolve() in (
+        request.with_deployment.resolve(),
+        *request.with_deployment.resolve().parents,
+    ):
+        fail(f"--with-deployment: choose a directory outside {request.out}, which is replaced on every run")
+    plan = None
+    if request.with_tests is not None:
+        plan = generate_tests.plan_tests(request.with_tests, request.out, protocol, request.runtime_from)
+    warnings, predecessor = vet_spec(protocol, request)
+    follows = None if predecessor is None else predecessor.follows
+    with announce(request, PROVING_EQUIVALENCE):
+        generated = emit(protocol, name, request.runtime_from, follows)
+    tests: dict[Path, str] = {}
+    steps = None
+    if plan is not None:
+        with announce(request, "generating the tests"):
+            tests, steps = generate_tests.render_tests(plan)
+    with exit_on_error(str(request.out)):
+        write_package(request.out, generated.files)
+    write_new(deployment)
+    generate_tests.replace_all(tests)
+    if not request.quiet:
+        print_package_summary(request.out, request.spec, protocol, generated)
+        print_upgrade_advice(predecessor)
+        if plan is not None and steps is not None:
+            generate_tests.print_test_summary(plan, steps)
+    with announce(request, PROVING_GUARANTEES):
+        unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None)
+    print_warnings([*unmet, *warnings])
+
+
+@contextmanager
+def announce(request: GenerateOptions | BundleOptions, activity: str) -> Iterator[None]:
+    """Show an activity as the command's progress during the block."""
+    with progress_line(False if request.quiet else request.progress) as report:
+        report(activity)
+        yield
+
+
+def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tuple[list[str], VerifiedUpgrade | None]:
+    """Return the warnings about a spec and its verified upgrade, or exit. The quick checks come first."""
+    with exit_on_error():
+        startup = [f"{request.spec}: {warning}" for warning in require_buildable(protocol)]
+    held: list[Check] = []
+    with announce(request, "model-checking the spec briefly"):
+        safety = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe, on_holds=held.append)
+    predecessor = verify_upgrade(request, protocol)
+    brief = next(map(shrink_check, protocol.checks), None)
+    is_safe = any(shrink_check(check) == brief for check in held)
+    with announce(request, "checking which actions and inputs a recovery needs"):
+        requests = warn_about_requests(protocol, request.spec, brief, is_safe=is_safe)
+    return [*startup, *requests, *safety], predecessor
+
+
+def emit(
+    protocol: Protocol, package: str, runtime_from: str | None = None, follows: Follows | None = None
+) -> GeneratedPackage:
+    """Return the validated files of a package, or print why there are none and exit."""
+    with exit_on_error():
+        return build_package(protocol, package, runtime_from, follows)
+
+
+def print_package_summary(where: Path, spec: Path, protocol: Protocol, emitted: GeneratedPackage) -> None:
+    """Print where the package was written and what was proved about it."""
+    kinds = f" (process types: {', '.join(kind.name for kind in protocol.kinds)})" if len(protocol.kinds) > 1 else ""
+    print(f"{where}: generated from {spec}{kinds}")
+    print(f"  {emitted.validation_summary}")
+
+
+def warn_about_guarantees(protocol: Protocol, spec: Path, *, is_upgrade: bool) -> list[str]:
+    """Return a warning for each guarantee of the runtime that a node of this spec lacks."""
+    results = check_spec_obligations(protocol, is_upgrade=is_upgrade)
+    return [f"{spec}: {line}" for line in describe_unmet(protocol, results)]

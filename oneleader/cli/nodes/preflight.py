@@ -1,0 +1,103 @@
+"""A brief check of a spec that warns about problems before nodes are generated from it."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from pathlib import Path
+
+from click.exceptions import Exit
+
+from oneleader.api.checking import recall_explorations
+from oneleader.cli.output.console import fail
+from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.render.violation import format_violation
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.engines import EngineUnavailableError
+from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Check, Protocol
+
+EXIT_VIOLATED = 1
+SECONDS = 5.0
+"""The time limit for model checking each size."""
+
+HEARTBEATS = 'add heartbeats and confirm leadership by their replies (see "Heartbeats" in docs/reference/language.md)'
+LEASE = "use `until` to end leadership when the lease expires (see docs/explanation/leases.md)"
+
+
+def print_warnings(warnings: Iterable[str]) -> None:
+    """Print warnings after everything that was printed so far."""
+    sys.stdout.flush()
+    for warning in warnings:
+        print(f"oneleader: warning: {warning}", file=sys.stderr)
+
+
+def list_warnings(
+    protocol: Protocol,
+    spec: Path | str,
+    *,
+    refuse_unsafe: bool = False,
+    on_holds: Callable[[Check], None] = lambda _: None,
+) -> list[str]:
+    """Return the warnings about a protocol, with a safety violation last.
+
+    `spec` is the argument that named it on the command line. A violation does not stop generation by default, because a
+    user may want to run a broken spec. With `refuse_unsafe`, all checks run, and a violation ends the command.
+    `on_holds` receives each check in which the safety properties hold.
+    """
+    warnings = list(_warn_about_leadership(protocol, spec))
+    checks = protocol.checks if refuse_unsafe else tuple(map(shrink_check, protocol.checks[:1]))
+    if refuse_unsafe and not checks:
+        fail(f"--refuse-unsafe: {spec} has no check to run; add `check quick: 3 nodes, ...`")
+    for check in checks:
+        try:
+            explorations = _explore(protocol, check)
+        except (SpecError, EngineUnavailableError) as error:
+            if refuse_unsafe:
+                fail(f"--refuse-unsafe: the check `{check.name}` cannot run ({error}); run `oneleader check {spec}`")
+            continue
+        if violated := next((result for result in explorations if result.answer is Answer.VIOLATED), None):
+            violation = format_violation(f"{describe_sizes(violated.model)}: {violated.reason}")
+            problem = f"{spec} is violated ({violation}); run `oneleader check {spec}` for details"
+            if refuse_unsafe:
+                print(f"oneleader: nothing was written, because {problem}", file=sys.stderr)
+                raise Exit(EXIT_VIOLATED)
+            return [*warnings, problem]
+        if all(result.answer is Answer.HOLDS for result in explorations):
+            on_holds(check)
+        elif refuse_unsafe:
+            warnings.append(
+                f"the check `{check.name}` of {spec} did not finish in time, so it may have missed a violation; "
+                f"run `oneleader check {spec} --check {check.name}`"
+            )
+    return warnings
+
+
+def _warn_about_leadership(protocol: Protocol, spec: Path | str) -> Iterator[str]:
+    leader = protocol.leader
+    if leader is not None and leader.confirmed_by is None and leader.until is None:
+        yield (
+            f"a partitioned leader of {spec} may keep acting as leader, because the `leader` "
+            "declaration has neither `confirmed by` nor `until`; "
+            f"{LEASE if len(protocol.kinds) > 1 else HEARTBEATS}"
+        )
+
+
+def shrink_check(check: Check) -> Check:
+    """Return a check of only the smallest cluster in the first row of `check`."""
+    row = check.rows[0]
+    return replace(check, rows=(replace(row, sizes=(min(row.sizes, key=sum),)),))
+
+
+def _explore(protocol: Protocol, check: Check) -> tuple[Exploration, ...]:
+    """Search briefly for a safety violation in a check. Raises SpecError or EngineUnavailableError."""
+    if earlier := recall_explorations(protocol, check):
+        return earlier
+    properties = tuple(claim for claim in protocol.properties if claim.kind in CHECKED_BY_EXPLORATION)
+    verdict = run_check(replace(protocol, properties=properties), check, Options(limits=Limits(seconds=SECONDS)))
+    if any(exploration.is_interrupted for exploration in verdict.explorations):
+        raise KeyboardInterrupt  # the search caught the original interrupt
+    return verdict.explorations

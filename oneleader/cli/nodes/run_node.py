@@ -1,0 +1,160 @@
+"""`oneleader run CONFIG`: generate a node, cache it and run it."""
+
+from __future__ import annotations
+
+import fcntl
+import hashlib
+import os
+import shutil
+import sys
+import tempfile
+import tomllib
+from contextlib import suppress
+from pathlib import Path
+
+from oneleader import runtime
+from oneleader.cli.nodes.generate import emit
+from oneleader.cli.options.nodes import RunOptions
+from oneleader.cli.output.console import exit_on_error, fail, name_flag, read
+from oneleader.codegen.python.expressions import UnsupportedConstructError
+from oneleader.codegen.python.package import generate_package
+from oneleader.codegen.python.vendored import vendor_runtime
+from oneleader.runtime.supervision.process_inheritance import read_environment
+from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.cache import list_oldest, writable_cache
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.text_file import TextDecodeError, read_text
+
+DEFAULT = "production"
+PACKAGE = "elector"
+MAX_CACHED_PACKAGES = 16
+URL_OPTIONS = (
+    "name",
+    "ttl",
+    "timeout",
+    "once_per",
+    "timezone",
+    "tolerance",
+    "at_least_once",
+    "skip_if_running",
+    "insecure",
+)
+BEGIN = f"""
+import contextlib, os, sys
+for descriptor in map(int, os.listdir("/dev/fd")):
+    with contextlib.suppress(OSError):  # The command must not inherit the descriptor that pins the package.
+        if os.path.samestat(os.fstat(descriptor), os.stat(sys.argv[1])):
+            os.set_inheritable(descriptor, False)
+sys.path.insert(0, sys.argv[1])
+sys.argv = ["oneleader", *sys.argv[2:]]
+from {PACKAGE}.__main__ import run
+sys.exit(run())
+"""
+"""The node's startup script. Its process imports only the generated package, and nothing else from Oneleader."""
+
+
+def run_node(request: RunOptions) -> None:
+    """Replace this process with a node that runs a command while it leads, or serves its status as a sidecar."""
+    if Path(request.config).is_dir():  # An empty argument, such as an unset shell variable, is the current directory.
+        fail(
+            f"expected a URL or a configuration file, got the directory {str(request.config)!r}; to keep a lock "
+            f"there, use {Path(request.config).absolute().as_uri()}"
+            if request.config
+            else "expected a URL or a configuration file, got an empty argument"
+        )
+    for name in URL_OPTIONS:
+        if getattr(request, name) not in (None, False):
+            fail(f"{name_flag(name)} applies only to the URL of a lock service, not to a configuration file")
+    if not request.command and not _serves_http(Path(request.config)):
+        fail(
+            "missing command: put it after `--`, for example: oneleader run node.toml -- ./work. To run as a sidecar "
+            f'that serves /leader instead, add a line such as http = "127.0.0.1:8101" to {request.config}'
+        )
+    if not request.command and request.grace is not None:
+        fail("--grace applies only when there is a command to run")
+    with exit_on_error():
+        Path(request.config).stat()  # fail early, because generating a node is slow
+    environment = read_environment()  # before a solver or a compiler can add to it
+    protocol = read(request.spec or list_builtin_specs()[DEFAULT])
+    directory = get_cached_package(protocol)
+    options = [
+        *(("--node", request.node) if request.node is not None else ()),
+        *(("--grace", request.grace) if request.grace is not None else ()),
+        *(("--verbose",) if request.verbose else ()),
+    ]
+    config = str(request.config)
+    arguments = ("run", *options, config, "--", *request.command) if request.command else (*options, "--", config)
+    os.execve(sys.executable, (sys.executable, "-c", BEGIN, str(directory), *arguments), environment)
+
+
+def _serves_http(config: Path) -> bool:
+    """Return whether the configuration enables HTTP. Errors in the file are left for the node to report."""
+    try:
+        return "http" in tomllib.loads(read_text(config))
+    except (OSError, TextDecodeError, tomllib.TOMLDecodeError):
+        return False
+
+
+def get_cached_package(protocol: Protocol) -> Path:
+    """Return the cache directory that holds the protocol's package.
+
+    The package is generated and proved on first use, and again whenever its contents would change. It is not
+    evicted while this process, or the node that replaces it, is running.
+    """
+    with exit_on_error("the cache"):
+        cache = writable_cache() / "nodes"
+        cache.mkdir(exist_ok=True)
+        directory = cache / f"{protocol.name}-{_hash_package(protocol)}"
+        if _pin_package(directory):
+            return directory
+        print(f"oneleader: generating and verifying the node for {protocol.name} (first run only)", file=sys.stderr)
+        staging = Path(tempfile.mkdtemp(prefix=".new-", dir=cache))
+        try:
+            for name, text in emit(protocol, PACKAGE).files.items():
+                path = staging / PACKAGE / name
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_text(text, encoding="utf-8")
+            if not directory.is_dir():  # another process may have created it in the meantime
+                staging.rename(directory)
+        finally:
+            shutil.rmtree(staging, ignore_errors=True)
+        _pin_package(directory)
+        _evict_packages(cache)
+    return directory
+
+
+def _pin_package(directory: Path) -> bool:
+    """Take a shared lock on a package that lasts across `exec`, and return whether the package exists.
+
+    A node imports some of its modules only when it first needs them."""
+    try:
+        descriptor = os.open(directory, os.O_RDONLY)
+    except FileNotFoundError:
+        return False
+    os.set_inheritable(descriptor, True)
+    with suppress(OSError):  # If the file system has no locks, eviction cannot take one either.
+        fcntl.flock(descriptor, fcntl.LOCK_SH)
+        os.utime(directory)
+    return directory.is_dir()
+
+
+def _evict_packages(cache: Path) -> None:
+    """Delete the least recently started packages, except those of running nodes."""
+    for directory in list_oldest(cache.iterdir(), keep=MAX_CACHED_PACKAGES):
+        with suppress(OSError):
+            descriptor = os.open(directory, os.O_RDONLY)
+            try:
+                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                # Rename it first, so that an interruption cannot leave a partial package under a valid name.
+                shutil.rmtree(directory.rename(cache / f".old-{directory.name}"))
+            finally:
+                os.close(descriptor)
+
+
+def _hash_package(protocol: Protocol) -> str:
+    """Hash the contents of the package. Generating them is fast compared with proving them."""
+    try:
+        modules = [*generate_package(protocol, ".runtime"), *vendor_runtime(Path(runtime.__file__).parent, PACKAGE)]
+    except UnsupportedConstructError:  # reported later, when the package is built
+        return "none"
+    return hashlib.sha256("\0".join(f"{module.name}\0{module.text}" for module in modules).encode()).hexdigest()[:32]

@@ -1,0 +1,198 @@
+"""`oneleader upgrade`: check that a cluster can switch from one spec to another."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import signal
+import sys
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import TypeVar
+
+from click.exceptions import Exit
+
+from oneleader.api.buildable import require_buildable
+from oneleader.api.errors import InputError
+from oneleader.cli.nodes.preflight import print_warnings
+from oneleader.cli.options.comparing import UpgradeOptions
+from oneleader.cli.output.console import (
+    exit_on_error,
+    fail,
+    handle_output_errors,
+    measure_width,
+    print_verdict,
+    read_checked,
+    save_trace,
+    show_context,
+    show_report,
+    write,
+)
+from oneleader.cli.shared.nodes_option import resolve_sizes_for_both
+from oneleader.cli.shared.resume import open_run
+from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.native.compilation.build import OPTIMISED, QUICKLY_COMPILED
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.engines import EngineUnavailableError
+from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions
+from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.modelcheck.upgrades.as_json import upgrade_to_json
+from oneleader.modelcheck.upgrades.as_text import report
+from oneleader.modelcheck.upgrades.check import Upgrade, check_upgrade
+from oneleader.modelcheck.upgrades.mixed_cluster import (
+    MixedCluster,
+    World,
+    build_mixed_cluster,
+    build_unchecked_cluster,
+)
+from oneleader.modelcheck.upgrades.proof import ProofAttempt, prove_upgrade
+from oneleader.modelcheck.upgrades.summary import summarize_upgrade
+from oneleader.modelcheck.upgrades.transitions import UpgradeMode
+from oneleader.spec.analysis.constants import find_constant_quorum
+from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, SpecChange, compare_for_upgrade, parse_initializers
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.typechecking.overrides import parse_faults, parse_network
+
+ResultT = TypeVar("ResultT")
+
+
+def run(request: UpgradeOptions) -> None:
+    """Check the upgrade. Exit with status 1 if it is unsafe, and with 3 if that is unknown."""
+    if request.seconds is not None and not request.seconds > 0:
+        fail("--time: expected more than 0 seconds")
+    if request.stop and request.prove:
+        fail("--prove cannot be combined with --stop, because it applies only to rolling upgrades")
+    old, new = read_checked(request.old), read_checked(request.new)
+    with exit_on_error():
+        world = World(
+            None if request.network is None else parse_network(request.network, new, "--network"),
+            None if request.faults is None else parse_faults(request.faults, new, "--faults"),
+            resolve_sizes_for_both(old, new, request.nodes, request.within),
+            parse_initializers(request.begin, old, new),
+        )
+    with open_run(request, "upgrade", old.source.sha256, new.source.sha256) as context:
+        _check_upgrade(old, new, world, request, context)
+
+
+def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeOptions, context: RunContext) -> None:
+    names = choose_display_names(str(request.old), str(request.new))
+    options = choose_search_options(world, context, request.resume, request.seconds or 0.0)
+    context = options.run
+    change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=not request.stop))
+    if request.back and not request.stop and find_constant_quorum(new) is not None:
+        # The rollback would otherwise be refused only after the first search.
+        exit_if_incompatible(lambda: build_unchecked_cluster(new, old, world.begun))
+    if obstacle := _find_obstacle(change):
+        print_warnings([f"no package can be generated for this upgrade: {obstacle}"])
+    with exit_on_error():
+        if request.save is not None:
+            saved = UpgradeMode.STOPPED if request.stop else UpgradeMode.FREELY
+            write(
+                request.save,
+                exit_if_incompatible(lambda: build_mixed_cluster(old, new, world, saved)).protocol.source.text,
+            )
+        result = exit_if_incompatible(
+            lambda: check_upgrade(
+                old,
+                new,
+                world,
+                options,
+                back=request.back,
+                freely=request.back,
+                stop=request.stop,
+                on_scenario=context.report,
+            )
+        )
+        result = replace(result, obstacle=obstacle)
+        if request.prove and result.answer is Answer.HOLDS:
+            result = replace(
+                result, proof=_prove_upgrade(build_mixed_cluster(old, new, world, UpgradeMode.FREELY), context)
+            )
+            if result.proof is not None and request.save is not None:
+                write(request.save, result.proof.protocol.source.text)
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # a second Ctrl-C must not discard the result
+    with handle_output_errors():
+        if request.as_json:
+            print(json.dumps(upgrade_to_json(result), indent=2))
+        elif request.verbose:
+            show_report(report(result, *names))
+        else:
+            show_summary(result, names, _format_bundle_command(request))
+    if (
+        result.violated_scenario is not None
+        and result.violated_scenario.trace is not None
+        and request.trace is not None
+    ):
+        spec = request.trace.with_suffix(".elect")
+        write(spec, result.violated_scenario.mixed.protocol.source.text)
+        save_trace(result.violated_scenario.trace, request.trace, spec, "the run")
+    raise Exit(EXIT_STATUS[result.answer])
+
+
+def show_summary(result: Upgrade, names: tuple[str, str], command: str = "") -> None:
+    """Print the short result, with the chart of a violation. `command` is suggested if the upgrade is safe."""
+    summary = summarize_upgrade(result, *names, command, measure_width())
+    trace = None if result.violated_scenario is None else result.violated_scenario.trace
+    show_context(summary.context, trace, cites_lines=False)
+    print_verdict(summary.conclusion)
+
+
+def _format_bundle_command(request: UpgradeOptions) -> str:
+    begin = (word for value in request.begin for word in ("--begin", value))
+    return shlex.join(
+        ["oneleader", "bundle", str(request.new), "--upgrades", str(request.old), *begin, "--out", "dist"]
+    )
+
+
+def choose_search_options(world: World, context: RunContext, resume: Path | None, seconds: float = 0.0) -> Options:
+    """Return the options of an upgrade check. All commands use the same, so that each reuses the others' searches."""
+    # Within the default bounds, the searches are shorter than an optimizing compilation.
+    context = context.limit_optimization(QUICKLY_COMPILED if world.within is None else OPTIMISED)
+    choice = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES) if resume is None else EngineOptions()
+    return Options(Limits(context.jobs, seconds=seconds, run=context), choice, checkpoint_directory=resume)
+
+
+def _find_obstacle(change: SpecChange) -> str:
+    """Return why `generate --upgrades` would refuse an upgrade that is safe, or an empty string."""
+    try:
+        require_buildable(change.new, change)
+    except InputError as error:
+        return str(error)
+    return ""
+
+
+def choose_display_names(old: str, new: str) -> tuple[str, str]:
+    """Return display names for the two specs: their file stems, or the paths as typed if the stems are equal."""
+    stems = [re.sub(r"^.*/|\.elect$", "", path) for path in (old, new)]
+    return (stems[0], stems[1]) if stems[0] != stems[1] else (old, new)
+
+
+def exit_if_incompatible(asked: Callable[[], ResultT]) -> ResultT:
+    """Return the result of `asked()`. Exit with status 2 if the specs cannot share a cluster or no engine can run."""
+    try:
+        return asked()
+    except IncompatibleSpecsError as error:
+        stop = "\n  to check a full-cluster restart instead, run: oneleader upgrade OLD NEW --stop"
+        fail(
+            "the specs cannot run in one cluster: "
+            + "\n  and ".join(error.reasons)
+            + (stop if error.stop_may_do else "")
+        )
+    except EngineUnavailableError as error:
+        fail(str(error))
+
+
+def _prove_upgrade(cluster: MixedCluster, context: RunContext) -> ProofAttempt:
+    """Prove the mixed cluster safe. Exit with status 3 if a solver is missing."""
+    try:
+        return prove_upgrade(cluster, context)
+    except MissingSolverError as error:
+        print(f"oneleader: {error}", file=sys.stderr)
+        raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None
+    except UnprovableError as error:
+        return ProofAttempt(cluster.protocol, f"proofs do not support {error.reason}")

@@ -1,0 +1,149 @@
+"""The `--upgrades` and `--begin` options, for a package whose nodes replace those of another spec."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import redirect_stdout
+
+from click.exceptions import Exit
+
+from oneleader.api.buildable import require_buildable
+from oneleader.cli.nodes.preflight import print_warnings
+from oneleader.cli.nodes.upgrade import choose_display_names, choose_search_options, exit_if_incompatible, show_summary
+from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
+from oneleader.cli.output.console import exit_on_error, fail, read_checked
+from oneleader.cli.shared.nodes_option import resolve_sizes_for_both
+from oneleader.cli.shared.resume import open_run
+from oneleader.codegen.python.package import Follows
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.liveness.models.needs import describe_needs
+from oneleader.modelcheck.render.labels import label_property
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.modelcheck.upgrades.as_text import describe_constants
+from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_upgrade, get_violated_property
+from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, World
+from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
+from oneleader.modelcheck.upgrades.timing import describe_timing
+from oneleader.spec.analysis.upgrade import (
+    IncompatibleSpecsError,
+    compare_for_upgrade,
+    is_founded_anew,
+    parse_initializers,
+)
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import Protocol
+
+SAME_TEXT = (
+    "--upgrades has no effect, because the old spec has the same text as the new one; if a node refuses the state file "
+    "of an earlier release, set `previous-spec` in its configuration"
+)
+
+
+@immutable
+class VerifiedUpgrade:
+    """A verified upgrade from an older spec. `back` is true if rollback is safe too."""
+
+    follows: Follows
+    back: bool
+
+
+def verify_upgrade(request: GenerateOptions | BundleOptions, new: Protocol) -> VerifiedUpgrade | None:
+    """Check the upgrade that `--upgrades` requests, or return None if the option was not given.
+
+    Exit unless a rolling upgrade or a full-cluster restart is shown to be safe.
+    """
+    if request.upgrades is None:
+        for option in ("begin", "nodes", "within", "resume"):
+            if getattr(request, option) not in (None, ()):
+                fail(f"--{option} requires --upgrades OLD")
+        return None
+    old = read_checked(request.upgrades)
+    if old.source.sha256 == new.source.sha256:
+        # This is also what a spec that was edited in place looks like, so it must not unlock any state file.
+        print_warnings([SAME_TEXT])
+    command = "generate" if isinstance(request, GenerateOptions) else "bundle"
+    with open_run(request, command, old.source.sha256, new.source.sha256) as context:
+        return _require_safe_upgrade(request, old, new, context)
+
+
+def _require_safe_upgrade(
+    request: GenerateOptions | BundleOptions, old: Protocol, new: Protocol, run: RunContext
+) -> VerifiedUpgrade:
+    with exit_on_error():
+        world = World(
+            within=resolve_sizes_for_both(old, new, request.nodes, request.within),
+            begun=parse_initializers(request.begin, old, new),
+        )
+        change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=False))
+        require_buildable(new, change)
+        options = choose_search_options(world, run, request.resume)
+        result = exit_if_incompatible(lambda: _check_upgrade(old, new, world, options))
+    succession, stopped = result.rolling.mixed.succession, result.stopped
+    verdicts = (item.verdict for item in (*result.scenarios, stopped) if item is not None)
+    if any(item.is_interrupted for verdict in verdicts for item in verdict.explorations):
+        print("oneleader: nothing was written: the upgrade check was interrupted", file=sys.stderr)
+        raise Exit(EXIT_STATUS[result.answer])
+    if result.rolling.answer is Answer.HOLDS and not result.is_restart_only:
+        _warn_of_limits(result.rolling)
+        return VerifiedUpgrade((succession, True), result.answer is Answer.HOLDS)
+    if stopped is not None and stopped.answer is Answer.HOLDS:
+        _warn_of_limits(stopped)
+        return VerifiedUpgrade((succession, False), False)
+    names = choose_display_names(str(request.upgrades), str(request.spec))
+    with redirect_stdout(sys.stderr):
+        show_summary(result, names)
+        print(
+            f"oneleader: nothing was written: {_describe_failure(result, *names)}; for more options, run: oneleader "
+            f"upgrade {request.upgrades} {request.spec}{' --stop' if result.is_restart_only else ''}"
+        )
+    raise Exit(EXIT_STATUS[result.answer])
+
+
+def _describe_failure(result: Upgrade, old: str, new: str) -> str:
+    cluster = f"a cluster that upgrades from {old} to {new}"
+    if result.violated_scenario is None:
+        return f"{cluster} is not known to be safe ({result.rolling.decisive.reason})"
+    name = get_violated_property(result.violated_scenario)
+    outcome = "can fail to elect a leader" if name == SOMEBODY_CAN_LEAD else f"violates: {label_property(name)}"
+    if result.violated_alone is not None:
+        return f"even without an upgrade, {old if result.violated_alone is result.old else new} {outcome}"
+    return f"{cluster} {outcome}"
+
+
+def _warn_of_limits(scenario: ScenarioResult) -> None:
+    print_warnings(warn_about_disjoint_quorums(scenario.mixed))
+    if scenario.needs:
+        condition = describe_needs(scenario.needs)
+        print(f"oneleader: warning: in this upgrade, a leader can be elected {condition}", file=sys.stderr)
+
+
+def _check_upgrade(old: Protocol, new: Protocol, world: World, options: Options) -> Upgrade:
+    """Check a rolling upgrade or, if the old and new nodes cannot communicate, a full-cluster restart.
+
+    Raises:
+        IncompatibleSpecsError: The specs are incompatible even with a restart.
+    """
+    try:
+        return check_upgrade(old, new, world, options, back=False, freely=True)
+    except IncompatibleSpecsError as error:
+        if not error.stop_may_do:
+            raise
+    return check_upgrade(old, new, world, options, back=False, freely=False, stop=True)
+
+
+def print_upgrade_advice(found: VerifiedUpgrade | None) -> None:
+    """Print how the new nodes can replace the old ones."""
+    if found is None:
+        return
+    succession, is_rolling = found.follows
+    method = "only by a full-cluster restart: stop all old nodes first"
+    if is_rolling:
+        method = "by a rolling upgrade" + ("; rollback is safe" if found.back else "; do not roll back")
+    print(f"  replaces {succession.old.name} and keeps its state, {method}")
+    for line in describe_timing(succession, "the old spec", "the new spec", checks_rollback=False):
+        print(line)
+    for line in describe_constants(succession):
+        print(f"  {line}")
+    if is_founded_anew(succession):
+        print("  list all existing nodes as `founders` in every configuration")

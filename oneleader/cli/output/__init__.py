@@ -1,0 +1,1 @@
+"""Write results, errors and progress to terminals, files and pull requests."""

@@ -1,0 +1,57 @@
+"""Report the progress of a command on standard error."""
+
+from __future__ import annotations
+
+import re
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+
+from oneleader.cli.output.status_line import can_erase, get_status
+
+SECONDS = 10.0
+"""The minimum interval between similar lines when standard error is not a terminal."""
+
+
+@contextmanager
+def progress_line(is_requested: bool | None) -> Iterator[Callable[[str], None]]:
+    """Yield a function that sets the command's status, unless `is_requested` is False.
+
+    If it is True and standard error is not a terminal, each new kind of line is also printed at once.
+    """
+    if is_requested is False:
+        yield _discard
+        return
+    status = get_status()
+    log = throttle(lambda line: print(line, file=sys.stderr, flush=True))
+
+    def show(line: str) -> None:
+        status.describe(line)
+        if line and is_requested and not can_erase():
+            log(line)
+
+    try:
+        yield show
+    finally:
+        status.describe("")
+
+
+def throttle(show: Callable[[str], None], clock: Callable[[], float] = time.monotonic) -> Callable[[str], None]:
+    """Rate-limit `show` to keep logs readable. A line similar to the previous one is passed on only after a delay."""
+    last_topic = ""
+    last_time = 0.0
+
+    def throttled(line: str) -> None:
+        nonlocal last_topic, last_time
+        topic = re.sub("[^a-z]+", " ", line)  # ignore the numbers
+        if topic != last_topic or clock() >= last_time + SECONDS:
+            last_topic = topic
+            last_time = clock()
+            show(line)
+
+    return throttled
+
+
+def _discard(_line: str) -> None:
+    pass

@@ -1,0 +1,104 @@
+"""Save the clauses that `prove` has found, in a file that it reads back with `--clauses`."""
+
+from __future__ import annotations
+
+import hashlib
+import shlex
+import sys
+from contextlib import suppress
+from pathlib import Path
+
+from oneleader.api.proving import ProofPlan, ProofResult
+from oneleader.cli.options.proving import ProveOptions
+from oneleader.cli.output.atomic_write import write_whole
+from oneleader.cli.output.console import write
+from oneleader.modelcheck.proof.trusted.clauses import USER_CLAUSES_HEADING, format_clause_prefix
+from oneleader.modelcheck.render.layout import count
+from oneleader.spec.cache import cache_directory, list_oldest
+from oneleader.spec.text_file import TextDecodeError, read_text
+
+DIRECTORY = "clauses"
+MAX_FILES = 200
+
+
+class ClauseFile:
+    """The destination of the clauses: the file that `--invariant` names, or else a new one in the cache directory."""
+
+    def __init__(self, request: ProveOptions, plan: ProofPlan) -> None:
+        self._request = request
+        self._plan = plan
+        prefix = format_clause_prefix(plan.protocol, USER_CLAUSES_HEADING)
+        self._given = "" if request.clauses is None else plan.extended.source.text.removeprefix(prefix)
+
+    def save(self, result: ProofResult) -> None:
+        """Save the clauses of a final result, or say why `--invariant` gets none."""
+        file = self._request.invariant
+        if file is None:
+            self.save_interim(result)
+        elif result.proof.counters is not None:
+            reason = "the invariant does not fit the spec, because the proof replaces its vote counters"
+            print(f"  {reason}, so {file} was not written; use --out", file=sys.stderr)
+        elif not result.invariant:
+            print(f"  no invariant was found, so {file} was not written", file=sys.stderr)
+        elif self._is_given_file(file) and self._was_edited(file):
+            print(f"  {file} has changed since the proof began, so it was not written", file=sys.stderr)
+            self._save_in_cache(result)
+        elif result.proof.proved:
+            write(file, self._join(result) if self._is_given_file(file) else result.invariant)
+            if self._list_network(result):
+                self._print_command(result, file)
+        else:
+            write(file, self._join(result))
+            self._print_command(result, file)
+
+    def save_interim(self, result: ProofResult) -> None:
+        """Save the clauses in the cache directory, if further clauses could complete the proof."""
+        is_open = any(not (size.proved or size.is_unsupported) for part in result.proof.parts for size in part.sizes)
+        if is_open and result.found_count:
+            self._save_in_cache(result)
+
+    def _save_in_cache(self, result: ProofResult) -> None:
+        """Name the file after its content, and never replace it, because the user may be editing it by now."""
+        content = self._join(result).encode()
+        digest = hashlib.sha256(self._plan.protocol.source.sha256.encode() + content).hexdigest()[:8]
+        directory = cache_directory() / DIRECTORY
+        file = directory / f"{self._plan.protocol.name}-{digest}.invariant"
+        try:
+            directory.mkdir(parents=True, exist_ok=True)
+            if not file.exists():
+                write_whole(file, content)
+        except OSError as error:
+            print(f"  cannot save the clauses in {directory} ({error.strerror}); use --invariant", file=sys.stderr)
+            return
+        with suppress(OSError):
+            file.touch()
+            for old in list_oldest(directory.iterdir(), keep=MAX_FILES):
+                old.unlink()
+        self._print_command(result, file)
+
+    def _join(self, result: ProofResult) -> str:
+        return (f"{self._given.rstrip()}\n\n" if self._given.strip() else "") + result.invariant
+
+    def _is_given_file(self, file: Path) -> bool:
+        return self._request.clauses is not None and self._request.clauses.resolve() == file.resolve()
+
+    def _was_edited(self, file: Path) -> bool:
+        with suppress(OSError, TextDecodeError):
+            return read_text(file).split() != self._given.split()
+        return False
+
+    def _list_network(self, result: ProofResult) -> list[str]:
+        """Return the option for the network of the clauses. On the spec's own, a clause about messages may be false."""
+        network = result.found.network
+        if network == (self._plan.options.network or self._plan.protocol.network):
+            return [] if self._request.network is None else ["--network", self._request.network]
+        return ["--network", ", ".join(network.faults)]
+
+    def _print_command(self, result: ProofResult, file: Path) -> None:
+        request = self._request
+        words = ["oneleader", "prove", str(request.spec), "--clauses", str(file), "--no-search"]
+        words += [] if request.sizes == ProveOptions.sizes else ["--sizes", request.sizes]
+        words += [*self._list_network(result), *([] if request.faults is None else ["--faults", request.faults])]
+        purpose = "to use them, run" if result.proof.proved else "to continue from them, add yours to the file and run"
+        saved = count(result.found_count, "clause")
+        print(f"  saved {saved}; {purpose}: {shlex.join(words)}", file=sys.stderr)

@@ -1,0 +1,182 @@
+"""`oneleader prove`: prove safety with an inductive invariant."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from concurrent.futures.process import BrokenProcessPool
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import Any
+
+from click.exceptions import Exit
+
+from oneleader.api.proving import (
+    FalseClauseError,
+    ProofListener,
+    ProofResult,
+    plan_proof,
+    reject_foreign_directory,
+    run_proof,
+)
+from oneleader.cli.options.proving import ProveOptions
+from oneleader.cli.output.annotations import annotate_proof
+from oneleader.cli.output.console import (
+    exit_on_error,
+    fail,
+    handle_output_errors,
+    measure_width,
+    print_note,
+    print_verdict,
+    read,
+    show_context,
+    show_trace,
+)
+from oneleader.cli.output.formats import CHART, TRACES
+from oneleader.cli.proving.clause_file import ClauseFile
+from oneleader.cli.shared.batch import Emit, run_for_each_spec
+from oneleader.cli.shared.distribution import count_cluster_cores
+from oneleader.cli.shared.resume import open_run, refuse_inside
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.explain.as_text import describe_announcement, describe_interim, summarize_proof
+from oneleader.modelcheck.proof.explain.findings import Announcement
+from oneleader.modelcheck.proof.explain.json_parts import UNKNOWN, VIOLATED
+
+
+def run(request: ProveOptions) -> None:
+    """Prove each spec, or show why it is wrong or what the proof lacks."""
+    single_only = {
+        "--out": request.out,
+        "--invariant": request.invariant,
+        "--clauses": request.clauses,
+        "--resume": request.resume,
+    }
+    specs = (request.spec, *request.more_specs)
+    run_for_each_spec(specs, request.as_json, single_only, lambda spec, emit: _run(replace(request, spec=spec), emit))
+
+
+def _run(request: ProveOptions, emit: Emit) -> None:
+    protocol = read(request.spec)
+    _validate_outputs(request)
+    sizes: list[Any] = [int(word) if word.isdecimal() else word for word in map(str.strip, request.sizes.split(","))]
+    with open_run(request, "prove", protocol.source.sha256) as local, _use_cluster(local, request.on) as context:
+        with exit_on_error(str(request.clauses or request.spec)):
+            plan = plan_proof(
+                protocol,
+                sizes=sizes,
+                clauses=request.clauses,
+                search=request.search,
+                use_stored=not request.fresh,
+                network=request.network,
+                faults=request.faults,
+                query_seconds=request.seconds,
+                search_seconds=request.search_seconds,
+                recovery_seconds=request.recovery_seconds,
+            )
+            clause_file = ClauseFile(request, plan)
+            try:
+                result = run_proof(plan, context, _make_listener(request, clause_file, emit))
+            except FalseClauseError as error:
+                show_trace(error.counterexample.trace, CHART)
+                raise
+        _print(result, request)
+        emit(result)
+        annotate_proof(protocol, result)
+        _write_outputs(result, request, clause_file, context)
+        raise Exit(result.exit_status)
+
+
+@contextmanager
+def _use_cluster(local: RunContext, address: str | None) -> Iterator[RunContext]:
+    """Yield a context for the `--on` cluster, if any. Exit with status 2 if the cluster is unavailable or fails."""
+    with count_cluster_cores(address, local.jobs):
+        try:
+            yield replace(local, is_on_cluster=address is not None)
+        except BrokenProcessPool as error:
+            if address is None:
+                raise
+            fail(f"--on: the cluster has failed: {error}")
+
+
+def _make_listener(request: ProveOptions, clause_file: ClauseFile, emit: Emit) -> ProofListener:
+    is_silent = request.quiet or request.progress is False
+
+    def announce(announcement: Announcement) -> None:
+        print_note(describe_announcement(announcement))
+
+    def show_interim(result: ProofResult) -> None:
+        if not is_silent and result.answer == UNKNOWN:
+            _print_interim(result)
+            clause_file.save_interim(result)
+
+    def keep_partial_result(result: ProofResult) -> None:
+        print_note("interrupted; this is the result so far")
+        _print(result, request)
+        emit(result)
+        if result.answer != VIOLATED:
+            clause_file.save(result)
+
+    # The verdict must not depend on --quiet, so an unfinished proof is examined in any case.
+    return ProofListener(None if is_silent else announce, show_interim, keep_partial_result)
+
+
+def _print_interim(result: ProofResult) -> None:
+    chart = "" if result.failure is None or result.failure.trace is None else TRACES[CHART](result.failure.trace)
+    lines = describe_interim(result.proof, result.failure, result.found_count)
+    heading = f"no verdict after {result.seconds:.0f} s; the prover continues, and Ctrl-C keeps what it has found"
+    print_note("\n".join((heading, "", *([chart] if chart else []), *lines)))
+
+
+def _print(result: ProofResult, request: ProveOptions) -> None:
+    if request.as_json:
+        for warning in result.warnings:
+            print_note(warning)
+        return
+    trace, width = None if result.failure is None else result.failure.trace, measure_width()
+    if request.verbose:
+        if trace is not None:
+            with handle_output_errors():
+                show_trace(trace, CHART)
+                print()
+        print_verdict(result.summarize(verbose=True, width=width))
+        return
+    summary = summarize_proof(
+        result.proof, result.failure, result.warnings, result.found_count, str(request.spec), width
+    )
+    show_context(summary.context, trace)
+    print_verdict(summary.conclusion)
+
+
+def _validate_outputs(request: ProveOptions) -> None:
+    """Reject the paths that cannot be written before the proof starts."""
+    refuse_inside(request.resume, request.out)
+    if request.invariant is not None and not request.search:
+        fail("--invariant cannot be combined with --no-search, which infers no invariant")
+    if request.invariant is not None and (request.invariant.is_dir() or not request.invariant.parent.is_dir()):
+        fail(f"--invariant: cannot write to {request.invariant}; expected a file in an existing directory")
+    if request.out is not None:
+        with exit_on_error(str(request.out)):
+            reject_foreign_directory(request.out)
+
+
+def _write_outputs(result: ProofResult, request: ProveOptions, clause_file: ClauseFile, context: RunContext) -> None:
+    """Write the invariant and the certificate, or say why there is none."""
+    if result.answer == VIOLATED:
+        if request.out is not None:
+            print(f"  a property is violated, so no certificate was written to {request.out}", file=sys.stderr)
+        return
+    clause_file.save(result)
+    if request.out is None:
+        return
+    if not result.proof.is_certifiable:
+        stale_note = " (it still contains an older one)" if request.out.exists() else ""
+        reason = "nothing was proved" if result.proof.reduced is None else "only some properties were proved"
+        print(f"  {reason}, so no certificate was written to {request.out}{stale_note}", file=sys.stderr)
+        return
+    try:
+        with exit_on_error(str(request.out)):
+            result.save_certificate(request.out, context, keep_cnf=request.keep_cnf)
+    except KeyboardInterrupt:
+        print(f"  interrupted, so no certificate was written to {request.out}", file=sys.stderr)
+        raise
+    print(f"  saved the certificate; to verify it, run: oneleader recheck {request.out}", file=sys.stderr)

@@ -1,0 +1,106 @@
+"""`oneleader report`: write a verification report as HTML, Markdown or PDF."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+from functools import partial
+from pathlib import Path
+
+from click.exceptions import Exit
+
+from oneleader.cli.options.nodes import PRODUCTION
+from oneleader.cli.options.reporting import ALL, FORMATS, PARTS, ReportOptions
+from oneleader.cli.output.console import fail, handle_output_errors, write_bytes
+from oneleader.cli.reporting.build import EXIT_UNKNOWN, build_report
+from oneleader.cli.reporting.inputs import read_author_inputs, read_without_directory
+from oneleader.cli.shared.resume import open_run
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.spec.protocol import Protocol
+from oneleader.tools.report.build import COMPARISON, REFUTATIONS
+from oneleader.tools.report.certificates import build_certificate
+from oneleader.tools.report.html import render_page
+from oneleader.tools.report.markdown import render_markdown
+from oneleader.tools.report.model import (
+    AuthorInputs,
+    ClaimStatus,
+    Report,
+    StepDuration,
+)
+from oneleader.tools.report.pdf import PdfError, find_browser, render_pdf
+from oneleader.tools.report.summary import summarize_report
+from oneleader.tools.report.wording import load_wording
+
+HTML, MARKDOWN, PDF = FORMATS
+STATUS = {ClaimStatus.PROVED: 0, ClaimStatus.CHECKED: 0, ClaimStatus.REFUTED: 1, ClaimStatus.UNKNOWN: 3}
+
+
+def run(request: ReportOptions) -> None:
+    """Write a report, or verify one with `--check`. A report is written even if the spec is violated."""
+    if request.check is not None:
+        from oneleader.cli.reporting.verify import check_report
+
+        check_report(request)
+    spec = request.spec or PRODUCTION
+    protocol = read_without_directory(spec)
+    form = request.format or _infer_format(request.out)
+    out = request.out or Path(f"{protocol.name}-report.{form}")
+    if out.is_dir() or not out.parent.is_dir():
+        fail(f"--out: cannot write to {out}; expected a file in an existing directory")
+    author = read_author_inputs(request, protocol)
+    if form == PDF:
+        _require_browser()
+    with open_run(request, "report", protocol.source.sha256) as context:
+        _write_report(protocol, author, form, out, request, context)
+
+
+def _write_report(
+    protocol: Protocol, author: AuthorInputs, form: str, out: Path, request: ReportOptions, context: RunContext
+) -> None:
+    requested_parts = frozenset(PARTS if ALL in request.parts else request.parts)
+    requested_parts |= {COMPARISON} if request.given else set()
+    certify = partial(build_certificate, refutations=REFUTATIONS in requested_parts)
+    try:
+        report, certificate, measured = build_report(
+            protocol, requested_parts, certify, context, given=request.given, author=author
+        )
+    except ConfigError as problem:
+        fail(f"--config: {request.config}: {problem}")
+    context.report(f"writing {out}")
+    content = _render(form, report, certificate, measured)
+    write_bytes(out, content)
+    if out.is_file():
+        with handle_output_errors():
+            print(load_wording().format(report.claims[0].text))
+            print(*summarize_report(report), sep="\n")
+            next_step = f" A reviewer can verify it with: oneleader report --check {shlex.quote(str(out))}"
+            print(f"Saved the report to {out}.{next_step if form == HTML else ''}")
+    raise Exit(STATUS[report.standing])
+
+
+def _infer_format(out: Path | None) -> str:
+    """Infer the format from the file extension. The default is HTML."""
+    extension = "" if out is None else out.suffix.lower().removeprefix(".")
+    return {"markdown": MARKDOWN}.get(extension, extension if extension in FORMATS else HTML)
+
+
+def _require_browser() -> None:
+    """Exit with status 3 before any work is done if there is no browser to render a PDF with."""
+    try:
+        find_browser()
+    except PdfError as error:
+        print(f"oneleader: {error}", file=sys.stderr)
+        raise Exit(EXIT_UNKNOWN) from None
+
+
+def _render(form: str, report: Report, certificate: bytes, measured: tuple[StepDuration, ...]) -> bytes:
+    if form == MARKDOWN:
+        return render_markdown(report, measured).encode()
+    if form == HTML:
+        return render_page(report, certificate, measured).encode()
+    try:
+        return render_pdf(render_page(report, b"", measured, unfolded=True))
+    except PdfError as error:
+        print(f"oneleader: {error}", file=sys.stderr)
+        raise Exit(EXIT_UNKNOWN) from None

@@ -1,0 +1,115 @@
+"""Build the optional parts of a report by running other commands with their default options."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+
+from oneleader.api.errors import CodeValidationError
+from oneleader.api.generating import GeneratedPackage, generate_and_validate
+from oneleader.cli.options.nodes import SimulateOptions
+from oneleader.cli.shared.given_option import split_given
+from oneleader.codegen.python.expressions import UnsupportedConstructError
+from oneleader.codegen.python.module import find_given_constant
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
+from oneleader.spec.protocol import Protocol
+from oneleader.tools.compare.requirements import find_objection
+from oneleader.tools.report.build import COMPARISON, MISTAKES, NODE, SIMULATION
+from oneleader.tools.report.model import FORMAT
+from oneleader.tools.report.mutations import run_mutation_testing
+from oneleader.tools.report.optional_sections import Extras, Node
+
+ProgressCallback = Callable[[str], None]
+FIRST_FORMAT_WITH_CONSTANTS = 3
+"""Reports in earlier formats have no simulation or comparison for a spec with `given` constants."""
+
+
+def try_generate_node(protocol: Protocol) -> GeneratedPackage | str:
+    """Return the generated node, or the reason why it cannot be generated.
+
+    Raises:
+        MissingSolverError: The SMT solver is not installed.
+    """
+    try:
+        return generate_and_validate(protocol, "oneleader.runtime")
+    except UnsupportedConstructError as problem:
+        return f"code generation does not support {problem}"
+    except UnprovableError as problem:
+        return f"proofs do not support {problem.reason}"
+    except CodeValidationError as problem:
+        return str(problem)
+
+
+def try_generate_node_for_format_1(protocol: Protocol) -> GeneratedPackage | str:
+    """Do the same as `try_generate_node`, but only for specs that the release with report format 1 could generate."""
+    if find_given_constant(protocol) is not None:
+        return "code generation did not support `given` constants"
+    return try_generate_node(protocol)
+
+
+def find_unavailable_sections(
+    protocol: Protocol, emitted: GeneratedPackage | str, report_format: int = FORMAT
+) -> dict[str, str]:
+    """Return the parts of a report in `report_format` that this spec cannot have, each with the reason."""
+    reasons = {}
+    if isinstance(emitted, str):
+        reasons = dict.fromkeys((NODE, SIMULATION, COMPARISON), emitted)
+    if report_format < FIRST_FORMAT_WITH_CONSTANTS and find_given_constant(protocol) is not None:
+        reasons.setdefault(SIMULATION, "this spec has `given` constants, which `simulate` does not support")
+        reasons[COMPARISON] = "this spec has `given` constants, which `compare` does not support"
+    if objection := find_objection(protocol):
+        reasons[COMPARISON] = f"this spec {objection}"
+    return reasons
+
+
+def validate_given(protocol: Protocol, given: tuple[str, ...]) -> tuple[int, ...]:
+    """Return the sizes of the cluster that the values of `--given` describe, if any. Exit if they are invalid."""
+    if not given:
+        return ()
+    from oneleader.cli.shared.simulation_options import parse_given_values
+    from oneleader.tools.compare.sizes import sizes_of
+
+    sizes = sizes_of(protocol, max(len(values.split(",")) for values in split_given(given).values()))
+    parse_given_values(protocol, sizes, given)
+    return sizes
+
+
+def compute_optional_sections(
+    protocol: Protocol,
+    emitted: GeneratedPackage | str,
+    parts: frozenset[str],
+    run: RunContext,
+    given: tuple[str, ...] = (),
+    sizes: tuple[int, ...] = (),
+) -> Extras:
+    """Run the simulation, comparison and mutation tests that `parts` requests. Exit if one cannot be run.
+
+    If there are values in `given`, the simulation and the comparison are for those, and for a cluster of `sizes`.
+    """
+    if isinstance(emitted, str):
+        return Extras(mistakes=run_mutation_testing(protocol, run) if MISTAKES in parts else None)
+    spec = Path(protocol.source.name)
+    simulation = comparison = None
+    # The simulator and the comparison are slow to import, and most reports have neither.
+    if SIMULATION in parts:
+        from oneleader.cli.nodes import simulate
+        from oneleader.tools.simulate.campaign import run_campaign
+
+        options = SimulateOptions(spec=spec, given=given, within=describe_cluster(protocol, sizes) if given else None)
+        seeds = range(options.seed, options.seed + options.runs)
+        world = simulate.build_world(protocol, options)
+        simulation = run_campaign(protocol, emitted.files, world, seeds, run.labelled("simulation"))
+    if COMPARISON in parts:
+        from oneleader.api.comparing import compare
+
+        comparison = compare(
+            protocol,
+            nodes=[max(sizes)] if given else None,
+            given=split_given(given),
+            context=run,
+            progress=run.labelled("comparison").report,
+        ).comparison
+    mutants = run_mutation_testing(protocol, run) if MISTAKES in parts else None
+    return Extras(Node(emitted.sizes, emitted.solver, emitted.seconds), comparison, simulation, mutants)

@@ -1,0 +1,208 @@
+"""`oneleader report --check`: verify a report by recomputing it."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import NoReturn
+
+from click.exceptions import Exit
+
+from oneleader import __version__
+from oneleader.build_id import is_this_build
+from oneleader.cli.options.reporting import ReportOptions
+from oneleader.cli.output.console import exit_on_error, fail, handle_output_errors, read
+from oneleader.cli.reporting.build import build_report
+from oneleader.cli.reporting.sections import try_generate_node, try_generate_node_for_format_1
+from oneleader.cli.shared.resume import open_run
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
+from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.spec.formatting.render import sanitize_line
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.source import Source
+from oneleader.spec.text_file import read_text
+from oneleader.spec.typechecking.typecheck import check
+from oneleader.tools.report.archive import InvalidArchiveError
+from oneleader.tools.report.certificates import RecheckSummary, recheck_archive
+from oneleader.tools.report.claims import HASH_DIGITS
+from oneleader.tools.report.model import FIRST_FORMAT_WITH_DESIGN, NO_INPUTS, Report
+from oneleader.tools.report.summary import format_list, summarize_report
+from oneleader.tools.report.verify import (
+    InvalidReportError,
+    ReceivedReport,
+    compare_reports,
+    find_evident_faults,
+    parse_report,
+)
+
+WRONG, OPEN = 1, 3
+SECONDS = 120.0
+"""The time limit of each query to the independent solver, and the number of queries that run in parallel.
+
+Each of the solver's strategies gets a fifth of the limit, and one recovery proof of `production` needs five seconds.
+"""
+NOT_VERIFIED = "NOT verified"
+PDF_SIGNATURE = b"%PDF-"
+MAX_PRINTED_DIFFERENCES = 20
+"""The maximum number of differences to print."""
+
+
+def check_report(request: ReportOptions) -> NoReturn:
+    """Prove a report's claims again, recompute the rest of it, and print the differences."""
+    assert request.check is not None
+    for option, value in (
+        ("out", request.out),
+        ("format", request.format),
+        ("with", request.parts),
+        ("given", request.given),
+        ("baseline", request.baseline),
+        ("config", request.config),
+        ("notes", request.notes),
+    ):
+        if value:
+            fail(f"--{option} cannot be combined with --check, which writes no report")
+    expected_spec = read(request.spec) if request.spec is not None else None
+    received = _load_report(request.check)
+    stored = received.report
+    source = Source(stored.spec.name, stored.spec.text)
+    if expected_spec is not None and expected_spec.source.sha256 != source.sha256:
+        hashes = f"SHA-256 {source.sha256[:HASH_DIGITS]}, not {expected_spec.source.sha256[:HASH_DIGITS]}"
+        _reject(stored, [f"the report is about a different spec than {request.spec} ({hashes})"])
+    if faults := find_evident_faults(received):
+        _reject(stored, faults)
+    with exit_on_error(str(request.check)):
+        protocol = check(source)[0]
+    with open_run(request, "report --check", source.sha256) as context:
+        rechecked = _recheck_certificate(received, protocol, context)
+        if rechecked is not None and rechecked.certified is None:
+            _reject(stored, rechecked.wrong)
+        if rechecked is not None and is_this_build(stored.made_by) and not is_this_build(rechecked.found.made_by):
+            _reject(
+                stored, [f"the certificate was written by {rechecked.found.made_by}, which did not write the report"]
+            )
+        computed = _compute_again(received, protocol, rechecked, context)
+        result = compare_reports(received, computed, protocol)
+        if result.wrong:
+            _reject(stored, result.wrong)
+        if unconfirmed := [*result.open, *(() if rechecked is None else rechecked.found.open)]:
+            _print_findings(stored, "the report is not confirmed", unconfirmed)
+            raise Exit(OPEN)
+        with handle_output_errors():
+            print(*_describe_success(received, computed, rechecked, result.unverified), sep="\n")
+        raise Exit(0)
+
+
+def _compute_again(
+    received: ReceivedReport, protocol: Protocol, rechecked: RecheckSummary | None, context: RunContext
+) -> Report:
+    """Return the report that follows from the received one's spec, certificate and options."""
+    stored = received.report
+    try:
+        return build_report(
+            protocol,
+            frozenset(stored.asked),
+            lambda *_: None if rechecked is None else rechecked.certified,
+            context,
+            __version__ if is_this_build(stored.made_by) else received.version or __version__,
+            try_generate_node_for_format_1 if stored.format == 1 else try_generate_node,
+            stored.format,
+            stored.given or (),
+            stored.author_inputs if stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS,
+        )[0]
+    except ConfigError as problem:
+        _reject(stored, [f"deployment: a node would refuse these settings: {problem}"])
+
+
+def _load_report(file: Path) -> ReceivedReport:
+    with exit_on_error(str(file)):
+        if file.is_dir():
+            fail(f"{file} is a directory, not a report; to verify a certificate, use `oneleader recheck`")
+        if _is_pdf(file):
+            fail(f"{file} is a PDF, and only an HTML report can be verified; ask its author for the HTML version")
+        text = read_text(file)
+    try:
+        return parse_report(text)
+    except InvalidReportError as error:
+        fail(f"{file}: {error}")
+
+
+def _is_pdf(file: Path) -> bool:
+    if not file.is_file():  # A pipe can be read only once.
+        return False
+    with file.open("rb") as opened:
+        return opened.read(len(PDF_SIGNATURE)) == PDF_SIGNATURE
+
+
+def _recheck_certificate(received: ReceivedReport, protocol: Protocol, context: RunContext) -> RecheckSummary | None:
+    """Verify the report's certificate with an independent solver, or return None if it has no certificate.
+
+    Exit with status 2 if the certificate is malformed, and with 3 if the solver is missing.
+    """
+    if not received.certificate:
+        return None
+    try:
+        with exit_on_error("the certificate"):
+            return recheck_archive(received.certificate, protocol, SECONDS, context)
+    except InvalidArchiveError as error:
+        fail(str(error))
+    except MissingSolverError as error:
+        print(f"oneleader: {error}", file=sys.stderr)
+        raise Exit(OPEN) from None
+
+
+def _reject(stored: Report, reasons: Sequence[str]) -> NoReturn:
+    _print_findings(stored, "the report is WRONG in the following points", reasons)
+    raise Exit(WRONG)
+
+
+def _print_findings(stored: Report, verdict: str, findings: Sequence[str]) -> None:
+    with handle_output_errors():
+        print(f"{sanitize_line(stored.spec.protocol)}: {verdict}")
+        for line in findings[:MAX_PRINTED_DIFFERENCES]:
+            print(f"  - {sanitize_line(line)}")
+        if len(findings) > MAX_PRINTED_DIFFERENCES:
+            print(f"  - and {len(findings) - MAX_PRINTED_DIFFERENCES} more")
+
+
+def _describe_success(
+    received: ReceivedReport, computed: Report, rechecked: RecheckSummary | None, differing: Sequence[str]
+) -> Iterator[str]:
+    """Yield the verdict. The gaps are those of this version, so they include any that an earlier one omitted."""
+    stored = received.report
+    caveat = ", except for details that were not verified" if differing else ""
+    yield f"{sanitize_line(stored.spec.protocol)}: the report holds{caveat}"
+    yield f"  {sanitize_line(received.wording.format(stored.claims[0].text))}"
+    yield from summarize_report(computed)
+    yield from format_list("Verified", _list_verified(stored, rechecked))
+    if rechecked is not None:
+        yield from (f"  {sanitize_line(line)}" for line in rechecked.found.method if line.startswith(NOT_VERIFIED))
+    if rechecked is not None and rechecked.found.guarantees and not is_this_build(stored.made_by):
+        titles = " and ".join(TITLES[entry.guarantee] for entry in rechecked.found.guarantees)
+        yield f"  What it says about {titles} holds only for nodes that Oneleader generates from the spec."
+    yield from format_list(f"{NOT_VERIFIED}, because they differ from what this version computes", differing)
+    yield from format_list(NOT_VERIFIED, _list_unverifiable(received))
+
+
+def _list_verified(stored: Report, rechecked: RecheckSummary | None) -> Iterator[str]:
+    if rechecked is not None:
+        counted = rechecked.found.counted
+        yield f"{counted.obligations} obligations were rebuilt from the spec and proved by {rechecked.found.solver}"
+        if counted.refutations:
+            yield f"{counted.refutations} SAT proofs verified"
+    author = "" if is_this_build(stored.made_by) else f" of {stored.made_by}"
+    yield f"the {'other ' if rechecked else ''}results{author} were computed again"
+
+
+def _list_unverifiable(received: ReceivedReport) -> Iterator[str]:
+    inputs = received.report.author_inputs
+    if received.measured:
+        yield "the timings"
+    if inputs.notes:
+        yield "the author's notes"
+    if inputs.settings is not None:
+        yield "that the nodes run with the configuration"
+    if inputs.baseline is not None and not inputs.baseline.is_built_in:
+        yield "that the baseline is an earlier version"

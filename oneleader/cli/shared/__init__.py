@@ -1,0 +1,1 @@
+"""Implement the options that several commands share, such as `--nodes`, `--resume` and `--on`."""

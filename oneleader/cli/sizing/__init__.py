@@ -1,0 +1,1 @@
+"""The commands that compare cluster sizes and choose timeouts."""

@@ -1,0 +1,115 @@
+"""`oneleader compare`: compare the fault tolerance and performance of cluster sizes."""
+
+from __future__ import annotations
+
+import importlib.util
+import shutil
+import sys
+from typing import Any
+
+from click.exceptions import Exit
+
+from oneleader import format_install_command
+from oneleader.api.comparing import PROSE_COLUMNS, CompareResult, compare
+from oneleader.api.results import ignore
+from oneleader.cli.options.nodes import CompareOptions
+from oneleader.cli.output.console import (
+    exit_on_error,
+    fail,
+    handle_output_errors,
+    print_json,
+    print_verdict,
+    read,
+    write,
+    write_bytes,
+)
+from oneleader.cli.output.terminal import unwrap_stream
+from oneleader.cli.shared.distribution import exit_on_cluster_error
+from oneleader.cli.shared.given_option import split_given
+from oneleader.cli.shared.memory import parse_memory
+from oneleader.cli.shared.resume import open_run
+from oneleader.cli.shared.simulation_options import split_timers
+from oneleader.tools.compare.as_csv import comparison_to_csv
+
+EXIT_UNKNOWN = 3
+FORMS = {".svg": "svg", ".png": "png"}
+
+
+def run(request: CompareOptions) -> None:
+    """Compare cluster sizes. Exit with status 1 if a size is violated, and with 3 if a result is unknown."""
+    protocol = read(request.spec)
+    _validate_outputs(request)
+    is_streaming = not (request.as_json or request.verbose)
+    with open_run(request, "compare", protocol.source.sha256) as context:
+        with exit_on_error(), exit_on_cluster_error(request.on):
+            result = compare(
+                protocol,
+                nodes=None if request.nodes is None else _split_numbers(request.nodes),
+                zones=[_split_numbers(text) for text in request.zones],
+                zone_availability=request.zone_availability,
+                zone_round_trips=[text.strip() for text in request.zone_round_trips.split(",")],
+                bounds=request.bounds,
+                delay=request.delay,
+                round_trips=request.round_trips,
+                store=request.store,
+                loss=request.loss,
+                timers=split_timers(request.timers),
+                given=split_given(request.given),
+                availability=request.availability,
+                trials=request.trials,
+                samples=request.samples,
+                seed=request.seed,
+                seconds=request.seconds,
+                memory_bytes=parse_memory(request.memory) or None,
+                prove=request.prove,
+                cluster=request.on,
+                checkpoints=request.resume,
+                context=context,
+                progress=context.report,
+                on_tolerance=_print_early if is_streaming else ignore,
+            )
+        _write_outputs(result, request)
+        raise Exit(result.exit_status)
+
+
+def _split_numbers(text: str) -> list[Any]:
+    """Split a comma-separated list. Words that are not numbers are left for the API to reject."""
+    return [int(word) if word.isdecimal() else word for word in map(str.strip, text.split(","))]
+
+
+def _print_early(text: str) -> None:
+    print_verdict(text.splitlines())
+    with handle_output_errors():
+        sys.stdout.flush()
+
+
+def _write_outputs(result: CompareResult, request: CompareOptions) -> None:
+    columns = shutil.get_terminal_size((PROSE_COLUMNS, 24)).columns
+    if request.as_json:
+        print_json(result.to_json())
+    elif request.verbose:
+        text = result.to_text(columns=columns, color=sys.stdout.isatty(), verbose=True)
+        with handle_output_errors():
+            print(text, end="", file=unwrap_stream(sys.stdout))  # the text has only names and figures
+    else:
+        print_verdict(result.conclude(columns=columns).splitlines())
+    if request.csv is not None:
+        write(request.csv, comparison_to_csv(result.comparison))
+    if request.plot is not None:
+        from oneleader.tools.compare.plot import render_figure
+
+        write_bytes(request.plot, render_figure(result.comparison, FORMS[request.plot.suffix.lower()]))
+
+
+def _validate_outputs(request: CompareOptions) -> None:
+    """Reject the files that cannot be written before the comparison starts."""
+    for option, path in (("csv", request.csv), ("plot", request.plot)):
+        if path is not None and (path.is_dir() or not path.parent.is_dir()):
+            fail(f"--{option}: cannot write {path}: expected a file name in an existing directory")
+    if request.plot is None:
+        return
+    if request.plot.suffix.lower() not in FORMS:
+        fail(f"--plot: {request.plot}: the file name must end in {' or '.join(FORMS)}")
+    if importlib.util.find_spec("matplotlib") is None:
+        print(f"oneleader: --plot needs matplotlib: {format_install_command('matplotlib')}", file=sys.stderr)
+        raise Exit(EXIT_UNKNOWN)

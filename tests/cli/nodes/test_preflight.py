@@ -1,0 +1,94 @@
+"""The warnings about a spec that are printed before nodes are generated from it."""
+
+from __future__ import annotations
+
+import pytest
+
+from oneleader.cli.nodes.preflight import list_warnings
+from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.source import Source
+from oneleader.spec.template import new_spec
+from oneleader.spec.typechecking.typecheck import check, load
+from tests.compiler import needs_compiler
+from tests.paths import ROOT
+from tests.support.commands import run_cli
+
+BROKEN = ROOT / "spec" / "broken"
+
+
+@needs_compiler
+@pytest.mark.parametrize("name", ["production", "raft", "lease"])
+def test_preflight_has_no_warnings_for_deployable_specs(name: str) -> None:
+    protocol, _ = load(list_builtin_specs()[name])
+    assert list_warnings(protocol, name) == []
+
+
+@needs_compiler
+def test_preflight_warns_about_violated_spec() -> None:
+    protocol, _ = load(BROKEN / "vote_forgotten.elect")
+    refuted = list_warnings(protocol, "vote_forgotten")[-1]
+    assert refuted.startswith("vote_forgotten is violated (one_leader_per_token fails after 7 steps with 3 nodes)")
+    assert "`oneleader check vote_forgotten`" in refuted
+
+
+@needs_compiler
+def test_preflight_warns_that_partitioned_leader_may_stay_active() -> None:
+    protocol, _ = load(list_builtin_specs()["prevote"])
+    (doubt,) = list_warnings(protocol, "prevote")
+    assert doubt.startswith("a partitioned leader of prevote may keep acting as leader")
+    assert doubt.endswith('(see "Heartbeats" in docs/reference/language.md)')
+
+
+@needs_compiler
+def test_preflight_has_no_warnings_for_starter_spec() -> None:
+    protocol, _ = check(Source("lighthouse.elect", new_spec("lighthouse")))
+    assert list_warnings(protocol, "lighthouse.elect") == []
+
+
+UNSAFE_WITH_TWO_NODES = """protocol production
+process node:
+    leads: bool = false
+
+action lead if not leads:
+    leads := true
+
+leader if leads with token 1
+"""
+
+
+@pytest.mark.parametrize("command", ["generate", "bundle"])
+def test_output_for_unsafe_spec_ends_with_the_violation(command, tmp_path):
+    (tmp_path / "mine.elect").write_text(f"{UNSAFE_WITH_TWO_NODES}check quick: 2 nodes\n")
+    result = run_cli(command, "mine.elect", "--out", "elector", cwd=tmp_path)
+    assert result.returncode == 0
+    assert "generated from mine.elect" in result.stdout
+    assert "mine.elect is violated (one_leader_per_token" in result.stderr.splitlines()[-1]
+
+
+@pytest.mark.parametrize("command", ["generate", "bundle"])
+@pytest.mark.parametrize(("checks", "status"), [("check quick: 1 node\ncheck full: 2 nodes\n", 1), ("", 2)])
+def test_refuse_unsafe_writes_nothing(command, checks, status, tmp_path):
+    (tmp_path / "mine.elect").write_text(UNSAFE_WITH_TWO_NODES + checks)
+    result = run_cli(command, "mine.elect", "--out", "elector", "--refuse-unsafe", cwd=tmp_path)
+    assert result.returncode == status
+    assert not (tmp_path / "elector").exists()
+
+
+def replace_checks(checks):
+    spec = list_builtin_specs()["production"].read_text(encoding="utf-8")
+    return spec[: spec.index("check quick")] + checks
+
+
+def test_refuse_unsafe_refuses_a_check_that_cannot_run(tmp_path):
+    (tmp_path / "mine.elect").write_text(replace_checks("check unbounded: 3 nodes\n"))
+    result = run_cli("generate", "mine.elect", "--out", "elector", "--refuse-unsafe", cwd=tmp_path)
+    assert result.returncode == 2
+    assert "--refuse-unsafe" in result.stderr
+    assert not (tmp_path / "elector").exists()
+
+
+def test_refuse_unsafe_names_a_check_that_did_not_finish(monkeypatch):
+    monkeypatch.setattr("oneleader.cli.nodes.preflight.SECONDS", 0.01)
+    protocol, _ = check(Source("mine.elect", replace_checks("check huge: 5 nodes, term <= 9\n")))
+    (warning,) = list_warnings(protocol, "mine.elect", refuse_unsafe=True)
+    assert "--check huge" in warning

@@ -1,0 +1,168 @@
+"""A report with a baseline, a node configuration and notes: what it shows, and which forgeries `--check` rejects."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from bench.commands import DRAINING
+from oneleader.cli.reporting import verify as report_verify
+from oneleader.spec.source import Source
+from oneleader.spec.typechecking.typecheck import check
+from oneleader.tools.report.html import render_page
+from oneleader.tools.report.markdown import render_markdown
+from oneleader.tools.report.model import Report, state
+from oneleader.tools.report.pdf import render_pdf
+from oneleader.tools.report.verify import ReceivedReport, compare_reports, parse_report
+from tests.golden import assert_golden
+from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
+from tests.paths import ROOT
+from tests.released.proofs_support import check_report
+from tests.support.commands import run_cli
+from tests.tools.report.page_support import HOSTILE, Tags
+
+CONFIG = """
+cluster = "SECRET"
+state = "/SECRET/{node}.db"
+members = { web-0 = "SECRET:1", web-1 = "SECRET:2", web-2 = "SECRET:3" }
+tls = { certificate = "SECRET", key = "SECRET", authority = "SECRET" }
+"""
+INPUTS = {
+    "one_vote.elect": SPEC,
+    "old.elect": f'{SPEC}safety calm "{HOSTILE}": leads or not leads\n',
+    "node.toml": CONFIG,
+    "why.txt": f"One vote is\nenough.\n\n- {HOSTILE}\n- It is simple.\n",
+}
+OPTIONS = ("--baseline", "old.elect", "--config", "node.toml", "--notes", "why.txt")
+PAGE = "one_vote-report.html"
+GOLDEN = ROOT / "tests/cli/golden"
+
+
+@pytest.fixture(scope="module")
+def directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    directory = tmp_path_factory.mktemp("design")
+    for name, text in INPUTS.items():
+        (directory / name).write_text(text, encoding="utf-8")
+    written = run_cli("report", "one_vote.elect", *OPTIONS, cwd=directory)
+    assert written.returncode == 0, written.stderr
+    (directory / "output.txt").write_text(written.stdout, encoding="utf-8")
+    return directory
+
+
+@pytest.fixture
+def received(directory: Path) -> ReceivedReport:
+    return parse_report((directory / PAGE).read_text(encoding="utf-8"))
+
+
+def hide_versions(output: str) -> str:
+    return re.sub(r"(Oneleader|cvc5) [0-9.]*[0-9]", r"\1 VERSION", output)
+
+
+def test_report_and_its_check_print_a_summary(directory: Path) -> None:
+    checked = run_cli("report", "--check", PAGE, cwd=directory)
+    assert checked.returncode == 0, checked.stdout
+    written = (directory / "output.txt").read_text(encoding="utf-8")
+    assert_golden(GOLDEN / "report_summary.txt", hide_versions(f"{written}\n{checked.stdout}"))
+
+
+def test_report_has_every_section_and_no_secret(received: ReceivedReport) -> None:
+    report = received.report
+    assert report.changes.removed == ("safety calm",)
+    assert report.deployment.settings.members == ("web-0", "web-1", "web-2")
+    assert report.scenario.rows
+    assert len(report.tolerance.columns) == len(report.notes) == 3
+    assert "SECRET" not in received.text + render_markdown(report, ())
+
+
+def test_notes_and_baseline_stay_text(received: ReceivedReport) -> None:
+    page = Tags()
+    page.feed(received.text)
+    assert (page.tags.count("script"), page.tags.count("img")) == (4, 0)
+    assert "\N{RIGHT-TO-LEFT OVERRIDE}" not in received.text.partition('<script type="application/json"')[0]
+    prose = re.sub(r"(?ms)^(`{3,})(text|diff)\n.*?^\1$", "", render_markdown(received.report, ()))
+    assert "alert(1)" in prose
+    assert "<script" not in prose
+
+
+def forge_tolerance(report: Report) -> Report:
+    rows = (replace(row, cells=("2", "3", "4")) for row in report.tolerance.rows)
+    return replace(report, tolerance=replace(report.tolerance, rows=tuple(rows)))
+
+
+def forge_deployment(report: Report) -> Report:
+    rows = (replace(row, value="7 nodes") for row in report.deployment.rows)
+    return replace(report, deployment=replace(report.deployment, rows=tuple(rows)))
+
+
+FORGERIES: dict[str, Callable[[Report], Report]] = {
+    "changes": lambda report: replace(report, changes=replace(report.changes, removed=(), lines=())),
+    "deployment": forge_deployment,
+    "scenario": lambda report: replace(report, scenario=replace(report.scenario, caption=state("chart.missing"))),
+    "tolerance": forge_tolerance,
+}
+
+
+@pytest.mark.parametrize("section", FORGERIES)
+@pytest.mark.parametrize("author", ["", "Oneleader 9.9"])
+def test_forged_section_is_not_accepted(received: ReceivedReport, section: str, author: str) -> None:
+    forged = replace(FORGERIES[section](received.report), made_by=author or received.report.made_by)
+    page = parse_report(render_page(forged, received.certificate, ()))
+    result = compare_reports(page, received.report, check(Source("one_vote.elect", SPEC))[0])
+    assert any(line.startswith(section) for line in (result.open if author else result.wrong))
+
+
+def test_settings_that_a_node_would_refuse_are_rejected(received: ReceivedReport, tmp_path: Path) -> None:
+    deployment = received.report.deployment
+    forged = replace(deployment, settings=replace(deployment.settings, timers={"election": "1 s"}))
+    page = render_page(replace(received.report, deployment=forged), received.certificate, ())
+    assert check_report(page, tmp_path)[0] == 1
+
+
+@pytest.mark.parametrize("fault", ["spec", "page", "notes", "certificate", "baseline"])
+def test_evident_fault_is_reported_alone_and_before_any_proof(
+    directory: Path, received: ReceivedReport, fault: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(report_verify, "recheck_archive", lambda *_: pytest.fail("the certificate was rechecked"))
+    changes = received.report.changes
+    posing = replace(changes, baseline=replace(changes.baseline, is_built_in=True))
+    pages = {
+        "spec": received.text,
+        "page": received.text.replace("<h2>Not claimed", "<h2>Also claimed"),
+        "notes": received.text.replace("Not verified:</span> these are", "Verified:</span> these are"),
+        "certificate": render_page(received.report, b"another", ()),
+        "baseline": render_page(replace(received.report, changes=posing), received.certificate, ()),
+    }
+    (tmp_path / PAGE).write_text(pages[fault], encoding="utf-8")
+    spec = "old.elect" if fault == "spec" else "one_vote.elect"
+    result = run_cli("report", spec, "--check", tmp_path / PAGE, cwd=directory)
+    assert (result.returncode, len(result.stdout.splitlines())) == (1, 2)
+
+
+@pytest.mark.parametrize(
+    "options", [("--config", "bad.toml"), ("--config", "node.toml", "--notes", "node.toml")], ids=["timer", "notes"]
+)
+def test_invalid_input_writes_no_report(directory: Path, options: tuple[str, ...]) -> None:
+    (directory / "bad.toml").write_text(f'{CONFIG}timers = {{ election = "1 s" }}\n')
+    result = run_cli("report", "one_vote.elect", *options, "--out", "bad.html", cwd=directory)
+    assert (result.returncode, (directory / "bad.html").exists()) == (2, False)
+    assert options[-1] in result.stderr
+
+
+@pytest.mark.external("chromium")
+def test_report_of_an_edited_production_prints_on_five_pages(tmp_path: Path) -> None:
+    text = (ROOT / "spec/protocols/production.elect").read_text(encoding="utf-8")
+    for old, new in (DRAINING | {"protocol production": "protocol orders"}).items():
+        text = text.replace(old, new)
+    (tmp_path / "orders.elect").write_text(text, encoding="utf-8")
+    (tmp_path / "node.toml").write_text(f'{CONFIG}clock-drift = "2 %"\ntimers = {{ election = "1 s .. 2 s" }}\n')
+    (tmp_path / "why.txt").write_text("A host that is about to be patched must not take over as leader. " * 8)
+    result = run_cli("report", "orders.elect", "--config", "node.toml", "--notes", "why.txt", cwd=tmp_path)
+    assert result.returncode == 0, result.stderr
+    stored = parse_report((tmp_path / "orders-report.html").read_text(encoding="utf-8"))
+    assert stored.report.changes.baseline.name == "production"
+    content = render_pdf(render_page(stored.report, b"", stored.measured, unfolded=True))
+    assert 0 < len(re.findall(rb"/Type /Page\b", content)) <= 5
