@@ -1,4 +1,4 @@
-"""Run lock clients as real processes, and kill or pause the holder, for the tests in `tests/cli/third_party/test_lease.py`.
+"""Run lock clients as real processes, and kill or pause the holder, for the tests of the `lease` command.
 
 Three services use the generated client of spec/protocols/lease.elect. While a service holds the lock, it writes
 continuously to a store that checks fencing tokens. The holder is killed, or is paused for longer than its lease and

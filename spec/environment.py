@@ -20,7 +20,7 @@ class Flag(Enum):
 
     UP = "up"
     PAUSED = "paused"
-    """A variable in timed models (see `spec.lowering.clocks`). It is always false otherwise, as any process can be slow."""
+    """A variable in timed models (see `spec.lowering.clocks`). It is false otherwise, as any process can be slow."""
 
 
 Flags = tuple[tuple[Flag, bool], ...]

@@ -589,7 +589,7 @@ class Variable:
     given: GivenConstraint | None = None
     part: Part | None = field(default=None, compare=False)
     founders: bool = False
-    """Whether the initial value is the set of initial cluster members. `spec.analysis.founders` then fills in `initial`."""
+    """Whether the initial value is the set of initial cluster members. `founders` then fills in `initial`."""
     whole: str | None = field(default=None, compare=False, repr=False)
     """The declared variable that this is a part of. Unlike `part`, it is also set for a map of records or lists."""
 

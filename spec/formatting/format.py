@@ -1,6 +1,7 @@
 """The spec formatter, which prints a syntax tree in canonical form and preserves comments and paragraphs.
 
-`spec.formatting.unparse` turns the tree into documents, and `spec.formatting.pretty` breaks them into lines. The rules are:
+`spec.formatting.unparse` turns the tree into documents, and `spec.formatting.pretty` breaks them into lines. The rules
+are:
     - Indentation is four spaces, and a block gets its own lines. Long expressions are broken before `and`, `or` and
         `implies`, and inside brackets.
     - A comment stays before the same line or after the same token. Trailing comments start in a fixed column, unless

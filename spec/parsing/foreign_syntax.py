@@ -1,6 +1,7 @@
 """Syntax error rules for habits from other languages, such as their operators, keywords and constructs.
 
-Each rule recognizes one class of mistakes and returns None otherwise. `spec.parsing.syntax_errors` applies them in order.
+Each rule recognizes one class of mistakes and returns None otherwise. `spec.parsing.syntax_errors` applies them in
+order.
 """
 
 from __future__ import annotations

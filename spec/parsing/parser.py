@@ -1,8 +1,9 @@
 """Parse the text of a spec into a syntax tree.
 
 The text is split into top-level declarations ("items"), and each is parsed separately by Lark's LALR parser with the
-grammar in `build_parser.lark`. An error in one declaration therefore does not hide errors in the others. `spec.parsing.tree`
-builds the nodes, `spec.parsing.syntax_errors` explains failures, and `spec.typechecking.typecheck` consumes the result.
+grammar in `build_parser.lark`. An error in one declaration therefore does not hide errors in the others.
+`spec.parsing.tree` builds the nodes, `spec.parsing.syntax_errors` explains failures, and `spec.typechecking.typecheck`
+consumes the result.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Check the `network`, `faults`, `fairness` and `check` declarations.
 
-They define the assumptions and bounds under which a protocol is explored. `spec.typechecking.overrides` reuses these functions for
-command-line options.
+They define the assumptions and bounds under which a protocol is explored. `spec.typechecking.overrides` reuses these
+functions for command-line options.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Validate a saved liveness counterexample, using only the reference semantics.
 
-For `recovers` and `stays`, all fault-free successors are explored. `modelcheck.liveness.counterexamples.cycle_replay` validates the
-cycle of a `leads_to`.
+For `recovers` and `stays`, all fault-free successors are explored. `modelcheck.liveness.counterexamples.cycle_replay`
+validates the cycle of a `leads_to`.
 """
 
 from __future__ import annotations

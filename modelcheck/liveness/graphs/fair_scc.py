@@ -12,7 +12,8 @@ Under `timers apart`, an armed timer may have to wait for messages. If no other 
 always a message to wait for.
 
 In a timed model, time advances infinitely often in every run. A run can therefore stay only in an SCC that contains a
-tick, or stop in a state where a tick is a self-loop. See `modelcheck.liveness.graphs.timelock` for the underlying assumption.
+tick, or stop in a state where a tick is a self-loop. See `modelcheck.liveness.graphs.timelock` for the underlying
+assumption.
 """
 
 from __future__ import annotations

@@ -3,8 +3,8 @@
 The others' terms grow without limit above that of the crashed process, and their messages to it stay in flight, so the
 exhaustive search ends at a bound. If recovery is not assumed to be fair, this module explores from a few states in
 which a process is down and stays down. It drops the messages to that process and ignores its counters, which nothing
-reads (see `modelcheck.liveness.models.crashed_counters`). A lasso is accepted only if the reference semantics confirms it by
-repeating its cycle (see `modelcheck.liveness.counterexamples.replay`).
+reads (see `modelcheck.liveness.models.crashed_counters`). A lasso is accepted only if the reference semantics confirms
+it by repeating its cycle (see `modelcheck.liveness.counterexamples.replay`).
 """
 
 from __future__ import annotations

@@ -9,8 +9,8 @@ assumptions constrain the choices.
 
 Symmetry reduction is off, because a condition that moves from one process to another does not stay true of either. No
 inputs occur in a steady state, except those that `fair_actions` turns into timers. A timed model uses the assumptions
-of `recovers ... within` (see `modelcheck.liveness.models.bounded_response_model`), and an SCC in which no time can pass is not
-a steady state.
+of `recovers ... within` (see `modelcheck.liveness.models.bounded_response_model`), and an SCC in which no time can pass
+is not a steady state.
 """
 
 from __future__ import annotations

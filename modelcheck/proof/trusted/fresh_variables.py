@@ -20,7 +20,8 @@ IDENTITY_SPACING = 1 << 32
 """Every identity is a negative multiple of this number.
 
 The type checker's identities are small and not negative. Other code derives identities from existing ones, by adding
-`spec.lowering.pairs.FRESH_LOCAL_OFFSET` or by negating them. The spacing keeps those apart from the ones that are made here.
+`spec.lowering.pairs.FRESH_LOCAL_OFFSET` or by negating them. The spacing keeps those apart from the ones that are made
+here.
 """
 
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.proof.explain import write_certificate as write
+from oneleader.modelcheck.proof.explain import write_certificate
 from oneleader.modelcheck.proof.explain.verdict_json import proof_to_json
 from oneleader.modelcheck.proof.explain.write_certificate import save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
@@ -222,9 +222,9 @@ def test_recheck_detects_altered_without_clause(proof: Proof, tmp_path: Path, mo
     with pytest.raises(SourceMismatchError):
         save_certificate(forged, tmp_path / "forged", "0", DEFAULT_RUN)
     # A forger would skip that comparison with the text.
-    compared = write.check_proof_against_text(proof)
+    compared = write_certificate.check_proof_against_text(proof)
     with monkeypatch.context() as patch:
-        patch.setattr(write, "check_proof_against_text", lambda _: compared)
+        patch.setattr(write_certificate, "check_proof_against_text", lambda _: compared)
         save_certificate(forged, tmp_path / "forged", "0", DEFAULT_RUN)
     assert not rechecked(tmp_path / "forged").holds
 

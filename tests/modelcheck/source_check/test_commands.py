@@ -13,8 +13,7 @@ from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted import rewrite_checks
 from oneleader.modelcheck.proof.trusted.encode import expressions as encoding
-from oneleader.modelcheck.proof.trusted.rewrites import counter_sets as rewrite
-from oneleader.modelcheck.proof.trusted.rewrites import lockstep, majorities
+from oneleader.modelcheck.proof.trusted.rewrites import counter_sets, lockstep, majorities
 from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import find_counters
 from oneleader.modelcheck.source_check import background, compare
 from oneleader.modelcheck.source_check.result import SourceMismatchError
@@ -191,11 +190,11 @@ def test_wrong_rewrite_gives_no_proof(module, name, fault, line, monkeypatch):
 )
 def test_wrong_rewriting_of_a_counter_is_found(old, new, monkeypatch):
     protocol = api.parse(specs.ONE_REQUEST)
-    rewriting = rewrite.Rewriting(find_counters(protocol), ())
+    rewriting = counter_sets.Rewriting(find_counters(protocol), ())
     lockstep.compare_counter_rewriting.__wrapped__(protocol, rewriting)
 
     def mistranslate(*arguments, **options):
-        rewritten = rewrite.rewrite_counters(*arguments, **options)
+        rewritten = counter_sets.rewrite_counters(*arguments, **options)
         assert options["is_lemma"] or old in rewritten.source.text
         return rewritten if options["is_lemma"] else api.parse(rewritten.source.text.replace(old, new))
 

@@ -11,8 +11,7 @@ from collections.abc import Iterator, Mapping
 from itertools import count
 
 from oneleader.modelcheck.proof.trusted.clauses import USER_CLAUSES_HEADING
-from oneleader.modelcheck.proof.trusted.rewrites import countdowns
-from oneleader.modelcheck.proof.trusted.rewrites import vote_counters as analysis
+from oneleader.modelcheck.proof.trusted.rewrites import countdowns, vote_counters
 from oneleader.modelcheck.proof.trusted.rewrites.countdowns import Countdown
 from oneleader.modelcheck.proof.trusted.rewrites.majorities import rewrite_majorities
 from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import VoteCounter
@@ -50,9 +49,9 @@ def rewrite_counters(protocol: Protocol, rewriting: Rewriting, *, is_lemma: bool
 
     With `is_lemma`, the result has no properties, and its only assertions state that no sender is counted twice.
     """
-    if not all(analysis.can_be_set(protocol, counter) for counter in rewriting.sets):
+    if not all(vote_counters.can_be_set(protocol, counter) for counter in rewriting.sets):
         return None
-    if not all(analysis.can_be_ignored(protocol, counter) for counter in rewriting.ignored):
+    if not all(vote_counters.can_be_ignored(protocol, counter) for counter in rewriting.ignored):
         return None
     if sum(counter.phase is not None for counter in rewriting.sets) > 1:
         return None  # One condition may test both counters, and can be guarded by only one phase.
@@ -71,7 +70,7 @@ def _omits_own_vote(protocol: Protocol, counter: VoteCounter) -> bool:
         sizes = find_nodes(rewrite_majorities(rewritten), ir.Size)
         return any(counter.is_read_by(node) for size in sizes for node in walk_nodes(size))
 
-    assignments = analysis.list_assignments(protocol, counter, analysis.list_routines(protocol, counter))
+    assignments = vote_counters.list_assignments(protocol, counter, vote_counters.list_routines(protocol, counter))
     is_reset_to_one = any(isinstance(item.value, ir.Constant) and item.value.value == 1 for item in assignments)
     if is_reset_to_one or counter.countdown or counter.kind != counter.voters:
         return False
@@ -145,7 +144,7 @@ class _Rewriter:
             counter, f"{counter.variable}_started", is_durable=is_durable
         )
         # The counting lemma shows that a countdown has been started whenever it is decremented.
-        decremented = tuple(analysis.list_conditions_after_increment(protocol, counter))
+        decremented = tuple(vote_counters.list_conditions_after_increment(protocol, counter))
         known = {read.span for read in find_nodes(decremented, ir.Read)}
 
         def guard(read: ir.Read, started: str, otherwise: str) -> str:
@@ -169,7 +168,7 @@ class _Rewriter:
             if limit := countdowns.read_limit(test):
                 text = guard(read, countdowns.format_at_most(countdown, counted, limit[0]), "true")
                 self._edits[test.span] = f"(not {text})" if limit[1] else text
-            elif analysis.is_test(protocol, counter, test):
+            elif vote_counters.is_test(protocol, counter, test):
                 # A majority test is recognized only if the choice is outside the comparison.
                 whole, part = _locate(source, test.span), _locate(source, read.span)
                 before, after = source.text[whole.start : part.start], source.text[part.stop : whole.stop]
@@ -220,7 +219,7 @@ class _Rewriter:
             procedure.name: counter
             for counter in counters
             for procedure in protocol.procedures
-            if procedure.kind == counter.kind and analysis.increments(protocol, counter, procedure)
+            if procedure.kind == counter.kind and vote_counters.increments(protocol, counter, procedure)
         }
         for item in find_nodes(self._items, syntax.ProcedureItem):
             if counter := counting.get(item.name.text):
@@ -233,7 +232,7 @@ class _Rewriter:
                     sender = self._name_sender(counter, routine, statement)
                     self._insert_first(statement.span, sender, has_others=bool(statement.arguments))
                 elif isinstance(statement, ir.Assign) and (counter := own.get(statement.variable)):
-                    if counter in resets and analysis.is_reset(counter, statement):
+                    if counter in resets and vote_counters.is_reset(counter, statement):
                         text = f"{resets[counter]}({'false' if isinstance(statement.value, ir.Constant) else 'true'})"
                     elif isinstance(statement.value, ir.Constant):
                         text = f"{counter.variable} := {'{self}' if statement.value.value else '{}'}"
@@ -243,7 +242,7 @@ class _Rewriter:
 
     def _name_sender(self, counter: VoteCounter, routine: ir.Handler | ir.Procedure, statement: ir.Statement) -> str:
         """Return the process that a statement counts. A wrong guess only makes the counting lemma false."""
-        if any(analysis.is_reset(counter, earlier) for earlier in _iter_preceding(routine.body, statement)):
+        if any(vote_counters.is_reset(counter, earlier) for earlier in _iter_preceding(routine.body, statement)):
             return "self"
         if isinstance(routine, ir.Procedure):
             return self._sender
@@ -264,7 +263,7 @@ class _Rewriter:
         protocol = self._protocol
         outcome = self._declare_flag(counter, f"enough_{counter.variable}")
         action, parameter = self._choose_name(f"choose_{outcome}"), self._choose_name("outcome")
-        for span in (test.span for test in analysis.list_tests(protocol, counter)):
+        for span in (test.span for test in vote_counters.list_tests(protocol, counter)):
             if counter.phase is None:
                 self._edits[span] = f"({outcome})"
             else:
@@ -273,8 +272,10 @@ class _Rewriter:
                 end = Span(span.end_line, span.end_column, span.end_line, span.end_column)
                 self._edits[end] = f")) or (not {phase} and {outcome}))"
         # The assignments of such a countdown cannot fail, and a proof for any number of processes cannot encode them.
-        if counter.countdown and counter.countdown.is_floored and analysis.is_only_tested(protocol, counter):
-            for assignment in analysis.list_assignments(protocol, counter, analysis.list_routines(protocol, counter)):
+        if counter.countdown and counter.countdown.is_floored and vote_counters.is_only_tested(protocol, counter):
+            for assignment in vote_counters.list_assignments(
+                protocol, counter, vote_counters.list_routines(protocol, counter)
+            ):
                 self._edits[assignment.span] = "pass"
         self._declarations.append(f"input {action}({parameter}: bool) at {counter.kind}:\n    {outcome} := {parameter}")
 

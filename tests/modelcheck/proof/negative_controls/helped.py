@@ -1,6 +1,7 @@
 """The strongest help for the proof of a broken spec, which is the invariant that proves the corrected spec.
 
-`python -m tests.modelcheck.proof.negative_controls.helped` finds these invariants, and reports what becomes of each in the broken spec.
+`python -m tests.modelcheck.proof.negative_controls.helped` finds these invariants, and reports what becomes of each in
+the broken spec.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""Which seeded change makes which goal of Raft's proof false. `python -m tests.modelcheck.proof.negative_controls.kills` tries all
-changes on all goals, and writes the table that the tests go by: for each goal a change after which the solver has a
-counterexample to it.
+"""Record which seeded change makes which goal of Raft's proof false.
+
+`python -m tests.modelcheck.proof.negative_controls.kills` tries all changes on all goals. It writes the table that the
+tests use, which has for each goal a change after which the solver finds a counterexample to it.
 """
 
 from __future__ import annotations

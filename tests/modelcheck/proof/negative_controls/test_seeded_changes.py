@@ -1,5 +1,6 @@
 """Negative controls: nothing that is to be shown is true of whatever the spec says. For each goal of Raft's proof there
-is a change after which the solver has a counterexample to it; `python -m tests.modelcheck.proof.negative_controls.kills` looks for them.
+is a change after which the solver has a counterexample to it; `python -m
+tests.modelcheck.proof.negative_controls.kills` looks for them.
 """
 
 from __future__ import annotations

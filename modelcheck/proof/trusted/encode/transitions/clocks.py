@@ -1,4 +1,7 @@
-"""Encode discrete time: when a timer may fire, when a tick is enabled, and what it changes. See `spec.lowering.clocks`."""
+"""Encode discrete time: when a timer may fire, when a tick is enabled, and what it changes.
+
+`spec.lowering.clocks` defines the clocks.
+"""
 
 from __future__ import annotations
 

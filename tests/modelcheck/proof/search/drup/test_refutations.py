@@ -9,7 +9,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.proof.explain import write_certificate as write
+from oneleader.modelcheck.proof.explain import write_certificate
 from oneleader.modelcheck.proof.search.drup.refutations import refute
 from oneleader.modelcheck.proof.trusted.certificate.drup import (
     Clause,
@@ -122,9 +122,9 @@ def test_refute_needs_pysat_but_checking_does_not(monkeypatch: pytest.MonkeyPatc
 
 @pytest.mark.parametrize("limit", ["MAX_REFUTED_TERMS", "MAX_REFUTED_CONGRUENCES"])
 def test_goal_that_is_too_large_is_left_out_and_the_certificate_still_holds(tmp_path, monkeypatch, limit):
-    monkeypatch.setattr(write, limit, 0)
+    monkeypatch.setattr(write_certificate, limit, 0)
     proof = api.prove(api.parse(SPEC), sizes=[2], recovery_seconds=0.001).proof
-    write.save_certificate(proof, tmp_path / "proof", "0.0", DEFAULT_RUN)
+    write_certificate.save_certificate(proof, tmp_path / "proof", "0.0", DEFAULT_RUN)
     (size,) = read_manifest(tmp_path / "proof").manifest.sizes
     assert "the propositional encoding would be too large" in size.not_propositional.values()
     assert size.refuted_propositionally  # The goals of the initial state have no hypotheses.
