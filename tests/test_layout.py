@@ -13,7 +13,7 @@ from oneleader import CORE_PACKAGES
 from oneleader.moved_modules import MOVED_MODULES, find_new_path
 from tests.golden import assert_golden
 from tests.paths import ROOT
-from tests.released.places import DEBF372C
+from tests.released.places import DEBF372C, V0_2_0, V0_3_0
 
 COPIES = {
     "runtime/base/text_file.py": "spec/text_file.py",
@@ -22,7 +22,21 @@ COPIES = {
 }
 """Files that are copies, because symlinks do not survive every archive and checkout."""
 
-RELEASED_MODULES = json.loads((DEBF372C / "modules.json").read_text(encoding="utf-8"))
+RELEASED_MODULES = {
+    name
+    for release in (DEBF372C, V0_2_0, V0_3_0)
+    for name in json.loads((release / "modules.json").read_text(encoding="utf-8"))
+}
+DELETED_MODULES = (
+    "oneleader.cli.heartbeat",
+    "oneleader.modelcheck.base.timeout",
+    "oneleader.modelcheck.liveness.bounded_response_outcome",
+    "oneleader.modelcheck.liveness.recovers_outcome",
+    "oneleader.modelcheck.proof.inference.deadline",
+    "oneleader.modelcheck.search.total_time",
+    "oneleader.tools.report.legacy_v1",
+)
+"""Undocumented modules and packages of 0.2.0 that 0.3.0 no longer had."""
 
 
 @pytest.mark.parametrize(("copy", "original"), COPIES.items())
@@ -50,6 +64,9 @@ def test_every_source_directory_is_a_package():
         ("modelcheck/semantics/model.py", "oneleader.modelcheck.search.checks"),
         ("codegen/tla/module.py", "oneleader.runtime.node"),
         ("modelcheck/source_check/text/expressions.py", "oneleader.spec.protocol"),
+        ("modelcheck/proof/trusted/encode/logic.py", "oneleader.modelcheck.proof.search.inference.atom"),
+        ("modelcheck/proof/trusted/certificate/recheck.py", "oneleader.modelcheck.proof.explain.wording"),
+        ("modelcheck/proof/explain/recheck_text.py", "oneleader.modelcheck.proof.search.attempts"),
         ("modelcheck/source_check/compare.py", "oneleader.spec.typechecking.flatten"),
     ],
 )
@@ -72,12 +89,12 @@ def test_import_contracts_reject_a_forbidden_import(importer, imported, tmp_path
 def test_every_released_module_path_still_imports():
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)
-        for name in RELEASED_MODULES:
+        for name in sorted(name for name in RELEASED_MODULES if not name.startswith(DELETED_MODULES)):
             assert importlib.import_module(name) is importlib.import_module(find_new_path(name) or name)
 
 
 def test_every_moved_module_was_released():
-    assert {f"oneleader.{name}" for name in MOVED_MODULES} <= set(RELEASED_MODULES)
+    assert {f"oneleader.{name}" for name in MOVED_MODULES} <= RELEASED_MODULES
 
 
 def test_old_path_warns_at_the_importing_line():
