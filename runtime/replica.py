@@ -78,7 +78,13 @@ class Replica:
         """The number of steps that have changed durable state."""
         self.state: Any = self._durable.restore_state(everyone, world.store.load())
         self._expiry = LeadershipExpiry(
-            process, me, self._timers, world, self.is_quorum, lambda: self.lease, self._on_renewal
+            process,
+            me,
+            self._timers,
+            world,
+            self.is_quorum,
+            lambda: self.lease if self.is_exclusive else None,
+            self._on_renewal,
         )
         self._confirmed = self._expiry.acknowledgements
         self.lease: LeaseLayer | None = None

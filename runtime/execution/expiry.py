@@ -17,8 +17,8 @@ from oneleader.runtime.process import Process
 class LeadershipExpiry:
     """The earliest of the ends that acknowledgements, grants, the spec's timer and pending writes set to leadership.
 
-    `get_lease` returns the lease layer, which needs this clock and so is created later. `renewed` is called when a
-    completed write may have moved that end.
+    `get_lease` returns the lease layer if the process needs its grants, and otherwise None. `renewed` is called when a
+    completed write may have moved the end.
     """
 
     def __init__(
@@ -72,7 +72,7 @@ class LeadershipExpiry:
     def _find_lease_end(self) -> float:
         """Return the loop time until which the acknowledgements, grants and timers would let a leader act."""
         confirmed = float("inf") if self.acknowledgements is None else self.acknowledgements.until
-        if (lease := self._get_lease()) is not None and lease.terms is not None:
+        if (lease := self._get_lease()) is not None:
             confirmed = min(confirmed, lease.until - self._suspended)
         if self._process.until is None:
             return confirmed
