@@ -8,32 +8,18 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from oneleader.api.generability import find_generation_obstacle
 from oneleader.modelcheck.proof.search.guarantees.prove import prove_guarantees
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import find_roles
-from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_missing_node
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_token_variable
 from oneleader.spec.protocol import Protocol
 
 if TYPE_CHECKING:
     from oneleader.codegen.python.template_values import RuntimeSupport
-    from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict
 
 UPGRADE_UNMET = "the invariant of the durable variables holds for those that an upgrade takes over"
 UPGRADE_REMEDY = "keep the term in a single durable variable, or copy it to the others in `on start`"
-
-
-def find_generation_obstacle(protocol: Protocol) -> str | None:
-    """Return why no node can be generated from a spec, or None if the generator accepts it."""
-    # Most proofs never need the generator, which is slow to import.
-    from oneleader.codegen.python.expressions import UnsupportedConstructError
-    from oneleader.codegen.python.module import generate_modules
-
-    try:
-        generate_modules(protocol, ".runtime")
-    except UnsupportedConstructError as problem:
-        return f"code generation does not support {problem}"
-    return None
 
 
 def prove_node_guarantees(protocol: Protocol) -> tuple[GuaranteeResult, ...]:
@@ -72,19 +58,3 @@ def check_runtime_support(protocol: Protocol, *, is_upgrade: bool = False) -> Ru
         assert roles.vote is not None
         support = replace(support, rejoining=(roles.term, roles.vote), largest_rejoining=rejoin.largest)
     return support
-
-
-def withdraw_vacuous_guarantees(verdict: CertificateVerdict) -> CertificateVerdict:
-    """Remove from a verdict the guarantees about generated nodes, if its spec cannot have such nodes.
-
-    Release 0.3.0 wrote such certificates. Their claims about the spec itself are unaffected.
-    """
-    if not verdict.guarantees or verdict.spec is None or (obstacle := find_generation_obstacle(verdict.spec)) is None:
-        return verdict
-    withdrawn = tuple(describe_missing_node(result.guarantee, obstacle) for result in verdict.guarantees)
-    nothing_left = (
-        () if verdict.claims else ("the certificate claims only guarantees of nodes that cannot be generated",)
-    )
-    return replace(
-        verdict, guarantees=(), left_open=(*verdict.left_open, *withdrawn), wrong=(*verdict.wrong, *nothing_left)
-    )

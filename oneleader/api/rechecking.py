@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from dataclasses import replace
 from os import PathLike
 from pathlib import Path
 from typing import Any
@@ -15,7 +16,7 @@ from oneleader.api.errors import (
     require_child_processes,
     require_positive,
 )
-from oneleader.api.guarantees import withdraw_vacuous_guarantees
+from oneleader.api.generability import find_generation_obstacle
 from oneleader.api.results import Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.explain.json_parts import EXIT_STATUS
@@ -25,6 +26,7 @@ from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCerti
 from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict
 from oneleader.modelcheck.proof.trusted.certificate.recheck import recheck as recheck_directory
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult
+from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_missing_node
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.spec.protocol import Protocol
 
@@ -111,3 +113,19 @@ def run_recheck(
     except MissingSolverError as problem:
         raise MissingDependencyError(str(problem)) from None
     return RecheckResult(withdraw_vacuous_guarantees(rechecked), protocol, time.monotonic() - began)
+
+
+def withdraw_vacuous_guarantees(verdict: CertificateVerdict) -> CertificateVerdict:
+    """Remove from a verdict the guarantees about generated nodes, if its spec cannot have such nodes.
+
+    Release 0.3.0 wrote such certificates. Their claims about the spec itself are unaffected.
+    """
+    if not verdict.guarantees or verdict.spec is None or (obstacle := find_generation_obstacle(verdict.spec)) is None:
+        return verdict
+    withdrawn = tuple(describe_missing_node(result.guarantee, obstacle) for result in verdict.guarantees)
+    nothing_left = (
+        () if verdict.claims else ("the certificate claims only guarantees of nodes that cannot be generated",)
+    )
+    return replace(
+        verdict, guarantees=(), left_open=(*verdict.left_open, *withdrawn), wrong=(*verdict.wrong, *nothing_left)
+    )

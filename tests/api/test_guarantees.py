@@ -6,13 +6,9 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
-from oneleader.api.guarantees import (
-    UPGRADE_UNMET,
-    check_runtime_support,
-    find_generation_obstacle,
-    prove_node_guarantees,
-    withdraw_vacuous_guarantees,
-)
+from oneleader.api.generability import find_generation_obstacle
+from oneleader.api.guarantees import UPGRADE_UNMET, check_runtime_support, prove_node_guarantees
+from oneleader.api.rechecking import withdraw_vacuous_guarantees
 from oneleader.cli.nodes.generate import warn_about_guarantees
 from oneleader.tools.report.archive import unpack
 from oneleader.tools.report.verify import parse_report

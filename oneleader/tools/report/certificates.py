@@ -8,7 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from oneleader import __version__
-from oneleader.api.guarantees import find_generation_obstacle, prove_node_guarantees
+from oneleader.api.generability import find_generation_obstacle
+from oneleader.api.guarantees import prove_node_guarantees
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
