@@ -8,15 +8,26 @@ from typing import Any
 
 import msgspec
 
-from oneleader.runtime.configuration.errors import ConfigError as ConfigError
-from oneleader.runtime.configuration.schema import KEYS, convert_document
-from oneleader.runtime.configuration.schema import Config as Config
-from oneleader.runtime.configuration.schema import TlsConfig as TlsConfig
-from oneleader.runtime.configuration.settings import Settings as Settings
+from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.runtime.configuration.schema import KEYS, Config, TlsConfig, convert_document
+from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.configuration.sources import ConfigSource, copy_mapping, read_environment, read_toml
 from oneleader.runtime.configuration.state_location import Origin, locate_state
-from oneleader.runtime.configuration.validation import settings_of as settings_of
+from oneleader.runtime.configuration.validation import settings_of
 from oneleader.runtime.process import Name, Process
+
+__all__ = [
+    "BadConfig",
+    "Config",
+    "ConfigError",
+    "Settings",
+    "TlsConfig",
+    "load_settings",
+    "read_config",
+    "read_settings",
+    "settings_of",
+    "whom",
+]
 
 
 def load_settings(source: ConfigSource, kinds: Mapping[str, Process[Any, Any]], node: str | None = None) -> Settings:

@@ -93,10 +93,10 @@ def schema_keys(schema: dict) -> list[str]:
 
 
 def public_names(module: ModuleType) -> list[str]:
-    """List the public functions and classes that a module defines, and the public attributes of those classes."""
-    names = []
+    """List the public functions and classes that a module defines or exports, and their public attributes."""
+    names, exported = [], getattr(module, "__all__", ())
     for name, value in vars(module).items():
-        if not name.startswith("_") and getattr(value, "__module__", None) == module.__name__:
+        if not name.startswith("_") and (name in exported or getattr(value, "__module__", None) == module.__name__):
             names.append(name)
             if isinstance(value, type):
                 names += [f"{name}.{attribute}" for attribute in vars(value) if not attribute.startswith("_")]
