@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from oneleader.moved_modules import MovedModuleImporter
+from oneleader.moved_modules import MOVED_MODULES
 
 if TYPE_CHECKING:
     from oneleader.generated.production import AsyncElection as AsyncElection
@@ -65,7 +65,9 @@ _repository = Path(__file__).parent.parent
 if (_repository / "pyproject.toml").is_file() and (_repository / "spec" / "protocol.py").is_file():
     __path__.append(str(_repository))
 
-sys.meta_path.insert(0, MovedModuleImporter())
+from oneleader.runtime.base.redirects import MovedModuleImporter  # noqa: E402  (it needs the path above)
+
+sys.meta_path.insert(0, MovedModuleImporter(__name__, MOVED_MODULES))
 
 if not TYPE_CHECKING:  # A visible `__getattr__` would make type checkers accept misspelled names.
 

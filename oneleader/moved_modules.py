@@ -1,16 +1,4 @@
-"""Keep the module paths of earlier releases importable, with a `DeprecationWarning`.
-
-An old path becomes an alias of the new module, so both paths give the same classes and functions."""
-
-from __future__ import annotations
-
-import sys
-import warnings
-from collections.abc import Sequence
-from importlib import import_module
-from importlib.machinery import ModuleSpec
-from importlib.util import find_spec
-from types import ModuleType
+"""The module paths of earlier releases. The runtime has its own table, because generated packages contain it."""
 
 MOVED_MODULES = {
     "cli.annotations": "cli.output.annotations",
@@ -451,86 +439,6 @@ MOVED_MODULES = {
     "reporting.parts": "tools.report.model",
     "reporting.words": "tools.report.phrases",
     "reporting.written": "tools.report.build",
-    "runtime.acquaintance": "runtime.rejoin.peer_registry",
-    "runtime.ages": "runtime.rejoin.rollback_detection",
-    "runtime.arguments": "runtime.cli.arguments",
-    "runtime.aside": "runtime.base.daemon_thread",
-    "runtime.blocks": "runtime.leadership.blocks",
-    "runtime.bound": "runtime.supervision.exec_with_parent",
-    "runtime.certificates": "runtime.cli.certificates",
-    "runtime.checking": "runtime.cli.check",
-    "runtime.clock": "runtime.base.clock",
-    "runtime.command": "runtime.supervision.command",
-    "runtime.config_check": "runtime.cli.check",
-    "runtime.config_consistency": "runtime.cluster.config_consistency",
-    "runtime.config_error": "runtime.configuration.errors",
-    "runtime.config_sources": "runtime.configuration.sources",
-    "runtime.confirmation": "runtime.lease.confirmation",
-    "runtime.connecting": "runtime.lifecycle.connecting",
-    "runtime.coordination.client": "runtime.coordination.common.client",
-    "runtime.coordination.hosted_table": "runtime.coordination.drivers.hosted_table",
-    "runtime.coordination.hosted_wire": "runtime.coordination.drivers.hosted_wire",
-    "runtime.coordination.hosting": "runtime.services.lock_hosting",
-    "runtime.coordination.http": "runtime.coordination.common.http",
-    "runtime.coordination.kubernetes_lease": "runtime.coordination.drivers.kubernetes_lease",
-    "runtime.coordination.postgresql_connection": "runtime.coordination.drivers.postgresql_connection",
-    "runtime.coordination.postgresql_errors": "runtime.coordination.drivers.postgresql_errors",
-    "runtime.coordination.postgresql_login": "runtime.coordination.drivers.postgresql_login",
-    "runtime.coordination.postgresql_session": "runtime.coordination.drivers.postgresql_session",
-    "runtime.coordination.records": "runtime.coordination.common.records",
-    "runtime.coordination.redis_server": "runtime.coordination.drivers.redis_server",
-    "runtime.coordination.redis_wire": "runtime.coordination.drivers.redis_wire",
-    "runtime.coordination.sharing": "runtime.coordination.common.sharing",
-    "runtime.coordination.tls": "runtime.coordination.common.tls",
-    "runtime.coordination.zookeeper_session": "runtime.coordination.drivers.zookeeper_session",
-    "runtime.counters": "runtime.execution.counters",
-    "runtime.counts": "runtime.execution.counters",
-    "runtime.daemon_thread": "runtime.base.daemon_thread",
-    "runtime.disk_watch": "runtime.persistence.disk_watch",
-    "runtime.durations": "runtime.configuration.durations",
-    "runtime.electorate": "runtime.cluster.membership",
-    "runtime.exec_with_parent": "runtime.supervision.exec_with_parent",
-    "runtime.fast_failover": "runtime.execution.fast_failover",
-    "runtime.file_lock": "runtime.persistence.file_lock",
-    "runtime.given": "runtime.configuration.given",
-    "runtime.guardian": "runtime.supervision.guardian",
-    "runtime.inheriting": "runtime.cluster.state_migration",
-    "runtime.leader_announcer": "runtime.observability.leader_announcer",
-    "runtime.leaders": "runtime.observability.leaders",
-    "runtime.lease.terms": "runtime.configuration.lease_terms",
-    "runtime.leaving": "runtime.step_down",
-    "runtime.likeness": "runtime.cluster.config_consistency",
-    "runtime.member_names": "runtime.configuration.member_names",
-    "runtime.members": "runtime.services.members",
-    "runtime.membership": "runtime.cluster.membership",
-    "runtime.overdue": "runtime.base.watchdog",
-    "runtime.peer_registry": "runtime.rejoin.peer_registry",
-    "runtime.probe": "runtime.cluster.probe",
-    "runtime.process_tree": "runtime.supervision.process_tree",
-    "runtime.recovery_advice": "runtime.persistence.recovery_advice",
-    "runtime.rollback_detection": "runtime.rejoin.rollback_detection",
-    "runtime.shown": "runtime.observability.state_display",
-    "runtime.signing": "runtime.cli.signing",
-    "runtime.sole_member": "runtime.configuration.sole_member",
-    "runtime.sqlite_version": "runtime.persistence.sqlite_version",
-    "runtime.stall_warning": "runtime.observability.stall_warning",
-    "runtime.standby": "runtime.supervision.standby",
-    "runtime.state_display": "runtime.observability.state_display",
-    "runtime.state_file": "runtime.lifecycle.state_file",
-    "runtime.state_migration": "runtime.cluster.state_migration",
-    "runtime.status": "runtime.observability.status",
-    "runtime.storage_errors": "runtime.persistence.errors",
-    "runtime.storage_problems": "runtime.persistence.errors",
-    "runtime.stored_rows": "runtime.persistence.rows",
-    "runtime.telling": "runtime.observability.leader_announcer",
-    "runtime.text_file": "runtime.base.text_file",
-    "runtime.time_format": "runtime.base.time_format",
-    "runtime.timers": "runtime.execution.timers",
-    "runtime.times": "runtime.base.time_format",
-    "runtime.wanted_members": "runtime.cluster.wanted_members",
-    "runtime.watchdog": "runtime.base.watchdog",
-    "runtime.wiring": "runtime.lifecycle.wiring",
-    "runtime.withdrawal": "runtime.leadership.withdrawal",
     "simulation": "tools.simulate",
     "simulation.simulated": "tools.simulate.campaign",
     "spec.advice": "spec.typechecking.type_advice",
@@ -625,32 +533,3 @@ MOVED_MODULES = {
     "tuning.verdict": "tools.tune.validation",
 }
 """Old paths and their new paths, relative to `oneleader`. The entry of a package also covers its other modules."""
-
-
-def find_new_path(old_path: str) -> str | None:
-    """Return the current path of a module that has moved, or None if it has not moved."""
-    root, *parts = old_path.split(".")
-    if root == "oneleader":
-        for length in range(len(parts), 0, -1):
-            if new_prefix := MOVED_MODULES.get(".".join(parts[:length])):
-                return ".".join([root, new_prefix, *parts[length:]])
-    return None
-
-
-class MovedModuleImporter:
-    """A finder and loader for `sys.meta_path` that resolves old module paths."""
-
-    def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
-        new_path = find_new_path(name)
-        if new_path is None or find_spec(new_path) is None:
-            return None
-        return ModuleSpec(name, self, loader_state=new_path)  # type: ignore[arg-type]
-
-    def create_module(self, spec: ModuleSpec) -> None:
-        """Let the import system create a placeholder, which `exec_module` replaces."""
-
-    def exec_module(self, module: ModuleType) -> None:
-        assert module.__spec__ is not None
-        old_path, new_path = module.__name__, module.__spec__.loader_state
-        warnings.warn(f"{old_path} has moved to {new_path}", DeprecationWarning, stacklevel=2)
-        sys.modules[old_path] = import_module(new_path)

@@ -9,8 +9,10 @@ import warnings
 
 import pytest
 
-from oneleader import CORE_PACKAGES
-from oneleader.moved_modules import MOVED_MODULES, find_new_path
+from oneleader import CORE_PACKAGES, moved_modules
+from oneleader.codegen.python.relocation import relocate_modules
+from oneleader.runtime.base import moved_modules as moved_runtime_modules
+from oneleader.runtime.base.redirects import MovedModuleImporter
 from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.released.places import DEBF372C, V0_2_0, V0_3_0
@@ -27,6 +29,10 @@ RELEASED_MODULES = {
     for release in (DEBF372C, V0_2_0, V0_3_0)
     for name in json.loads((release / "modules.json").read_text(encoding="utf-8"))
 }
+MOVED_MODULES = moved_modules.MOVED_MODULES | {
+    f"runtime.{old}": f"runtime.{new}" for old, new in moved_runtime_modules.MOVED_MODULES.items()
+}
+find_new_path = MovedModuleImporter("oneleader", MOVED_MODULES).find_new_path
 DELETED_MODULES = (
     "oneleader.cli.heartbeat",
     "oneleader.modelcheck.base.timeout",
@@ -91,6 +97,31 @@ def test_every_released_module_path_still_imports():
         warnings.simplefilter("ignore", DeprecationWarning)
         for name in sorted(name for name in RELEASED_MODULES if not name.startswith(DELETED_MODULES)):
             assert importlib.import_module(name) is importlib.import_module(find_new_path(name) or name)
+
+
+def test_generated_package_keeps_the_released_paths_of_its_runtime(tmp_path):
+    runtime = tmp_path / "elector" / "runtime"
+    for path, text in relocate_modules(ROOT / "runtime", "elector"):
+        (runtime / path).parent.mkdir(parents=True, exist_ok=True)
+        (runtime / path).write_text(text, encoding="utf-8")
+    paths = {
+        name.replace("oneleader", "elector"): (find_new_path(name) or name).replace("oneleader", "elector")
+        for name in sorted(RELEASED_MODULES)
+        if name.startswith("oneleader.runtime.")
+    }
+    assert paths["elector.runtime.membership"] == "elector.runtime.cluster.membership"
+    program = (
+        "import sys; from importlib import import_module as load; sys.modules['oneleader'] = None\n"
+        f"for old, new in {paths}.items(): assert load(old) is load(new), old"
+    )
+    subprocess.run([sys.executable, "-W", "ignore", "-c", program], cwd=tmp_path, check=True)
+
+
+def test_recheck_loads_no_search():
+    program = "import sys, oneleader.cli.proving.recheck; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, text=True).split()
+    assert "oneleader.modelcheck.proof.trusted.certificate.recheck" in loaded
+    assert [name for name in loaded if name.startswith("oneleader.modelcheck.proof.search")] == []
 
 
 def test_every_moved_module_was_released():
