@@ -16,12 +16,12 @@ from enum import Enum, auto
 from oneleader.spec.protocol import Local
 from oneleader.spec.types import Type
 
-IDENTITY_SPACING = 1 << 32
+IDENTITY_SPACING = (1 << 32) + 1
 """Every identity is a negative multiple of this number.
 
 The type checker's identities are small and not negative. Other code derives identities from existing ones, by adding
 `spec.lowering.pairs.FRESH_LOCAL_OFFSET` or by negating them. The spacing keeps those apart from the ones that are made
-here.
+here. It is odd, because the keys of a dictionary collide if their low bits are equal.
 """
 
 
