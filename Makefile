@@ -25,7 +25,7 @@ LINKS := $(addprefix oneleader/,spec modelcheck codegen generated runtime)
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help setup verify test slow tiers external tools cluster coverage chaos lint format bench lock codemirror clean
+.PHONY: help setup verify test slow tiers external tools cluster coverage chaos lint format trusted bench lock codemirror clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' Makefile
@@ -116,6 +116,13 @@ lint: $(DEV) | $(LINKS) ## check style, types and import rules
 format: $(DEV) ## format the code
 	$(BIN)/ruff check --fix
 	$(BIN)/ruff format
+
+# The front end, and the part of the prover that must be correct for a verified certificate to be true.
+TRUSTED := spec $(addprefix spec/,parsing typechecking lowering analysis) modelcheck/proof/trusted \
+    $(addprefix modelcheck/proof/trusted/,rewrites encode encode/transitions encode/grounding runtime_models recovery solving certificate)
+trusted: ## count the lines of code that a proof trusts, by folder
+	@for folder in $(TRUSTED); do echo "$$(cat $$folder/*.py | wc -l) $$folder"; done \
+	    | awk '{ printf "%6d %s\n", $$1, $$2; total += $$1 } END { printf "%6d in total\n", total }'
 
 bench: $(DEV) ## benchmark search and proofs against other tools, and plot growth (needs rumur, spin and gcc)
 	@failed=0; for each in "explorer --save bench/results/explorer.json --document" growth \
