@@ -1,4 +1,4 @@
-"""Prove a spec whose members change from the theorem in `layers.membership_theorem`.
+"""Prove a spec whose members change from the theorem in `runtime_models.membership_theorem`.
 
 The obligations of the theorem are about single steps, so they need only a few simple clauses. This module guesses those
 clauses, and keeps the ones that are inductive.
