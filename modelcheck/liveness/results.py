@@ -6,7 +6,6 @@ from enum import Enum
 from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.liveness.counterexamples.blocked_run import BlockedRun
 from oneleader.modelcheck.liveness.models.needs import Need, summarize_certainty
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.traces.trace import Trace
@@ -207,3 +206,30 @@ class StaysResult(BaseResult):
 
 
 LivenessResult = RecoversResult | LeadsToResult | BoundedResponseResult | StaysResult
+
+
+@immutable
+class BlockedRun:
+    """A run that reaches a bound before the goal.
+
+    Attributes:
+        steps: The description of each step.
+        blocked: The description of the next step, which exceeds a bound; empty if none was found.
+        bounds: The bounds that block steps.
+        crashed: The processes that `with a quorum` or `with one` removes.
+        stabilizes_after: The number of steps after which faults stop, or None if they never do.
+        runaway: A process that can exceed any bound with steps of its own, without the goal being reached.
+        has_lasting_fault: Whether a process is down or partitioned at the end.
+        sufficient: Higher bounds, by name, within which the goal is reachable from this run.
+        insufficient: By how much the bounds can be raised without the goal becoming reachable from this run.
+    """
+
+    steps: tuple[str, ...]
+    blocked: str
+    bounds: tuple[str, ...]
+    crashed: tuple[Name, ...] = ()
+    stabilizes_after: int | None = None
+    runaway: Name | None = None
+    has_lasting_fault: bool = False
+    sufficient: tuple[tuple[str, int], ...] = ()
+    insufficient: int = 0

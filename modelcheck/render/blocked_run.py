@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.modelcheck.liveness.counterexamples.blocked_run import CHANNEL, BlockedRun
-from oneleader.modelcheck.liveness.results import LeadsToResult, LivenessResult, RecoversResult
+from oneleader.modelcheck.liveness.counterexamples.blocked_run import CHANNEL
+from oneleader.modelcheck.liveness.results import BlockedRun, LeadsToResult, LivenessResult, RecoversResult
 from oneleader.modelcheck.render.layout import format_section, join_words
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.model import Model

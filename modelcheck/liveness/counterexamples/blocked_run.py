@@ -17,7 +17,6 @@ from oneleader.modelcheck.semantics.model import Model, Name, State, Step, StepK
 from oneleader.modelcheck.semantics.reference import process_state
 from oneleader.modelcheck.traces.state_diff import describe_changes
 from oneleader.modelcheck.traces.step_text import describe_step
-from oneleader.spec.immutable import immutable
 from oneleader.spec.types import Value
 
 MAX_STATES = 1_500
@@ -25,33 +24,6 @@ MAX_STATES = 1_500
 MAX_EXCESS = 8
 """How far beyond the bounds the searches look."""
 CHANNEL = "channel"
-
-
-@immutable
-class BlockedRun:
-    """A run that reaches a bound before the goal.
-
-    Attributes:
-        steps: The description of each step.
-        blocked: The description of the next step, which exceeds a bound; empty if none was found.
-        bounds: The bounds that block steps.
-        crashed: The processes that `with a quorum` or `with one` removes.
-        stabilizes_after: The number of steps after which faults stop, or None if they never do.
-        runaway: A process that can exceed any bound with steps of its own, without the goal being reached.
-        has_lasting_fault: Whether a process is down or partitioned at the end.
-        sufficient: Higher bounds, by name, within which the goal is reachable from this run.
-        insufficient: By how much the bounds can be raised without the goal becoming reachable from this run.
-    """
-
-    steps: tuple[str, ...]
-    blocked: str
-    bounds: tuple[str, ...]
-    crashed: tuple[Name, ...] = ()
-    stabilizes_after: int | None = None
-    runaway: Name | None = None
-    has_lasting_fault: bool = False
-    sufficient: tuple[tuple[str, int], ...] = ()
-    insufficient: int = 0
 
 
 def describe_steps(model: Model, start: State, taken: Sequence[Successor]) -> Iterator[str]:

@@ -10,7 +10,6 @@ from typing import TypeVar
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.blocked_run import (
-    BlockedRun,
     describe_steps,
     find_path_to_bound,
     find_runaway,
@@ -27,6 +26,7 @@ from oneleader.modelcheck.liveness.models.needs import NO_AIDS, OLD_MESSAGES, Ai
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.liveness.reference import recovers as reference
+from oneleader.modelcheck.liveness.results import BlockedRun
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import list_successors
 from oneleader.modelcheck.traces.step_text import describe_step

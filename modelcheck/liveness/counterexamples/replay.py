@@ -32,16 +32,16 @@ from oneleader.modelcheck.liveness.models.crashed_counters import (
 )
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, list_subjects, prepare_model
 from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.models.recovers_model import (
+    MAX_EXTRA_CAPACITY,
+    build_recovers_model,
+    list_bound_increments,
+)
 from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
 from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.liveness.reference import recovers as reference
 from oneleader.modelcheck.liveness.reference.stays import is_steady, is_true, iter_timely_steps
 from oneleader.modelcheck.liveness.results import NO_FAIRNESS
-from oneleader.modelcheck.liveness.searches.recovers import (
-    MAX_EXTRA_CAPACITY,
-    build_recovers_model,
-    list_bound_increments,
-)
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import list_successors

@@ -15,17 +15,6 @@ from __future__ import annotations
 import numpy as np
 
 from oneleader.modelcheck.liveness.graphs.fair_scc import BEYOND, Edges, Flags, find_reachable
-from oneleader.modelcheck.native.states.labels import Action, ActionKind
-from oneleader.spec.protocol import Clocks
-
-
-def is_forced(clocks: Clocks, action: Action) -> bool:
-    """Return whether an action is forced, which means that time may wait for it."""
-    if action.sort is ActionKind.RETURN:
-        return action.process is not None and any(
-            pause.kind == action.process.kind and pause.lasted is not None for pause in clocks.pauses
-        )
-    return action.sort in (ActionKind.DELIVER, ActionKind.TIMEOUT)
 
 
 def find_timelocked_states(edges: Edges, pending: Flags, done: Flags, tick: int, forced: frozenset[int]) -> Flags:

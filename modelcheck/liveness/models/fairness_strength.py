@@ -1,11 +1,11 @@
-"""Look up the fairness assumption that applies to an action."""
+"""Look up the fairness assumption that applies to an action, and whether time waits for it."""
 
 from __future__ import annotations
 
 from oneleader.modelcheck.native.states.labels import Action, ActionKind
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import ActionClass, Fairness, Strength
-from oneleader.spec.protocol import OnInput
+from oneleader.spec.protocol import Clocks, OnInput
 
 
 def strength_of(model: Model, fairness: Fairness, action: Action) -> Strength | None:
@@ -30,3 +30,12 @@ def strength_of(model: Model, fairness: Fairness, action: Action) -> Strength | 
     if Strength.STRONG in strengths:
         return Strength.STRONG
     return Strength.WEAK if strengths else None
+
+
+def is_forced(clocks: Clocks, action: Action) -> bool:
+    """Return whether an action is forced, which means that time may wait for it."""
+    if action.sort is ActionKind.RETURN:
+        return action.process is not None and any(
+            pause.kind == action.process.kind and pause.lasted is not None for pause in clocks.pauses
+        )
+    return action.sort in (ActionKind.DELIVER, ActionKind.TIMEOUT)

@@ -7,8 +7,7 @@ from dataclasses import field
 
 import networkx as nx
 
-from oneleader.modelcheck.liveness.graphs.timelock import is_forced
-from oneleader.modelcheck.liveness.models.fairness_strength import strength_of
+from oneleader.modelcheck.liveness.models.fairness_strength import is_forced, strength_of
 from oneleader.modelcheck.liveness.models.independent_timers import find_independent_timers, is_timeout_of
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound, list_subjects
 from oneleader.modelcheck.liveness.models.phases import Phase

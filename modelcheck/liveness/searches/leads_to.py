@@ -34,7 +34,7 @@ from itertools import islice
 import numpy as np
 
 from oneleader.modelcheck.base.outcome import Limits, Status
-from oneleader.modelcheck.liveness.counterexamples.blocked_run import BlockedRun, describe_steps, find_runaway
+from oneleader.modelcheck.liveness.counterexamples.blocked_run import describe_steps, find_runaway
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.counterexamples.lassos import Lasso, RunBuilder
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
@@ -56,8 +56,8 @@ from oneleader.modelcheck.liveness.graphs.packed_graph import (
     SearchStoppedError,
     open_graph,
 )
-from oneleader.modelcheck.liveness.graphs.timelock import is_forced
 from oneleader.modelcheck.liveness.models.crashed_counters import find_always_down, reads_counters
+from oneleader.modelcheck.liveness.models.fairness_strength import is_forced
 from oneleader.modelcheck.liveness.models.model_preparation import (
     LEADS_TO_REDUCTIONS,
     get_initial_state,
@@ -67,7 +67,7 @@ from oneleader.modelcheck.liveness.models.model_preparation import (
 )
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.reference.recovers import VisitCallback, with_faulty_phase_bounds
-from oneleader.modelcheck.liveness.results import NO_FAIRNESS, LeadsToResult, Reason
+from oneleader.modelcheck.liveness.results import NO_FAIRNESS, BlockedRun, LeadsToResult, Reason
 from oneleader.modelcheck.liveness.searches.lasso_search import GraphSearchResult, find_fair_lasso, find_stem
 from oneleader.modelcheck.liveness.searches.permanent_crash import (
     count_down_processes,

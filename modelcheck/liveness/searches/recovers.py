@@ -43,7 +43,7 @@ from oneleader.modelcheck.liveness.graphs.packed_graph import (
     open_graph,
 )
 from oneleader.modelcheck.liveness.models.crashed_counters import find_always_down
-from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound, prepare_model
+from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
 from oneleader.modelcheck.liveness.models.needs import (
     NO_AIDS,
     OLD_MESSAGES,
@@ -54,6 +54,11 @@ from oneleader.modelcheck.liveness.models.needs import (
     list_inputs,
 )
 from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.models.recovers_model import (
+    MAX_EXTRA_CAPACITY,
+    build_recovers_model,
+    list_bound_increments,
+)
 from oneleader.modelcheck.liveness.models.survivors import count_max_down, list_crash_groups
 from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.liveness.reference import recovers as reference
@@ -67,12 +72,8 @@ from oneleader.spec.environment import LOSSES
 from oneleader.spec.protocol import MessageQuantification, Property
 from oneleader.spec.traversal import walk_with_callees
 
-BOUND_INCREMENTS = (1, 2)
-"""The amounts by which bounds are raised after faults stop. The second is used if the first blocks relevant steps."""
 FIRST_STAGE_STATES, STAGE_GROWTH = 25_000, 4
 """The number of expanded states at which a dead end is first looked for, and the factor between the stages."""
-MAX_EXTRA_CAPACITY = 2
-"""By how much channel capacities may be raised after stabilization, if full channels block the way to the goal."""
 
 
 RecoveryProver = Callable[[Model, Property], bool]
@@ -88,20 +89,6 @@ def try_proof(model: Model, claim: Property, prover: RecoveryProver) -> Recovers
     return RecoversResult(
         claim, Reason.RECOVERABLE, seconds=seconds, max_down=count_max_down(model, claim), is_proved=True
     )
-
-
-def list_bound_increments(model: Model) -> tuple[int, ...]:
-    """Return the successive amounts by which to raise the model's bounds after faults stop."""
-    return BOUND_INCREMENTS if model.caps.declared else (0,)
-
-
-def build_recovers_model(model: Model, claim: Property, raised_by: int, extra_capacity: int = 0) -> Model:
-    """Return the model in which a `recovers` is checked. After stabilization, the bounds on numbers are raised by
-    `raised_by`, and those on channels by `extra_capacity`."""
-    prepared = prepare_model(model, claim, raised_by, may_be_down=claim.quorum_of is not None)
-    if not extra_capacity:
-        return prepared
-    return replace(prepared, channel=model.channel + extra_capacity, lower_channel=model.channel)
 
 
 def check_recovers(

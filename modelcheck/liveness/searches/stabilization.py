@@ -41,12 +41,12 @@ from oneleader.modelcheck.liveness.models.bounded_response_model import (
 )
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound, list_subjects, prepare_model
 from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.models.recovers_model import list_bound_increments
 from oneleader.modelcheck.liveness.reference import stays as reference
 from oneleader.modelcheck.liveness.reference.recovers import VisitCallback
 from oneleader.modelcheck.liveness.results import Reason, StaysResult
 from oneleader.modelcheck.liveness.searches.bounded_response import build_timed_trace
 from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask, search_with_rising_bounds
-from oneleader.modelcheck.liveness.searches.recovers import list_bound_increments
 from oneleader.modelcheck.native.states.labels import TICK, Action, ActionKind
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
