@@ -51,6 +51,9 @@ RUNS = {
     # CPU time is read in ticks of 10 ms, so the search must not be much smaller.
     "cluster": TinyRun("", {"MODELS": {"tiny": SMALL_SEARCH}, "WORKERS": (1, 2), "LARGE": 1 << 20}, has_goals=True),
     "commands": TinyRun(". --only check-violated --runs 1", saves=False, expected_output="`check vote_forgotten`"),
+    "compile_tiers": TinyRun(
+        "--runs 1", {"SPECS": (TINY_SPEC,), "WARM_UP_SPEC": TINY_SPEC, "LEVELS": ("-O0",)}, saves=False
+    ),
     "disk": TinyRun("--folder {directory}", {"MODELS": {"tiny": SMALL_SEARCH}, "TIMES": 2}, has_goals=True),
     "explorer": TinyRun("--terms 2 --runs 1 --without-peers", has_goals=True),
     "failover": TinyRun(
