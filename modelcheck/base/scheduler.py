@@ -1,6 +1,6 @@
 """Run named strategies in order until one of them has a result.
 
-The tables of strategies are in `modelcheck.search.checks` and `modelcheck.proof.prove`.
+The tables of strategies are in `modelcheck.search.checks`, `modelcheck.proof.prove` and `modelcheck.proof.induction`.
 """
 
 from __future__ import annotations
