@@ -31,9 +31,9 @@ from oneleader.modelcheck.source_check import search
 from oneleader.modelcheck.source_check.compare import compare_with_text
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec import syntax
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.lowering.clocks import with_clocks
 from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import PropertyKind, Protocol

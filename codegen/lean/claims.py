@@ -26,8 +26,8 @@ from oneleader.codegen.lean.text import (
     set_of,
 )
 from oneleader.spec import types
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.immutable import immutable
-from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.protocol import IN_EVERY_STATE, Leader, Property, PropertyKind
 
 RECORDED = "leaders_are_recorded"

@@ -35,8 +35,8 @@ from oneleader.codegen.murphi.text import FALSE, Code, any_of, compare, negate
 from oneleader.codegen.murphi.time import add_tick_rule
 from oneleader.codegen.murphi.values import read_variable
 from oneleader.codegen.murphi.world import add_fault_rules
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.instance import Instance
-from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.protocol import IN_EVERY_STATE, Apply, ProcessKind, Property, PropertyKind, Size
 from oneleader.spec.types import BOOL, NUMBER, OptionType, SetType
 

@@ -33,9 +33,9 @@ from oneleader.codegen.murphi.text import TRUE, Code, all_of
 from oneleader.codegen.murphi.values import MapCode, ValueCode
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.environment import ProcessStep, StateLoss, find_state_losses, may_be_split
 from oneleader.spec.instance import Instance
-from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.traversal import sort_callees_first, walk_with_callees
 
 Lines = list[str]

@@ -6,8 +6,8 @@ from oneleader.codegen.instance import quorum_name, select_properties
 from oneleader.codegen.tla.actions import Lines, TlaModule, quote_source, set_of_values
 from oneleader.codegen.tla.expressions import Context, Text, binary, implies, translate_expression
 from oneleader.spec.analysis.own_quorum import is_own_quorum
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.immutable import immutable
-from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.protocol import IN_EVERY_STATE, Apply, Expression, Property, PropertyKind
 from oneleader.spec.types import BOOL, SetType
 

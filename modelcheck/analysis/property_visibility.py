@@ -13,8 +13,8 @@ from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, TOKEN
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.analysis.own_quorum import is_own_quorum
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.immutable import immutable
-from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_nodes, find_reads, walk_nodes
 

@@ -31,9 +31,9 @@ from oneleader.modelcheck.semantics.properties import (
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.analysis.own_quorum import QUORUM, is_own_quorum
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.environment import may_be_down
 from oneleader.spec.immutable import immutable
-from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import (
     inline_definitions,

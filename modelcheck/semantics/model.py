@@ -7,9 +7,9 @@ from functools import cached_property
 from typing import Any, NamedTuple
 
 from oneleader.spec import protocol as ir
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps, Instance
-from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.source import Span
 from oneleader.spec.types import Value
 

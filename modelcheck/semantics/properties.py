@@ -93,7 +93,7 @@ def is_hit_in_state(model: Model, item: CheckedProperty, state: State) -> bool:
 def is_hit_in_step(model: Model, item: CheckedProperty, before: State, after: State) -> bool:
     """Return whether a successful step violates a step property.
 
-    A step that changes nothing in the property's read set never violates it. See `spec.linting.lint.reads_of_step`.
+    A step that changes nothing in the property's read set never violates it. See `spec.analysis.step_properties`.
     """
     if item.declared is None or not item.in_step:
         return False

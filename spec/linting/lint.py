@@ -143,23 +143,6 @@ def _check_unread_variables(protocol: Protocol) -> Iterator[Diagnostic]:
                 )
 
 
-def reads_of_step(protocol: Protocol, claim: ir.Property) -> frozenset[tuple[str, str]]:
-    """Return the (kind, name) pairs of the variables and timers that a step property reads.
-
-    The name `up` stands for whether a process is up.
-
-    The property is checked only on steps that change one of these for some process, like `[P]_v` in TLA+. A step that
-    changes only messages or dead values therefore cannot violate it. A record, a list or a map is one variable, so a
-    property that reads one of its parts watches all of them.
-    """
-    reads = find_reads(protocol, (claim.expression,))
-    wholes = {
-        (kind.name, item.whole) for kind in protocol.kinds for item in kind.variables if (kind.name, item.name) in reads
-    }
-    parts = ((kind.name, item) for kind in protocol.kinds for item in kind.variables if item.whole is not None)
-    return frozenset(reads | {(kind, item.name) for kind, item in parts if (kind, item.whole) in wholes})
-
-
 def _check_unused_declarations(protocol: Protocol) -> Iterator[Diagnostic]:
     statements: tuple[ir.Statement, ...] = tuple(s for body in protocol.routines for s in body.body)
     called = {part.procedure for part in find_nodes(statements, ir.Call)}

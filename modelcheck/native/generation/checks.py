@@ -23,7 +23,7 @@ from oneleader.modelcheck.native.states.state_layout import Block
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty
 from oneleader.spec.analysis.own_quorum import is_own_quorum
-from oneleader.spec.linting.lint import reads_of_step
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.protocol import MessageQuantification, ProcessKind
 from oneleader.spec.traversal import find_nodes, find_reads
 from oneleader.spec.types import SetType, Type

@@ -30,10 +30,10 @@ from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_
 from oneleader.spec import syntax
 from oneleader.spec.analysis.constants import describe_assumption
 from oneleader.spec.analysis.own_quorum import QUORUM
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
-from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import NO_ERRORS_SUFFIX, Local, PropertyKind, Protocol
 from oneleader.spec.source import Source

@@ -68,9 +68,9 @@ from oneleader.modelcheck.semantics.properties import (
     TOKEN_NEVER_GOES_BACKWARDS,
 )
 from oneleader.spec.analysis.own_quorum import find_local_quorum, is_own_quorum
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
-from oneleader.spec.linting.lint import reads_of_step
 from oneleader.spec.protocol import Expression, GivenConstraint, Property, PropertyKind
 from oneleader.spec.types import MapType, OptionType, ProcessType, Type, find_numeric_type
 
