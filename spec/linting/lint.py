@@ -9,6 +9,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.constants import find_constant_quorum, list_constants_read
 from oneleader.spec.analysis.events import get_event_key
 from oneleader.spec.diagnostics import Diagnostic
+from oneleader.spec.linting.timers import check_timers
 from oneleader.spec.linting.writes import find_unfenced_writes
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
@@ -24,7 +25,7 @@ def check_structure(protocol: Protocol) -> Iterator[Diagnostic]:
 def find_warnings(protocol: Protocol) -> Iterator[Diagnostic]:
     """Yield warnings about dead code, unused declarations and likely modelling mistakes."""
     yield from _check_messages(protocol)
-    yield from _check_timers(protocol)
+    yield from check_timers(protocol)
     yield from _check_unread_variables(protocol)
     yield from _check_unused_declarations(protocol)
     yield from _check_volatile_votes(protocol)
@@ -102,24 +103,6 @@ def _check_messages(protocol: Protocol) -> Iterator[Diagnostic]:
             yield Diagnostic("W0602", f"`{message.name}` has no handler", message.span, "sent but never handled")
         elif message.name not in handled:
             yield Diagnostic("W0602", f"`{message.name}` is never sent or handled", message.span, "not used")
-
-
-def _check_timers(protocol: Protocol) -> Iterator[Diagnostic]:
-    for kind in protocol.kinds:
-        bodies = [body for body in protocol.routines if body.kind == kind.name]
-        reset = {p.timer for body in bodies for p in find_nodes(body.body, ir.Reset)}
-        handled = {h.event.timer for h in bodies if isinstance(h, ir.Handler) and isinstance(h.event, ir.OnTimeout)}
-        for timer in kind.timers:
-            if timer.name not in reset:
-                yield Diagnostic(
-                    "W0603",
-                    f"`{timer.name}` is never reset, so it can never fire",
-                    timer.span,
-                    "never armed",
-                    f"arm it with `reset {timer.name}`, for example in `on start`",
-                )
-            elif timer.name not in handled:
-                yield Diagnostic("W0603", f"the timer `{timer.name}` has no handler", timer.span, "no `on timeout`")
 
 
 def _check_unread_variables(protocol: Protocol) -> Iterator[Diagnostic]:

@@ -1,4 +1,4 @@
-"""Warn about timeout handlers that do not re-arm their timer."""
+"""Warn about timers that cannot fire or have no effect, and about timeout handlers that do not re-arm their timer."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import walk_with_callees
+from oneleader.spec.traversal import find_nodes, walk_with_callees
 
 
 def find_unreset_timers(protocol: Protocol) -> Iterator[Diagnostic]:
@@ -48,3 +48,21 @@ def _falsifies_guard(guard: ir.Expression | None, body: tuple[ir.Statement, ...]
     equal = guard.comparison is ir.Comparison.EQUAL
     values = [s.value for s in body if isinstance(s, ir.Assign) and s.variable == variable]
     return any(isinstance(value, ir.Constant) and (value.value == constant) != equal for value in values)
+
+
+def check_timers(protocol: Protocol) -> Iterator[Diagnostic]:
+    for kind in protocol.kinds:
+        bodies = [body for body in protocol.routines if body.kind == kind.name]
+        reset = {p.timer for body in bodies for p in find_nodes(body.body, ir.Reset)}
+        handled = {h.event.timer for h in bodies if isinstance(h, ir.Handler) and isinstance(h.event, ir.OnTimeout)}
+        for timer in kind.timers:
+            if timer.name not in reset:
+                yield Diagnostic(
+                    "W0603",
+                    f"`{timer.name}` is never reset, so it can never fire",
+                    timer.span,
+                    "never armed",
+                    f"arm it with `reset {timer.name}`, for example in `on start`",
+                )
+            elif timer.name not in handled:
+                yield Diagnostic("W0603", f"the timer `{timer.name}` has no handler", timer.span, "no `on timeout`")
