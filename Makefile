@@ -118,7 +118,7 @@ format: $(DEV) ## format the code
 	$(BIN)/ruff format
 
 # The front end, and the part of the prover that must be correct for a verified certificate to be true.
-TRUSTED := spec $(addprefix spec/,parsing typechecking lowering analysis) modelcheck/proof/trusted \
+TRUSTED := spec $(addprefix spec/,parsing typechecking lowering analysis formatting) modelcheck/proof/trusted \
     $(addprefix modelcheck/proof/trusted/,rewrites encode encode/transitions encode/grounding runtime_models recovery solving certificate)
 trusted: ## count the lines of code that a proof trusts, by folder
 	@for folder in $(TRUSTED); do echo "$$(cat $$folder/*.py | wc -l) $$folder"; done \

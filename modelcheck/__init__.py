@@ -1,1 +1,1 @@
-"""Reference semantics, explorers, verdicts and traces."""
+"""The reference semantics, the model checker and the prover, with their verdicts and traces."""

@@ -1,9 +1,9 @@
 """The runtime library of generated nodes. It does not depend on the model checker.
 
-The modules at this level are the ones that applications and generated code import, so their paths must not change. A
-generated package carries its own copy of the runtime, in which an old path cannot be redirected. That also applies to
-the clients in `coordination`, to `addresses`, `tcp` and `tls` in `transport`, and to `cluster`, `record` and `world` in
-`simulation`. Everything else is internal, and belongs in the package whose docstring describes it.
+Applications and generated code import modules at this level, or the manual names them, so their paths must not change.
+That also applies to the clients in `coordination`, to `addresses`, `tcp` and `tls` in `transport`, and to `cluster`,
+`record` and `world` in `simulation`. Everything else is internal, and belongs in the package whose docstring describes
+it. An internal module that moves gets an entry in `base.moved_modules`.
 """
 
 import sys

@@ -1,4 +1,4 @@
-"""Run a node together with the optional services it is configured for: tracing, HTTP and lock hosting."""
+"""Run a node together with the optional services that are configured: tracing, HTTP, members and lock hosting."""
 
 from __future__ import annotations
 
