@@ -26,7 +26,6 @@ from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.explain.findings import Announcement, Diagnosis
-from oneleader.modelcheck.proof.explain.json_parts import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.explain.verdict_json import proof_to_json
 from oneleader.modelcheck.proof.explain.write_certificate import (
     CertificateOptions,
@@ -36,6 +35,7 @@ from oneleader.modelcheck.proof.explain.write_certificate import (
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute
 from oneleader.modelcheck.proof.search.attempts import count_proved_sizes
 from oneleader.modelcheck.proof.search.inferred_clauses import FoundClauses
+from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.trusted.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError

@@ -19,11 +19,11 @@ from oneleader.api.errors import (
 from oneleader.api.generability import find_generation_obstacle
 from oneleader.api.results import Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.explain.json_parts import EXIT_STATUS
-from oneleader.modelcheck.proof.explain.recheck_json import recheck_answer, recheck_to_json
+from oneleader.modelcheck.proof.explain.recheck_json import recheck_to_json
 from oneleader.modelcheck.proof.explain.recheck_text import describe_recheck
+from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS
 from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCertificateError
-from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict
+from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict, recheck_answer
 from oneleader.modelcheck.proof.trusted.certificate.recheck import recheck as recheck_directory
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_missing_node

@@ -1,4 +1,4 @@
-"""Define the answers and the parts of JSON that `prove` and `recheck` share."""
+"""Define the parts of JSON that `prove` and `recheck` share."""
 
 from __future__ import annotations
 
@@ -13,10 +13,6 @@ from oneleader.modelcheck.render.json_parts import (
     one_of,
     with_description,
 )
-
-PROVED, VIOLATED, UNKNOWN = "proved", "violated", "unknown"
-HOLDS, WRONG, NOT_CONFIRMED = "holds", "does not hold", "not confirmed"
-EXIT_STATUS = {PROVED: 0, VIOLATED: 1, UNKNOWN: 3, HOLDS: 0, WRONG: 1, NOT_CONFIRMED: 3}
 
 
 class RecoveryPart(Part):

@@ -4,16 +4,9 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Literal
 
-from oneleader.modelcheck.proof.explain.json_parts import (
-    EXIT_STATUS,
-    HOLDS,
-    NOT_CONFIRMED,
-    WRONG,
-    GuaranteePart,
-    RecoveryPart,
-    build_guarantee_parts,
-)
-from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict
+from oneleader.modelcheck.proof.explain.json_parts import GuaranteePart, RecoveryPart, build_guarantee_parts
+from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS, HOLDS, NOT_CONFIRMED, WRONG
+from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict, recheck_answer
 from oneleader.modelcheck.proof.trusted.scope import format_size
 from oneleader.modelcheck.render.json_parts import (
     Count,
@@ -101,13 +94,6 @@ class RecheckFile(Part):
     solver_seconds: Annotated[Seconds, with_description("The wall-clock time spent in the solver.")]
     refutation_seconds: Annotated[Seconds, with_description("The wall-clock time spent checking refutations.")]
     seconds: Annotated[Seconds, with_description("The total time.")]
-
-
-def recheck_answer(result: CertificateVerdict) -> str:
-    """Return the verdict on a certificate. An error takes precedence over an undecided goal."""
-    if result.wrong:
-        return WRONG
-    return NOT_CONFIRMED if result.open else HOLDS
 
 
 def recheck_to_json(result: CertificateVerdict, about: Protocol | None, seconds: float) -> dict[str, Any]:

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from functools import partial
 
-from oneleader.modelcheck.proof.explain.json_parts import HOLDS, NOT_CONFIRMED, WRONG
-from oneleader.modelcheck.proof.explain.recheck_json import recheck_answer
 from oneleader.modelcheck.proof.explain.wording import (
     NEEDS_CHECK,
     PARTITIONS,
@@ -14,7 +12,8 @@ from oneleader.modelcheck.proof.explain.wording import (
     join_sizes,
     list_recovery,
 )
-from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict, CertifiedClaims
+from oneleader.modelcheck.proof.trusted.answers import HOLDS, NOT_CONFIRMED, WRONG
+from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict, CertifiedClaims, recheck_answer
 from oneleader.modelcheck.render.labels import (
     describe_property,
     name_property,

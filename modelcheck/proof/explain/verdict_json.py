@@ -7,15 +7,8 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from oneleader.modelcheck.proof.explain.json_parts import (
-    EXIT_STATUS,
-    PROVED,
-    UNKNOWN,
-    VIOLATED,
-    GuaranteePart,
-    RecoveryPart,
-    build_guarantee_parts,
-)
+from oneleader.modelcheck.proof.explain.json_parts import GuaranteePart, RecoveryPart, build_guarantee_parts
+from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.trusted.certificate.layout import without_to_json
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.scope import format_size

@@ -40,7 +40,7 @@ from oneleader.cli.shared.resume import open_run, refuse_inside
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.explain.as_text import describe_announcement, describe_interim, summarize_proof
 from oneleader.modelcheck.proof.explain.findings import Announcement
-from oneleader.modelcheck.proof.explain.json_parts import UNKNOWN, VIOLATED
+from oneleader.modelcheck.proof.trusted.answers import UNKNOWN, VIOLATED
 
 
 def run(request: ProveOptions) -> None:

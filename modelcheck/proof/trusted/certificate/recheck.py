@@ -19,6 +19,7 @@ import msgspec
 
 from oneleader.build_id import is_this_build
 from oneleader.modelcheck.base.system_files import has_user_files
+from oneleader.modelcheck.proof.trusted.answers import HOLDS, NOT_CONFIRMED, WRONG
 from oneleader.modelcheck.proof.trusted.certificate.consistency import (
     is_about,
     list_unclaimed_properties,
@@ -315,3 +316,10 @@ def _iter_claims(claimed: CertificateContents) -> Iterator[CertifiedClaims]:
         if sizes := tuple(size.description for size in claims.sizes if size.size in claims.proved):
             without = tuple(without_to_json(group.assumptions.without))
             yield CertifiedClaims(without, sizes, tuple(extract_claim_names(claims.properties)), claims.time)
+
+
+def recheck_answer(result: CertificateVerdict) -> str:
+    """Return the verdict on a certificate. An error takes precedence over an undecided goal."""
+    if result.wrong:
+        return WRONG
+    return NOT_CONFIRMED if result.open else HOLDS
