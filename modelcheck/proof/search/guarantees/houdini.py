@@ -11,16 +11,16 @@ from dataclasses import replace
 
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import PLAIN, Basis
+from oneleader.modelcheck.proof.trusted.runtime_models.confirmation import SECONDS, iter_gaps
 from oneleader.modelcheck.proof.trusted.runtime_models.gaps import Gap, Query, UnmetError, describe_unsupported
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import MAX_FIXED_SIZE
-from oneleader.modelcheck.proof.trusted.solvers import UNSAT, Z3Pool, z3_answers
+from oneleader.modelcheck.proof.trusted.solvers import Z3Pool
 from oneleader.spec.immutable import immutable
 
 SAMPLE_SIZE = 3
 """The size at which to try guesses. For any number of nodes, a false obligation only times out."""
-QUICK_SECONDS, ANY_SIZE_SECONDS, SECONDS = 0.5, 5.0, 60.0
-"""The time limits of a first attempt, of one for any number of nodes, and of one for a fixed number. A query that holds
-takes milliseconds."""
+QUICK_SECONDS, ANY_SIZE_SECONDS = 0.5, 5.0
+"""The time limits of a first attempt, and of one for any number of nodes. A query that holds takes milliseconds."""
 
 Build = Callable[[Basis, Sequence[int | None]], Iterable[Query]]
 """Builds the obligations for some sizes, where None is any number. It may raise UnmetError or UnprovableError."""
@@ -120,16 +120,3 @@ class Search:
             return iter((problem.gap,))
         except UnprovableError as problem:
             return iter((describe_unsupported(problem),))
-
-
-def iter_gaps(pool: Z3Pool, queries: Sequence[Query], seconds: float) -> Iterator[Gap]:
-    """Yield the gap of each goal that is not proved, in order. Closing the iterator cancels the remaining queries."""
-    futures = [pool.executor.submit(z3_answers, query.file.text, seconds, True) for query in queries]
-    try:
-        for query, future in zip(queries, futures, strict=True):
-            answers = [answer for answer, _ in pool.run.wait(future)]
-            answers += ["no answer"] * (len(query.gaps) - len(answers))
-            yield from (gap for gap, answer in zip(query.gaps, answers, strict=True) if answer != UNSAT)
-    finally:
-        for future in futures:
-            future.cancel()

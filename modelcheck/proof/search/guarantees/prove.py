@@ -7,15 +7,15 @@ from dataclasses import replace
 from functools import lru_cache, partial
 
 from oneleader.modelcheck.proof.search.guarantees.guesses import list_lease_guesses, list_rejoin_guesses
-from oneleader.modelcheck.proof.search.guarantees.houdini import SECONDS, Attempt, Search, iter_gaps
+from oneleader.modelcheck.proof.search.guarantees.houdini import Attempt, Search
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import PLAIN, find_roles, list_terms
-from oneleader.modelcheck.proof.trusted.runtime_models.gaps import Gap, Query, UnmetError
+from oneleader.modelcheck.proof.trusted.runtime_models.confirmation import confirm_guarantees, prove_models
+from oneleader.modelcheck.proof.trusted.runtime_models.gaps import UnmetError
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import (
     BUILDERS,
     Builder,
     Guarantee,
     GuaranteeResult,
-    build_general_obligations,
     build_queries,
     list_guarantees,
     require_form,
@@ -44,7 +44,7 @@ def prove_guarantees(protocol: Protocol, *, with_models: bool = True) -> tuple[G
         MissingSolverError: Z3 is not installed.
     """
     results = _check_spec(protocol, protocol.source)
-    return tuple(_prove_models(protocol, result) if with_models and not result.unmet else result for result in results)
+    return tuple(prove_models(protocol, result) if with_models and not result.unmet else result for result in results)
 
 
 @lru_cache(maxsize=8)  # `report` both generates and proves. Equal specs may differ in their lines.
@@ -58,7 +58,8 @@ def _check_spec(protocol: Protocol, _source: object) -> tuple[GuaranteeResult, .
             attempts[Guarantee.EXCLUSIVE], attempts[Guarantee.REJOIN] = _prove_lease_beside(
                 pool, protocol, attempts[Guarantee.REJOIN]
             )
-    return tuple(_summarize(protocol, guarantee, attempts[guarantee]) for guarantee in guarantees)
+        found = [_summarize(protocol, guarantee, attempts[guarantee]) for guarantee in guarantees]
+        return confirm_guarantees(pool, protocol, found)
 
 
 def _try(protocol: Protocol, guarantee: Guarantee, prove: Callable[[], Attempt]) -> Attempt:
@@ -120,10 +121,3 @@ def _prove_lease_beside(pool: Z3Pool, protocol: Protocol, rejoin: Attempt) -> tu
         if terms and not (lease := try_with(terms, needs_disk=needs_disk)).gaps:
             return lease, rejoin if rejoin.gaps else first
     return first, rejoin
-
-
-def _prove_models(protocol: Protocol, result: GuaranteeResult) -> GuaranteeResult:
-    files = build_general_obligations(protocol, result.guarantee)
-    with open_z3_pool() as pool:
-        gap = next(iter_gaps(pool, [Query(file, tuple(map(Gap, file.goals))) for file in files], SECONDS), None)
-    return result if gap is None else replace(result, unmet=gap.text)

@@ -86,7 +86,13 @@ def list_guarantees(protocol: Protocol) -> tuple[Guarantee, ...]:
 def build_guarantee_obligations(
     protocol: Protocol, guarantee: Guarantee, largest: int | None = None, basis: Basis = PLAIN
 ) -> tuple[ObligationFile, ...]:
-    """Return every obligation of a guarantee for up to `largest` nodes, or for any number.
+    """Return every obligation of a guarantee for up to `largest` nodes, or for any number. Raises UnmetError."""
+    queries = build_spec_queries(protocol, guarantee, largest, basis)
+    return (*build_general_obligations(protocol, guarantee), *(query.file for query in queries))
+
+
+def build_spec_queries(protocol: Protocol, guarantee: Guarantee, largest: int | None, basis: Basis) -> list[Query]:
+    """Return the obligations of a guarantee that are about the spec.
 
     Raises:
         UnmetError: The spec does not even have the required form, or no proof has this size and basis.
@@ -102,10 +108,9 @@ def build_guarantee_obligations(
         require_meaningful_limit(protocol)
     sizes = (None,) if largest is None else list_fixed_sizes(protocol)
     try:
-        queries = list(build_queries(protocol, BUILDERS[guarantee], basis, sizes))
+        return list(build_queries(protocol, BUILDERS[guarantee], basis, sizes))
     except UnprovableError as problem:
         raise UnmetError(describe_unsupported(problem).text) from None
-    return (*build_general_obligations(protocol, guarantee), *(query.file for query in queries))
 
 
 def is_compatible(lease: Basis, rejoin: Basis) -> bool:

@@ -1,0 +1,66 @@
+"""Solve the obligations of the runtime's guarantees, and confirm the results that a search reports."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from oneleader.modelcheck.proof.trusted.runtime_models.gaps import Gap, Query, UnmetError
+from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import (
+    Guarantee,
+    GuaranteeResult,
+    build_general_obligations,
+    build_spec_queries,
+    is_compatible,
+)
+from oneleader.modelcheck.proof.trusted.solvers import UNSAT, Z3Pool, open_z3_pool, z3_answers
+from oneleader.spec.protocol import Protocol
+
+SECONDS = 60.0
+"""The time limit of a query that is expected to have an answer, in CPU seconds."""
+INCOMPATIBLE = "the proof of one leader at a time covers nodes that rejoin"
+
+
+def confirm_guarantees(
+    pool: Z3Pool, protocol: Protocol, found: Iterable[GuaranteeResult]
+) -> tuple[GuaranteeResult, ...]:
+    """Solve the spec's obligations for each guarantee that a search has found, and withdraw it unless they all hold.
+
+    A generated node acts on these results without a certificate, so they must not depend on the search being correct.
+    """
+    results = {result.guarantee: _confirm(pool, protocol, result) for result in found}
+    bases = {guarantee: result.basis for guarantee, result in results.items() if not result.unmet}
+    if len(bases) == len(Guarantee) and not is_compatible(bases[Guarantee.EXCLUSIVE], bases[Guarantee.REJOIN]):
+        results[Guarantee.REJOIN] = replace(results[Guarantee.REJOIN], unmet=INCOMPATIBLE)
+    return tuple(results.values())
+
+
+def _confirm(pool: Z3Pool, protocol: Protocol, result: GuaranteeResult) -> GuaranteeResult:
+    if result.unmet:
+        return result
+    try:
+        queries = build_spec_queries(protocol, result.guarantee, result.largest, result.basis)
+        gap = next(iter_gaps(pool, queries, SECONDS), None)
+    except UnmetError as problem:
+        gap = problem.gap
+    return result if gap is None else replace(result, unmet=gap.text, line=gap.line, remedy=gap.remedy)
+
+
+def iter_gaps(pool: Z3Pool, queries: Sequence[Query], seconds: float) -> Iterator[Gap]:
+    """Yield the gap of each goal that is not proved, in order. Closing the iterator cancels the remaining queries."""
+    futures = [pool.executor.submit(z3_answers, query.file.text, seconds, True) for query in queries]
+    try:
+        for query, future in zip(queries, futures, strict=True):
+            answers = [answer for answer, _ in pool.run.wait(future)]
+            answers += ["no answer"] * (len(query.gaps) - len(answers))
+            yield from (gap for gap, answer in zip(query.gaps, answers, strict=True) if answer != UNSAT)
+    finally:
+        for future in futures:
+            future.cancel()
+
+
+def prove_models(protocol: Protocol, result: GuaranteeResult) -> GuaranteeResult:
+    files = build_general_obligations(protocol, result.guarantee)
+    with open_z3_pool() as pool:
+        gap = next(iter_gaps(pool, [Query(file, tuple(map(Gap, file.goals))) for file in files], SECONDS), None)
+    return result if gap is None else replace(result, unmet=gap.text)

@@ -1,0 +1,31 @@
+"""A guarantee of the runtime does not depend on the search for its basis being correct."""
+
+from dataclasses import replace
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.proof.search.guarantees import houdini, prove
+from oneleader.modelcheck.proof.trusted.runtime_models import confirmation
+from oneleader.modelcheck.proof.trusted.runtime_models.confirmation import INCOMPATIBLE, confirm_guarantees
+from oneleader.modelcheck.proof.trusted.solvers import open_z3_pool
+
+
+@pytest.mark.parametrize("name", ["candidate_votes_again", "half_is_enough"])
+def test_search_that_overlooks_every_gap_proves_nothing(name, monkeypatch):
+    monkeypatch.setattr(houdini, "iter_gaps", lambda *_: iter(()))
+    monkeypatch.setattr(prove, "_check_spec", prove._check_spec.__wrapped__)
+    monkeypatch.setattr(confirmation, "SECONDS", 0.2)  # A false obligation for any number of nodes only times out.
+    results = prove.prove_guarantees(api.load(name), with_models=False)
+    assert results and all(result.unmet for result in results)
+
+
+def test_rejoining_is_withdrawn_if_the_lease_needs_the_disk():
+    protocol = api.load("production")
+    lease, rejoin = prove.prove_guarantees(protocol, with_models=False)
+    assert not lease.unmet and not rejoin.unmet
+    with open_z3_pool() as pool:
+        results = confirm_guarantees(
+            pool, protocol, [replace(lease, basis=replace(lease.basis, needs_disk=True)), rejoin]
+        )
+    assert [result.unmet for result in results] == ["", INCOMPATIBLE]
