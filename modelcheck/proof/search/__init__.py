@@ -1,4 +1,4 @@
-"""Find what a proof needs. Whatever is found here is checked by `trusted`, so a wrong guess only loses a proof.
+"""Find what a proof needs. Every guess is checked with obligations from `trusted`, so a wrong one only loses a proof.
 
 - `inference` finds inductive invariants, and `searches` chooses its sources for a spec. `own_clauses` and
   `stored_invariants` supply the invariants that need no search, and `attempts` has each candidate proved.
