@@ -401,7 +401,6 @@ MOVED_MODULES = {
     "modelcheck.proof.suggestions": "modelcheck.proof.explain.suggestions",
     "modelcheck.proof.unsat_core": "modelcheck.proof.trusted.solving.unsat_core",
     "modelcheck.proof.verdict_json": "modelcheck.proof.explain.verdict_json",
-    "modelcheck.proof.wording": "modelcheck.proof.explain.wording",
     "modelcheck.refinement.by_reference": "modelcheck.refinement.reference",
     "modelcheck.refinement.solved": "modelcheck.refinement.smt_check",
     "modelcheck.resuming": "modelcheck.checkpoint",
