@@ -35,12 +35,14 @@ LEVELS = ("-O0", "-O1")
 def time_check(program: str, spec: str) -> FinishedProcess:
     """Check a spec with a new cache that holds the parser's tables and the engine, but no model of that spec."""
     with tempfile.TemporaryDirectory() as cache:
-        for name in (WARM_UP_SPEC, spec):
-            process = run_process(
-                [sys.executable, "-c", program, "check", name], environment={"ONELEADER_CACHE": cache}
-            )
-            if process.exit_status != 0:
-                raise RuntimeError(f"`check {name}` failed:\n{process.output}")
+        _run_check(program, WARM_UP_SPEC, cache)
+        return _run_check(program, spec, cache)
+
+
+def _run_check(program: str, spec: str, cache: str) -> FinishedProcess:
+    process = run_process([sys.executable, "-c", program, "check", spec], environment={"ONELEADER_CACHE": cache})
+    if process.exit_status != 0:
+        raise RuntimeError(f"`check {spec}` failed:\n{process.output}")
     return process
 
 

@@ -235,7 +235,7 @@ def format_tables(outcomes: Sequence[DetectionResult], faults: Mapping[str, Faul
     rows = [
         (
             f"`{item.name}`" + (" (known)" if faults[item.name].is_known else ""),
-            faults[item.name].edits[0].module,
+            faults[item.name].edits[0].module.rpartition("/")[2],
             str(item.changed),
             "yes" if item.is_caught else "no" if item.changed else "-",
             f"{len(item.caught)} of {len(item.caught) + len(item.missed)}",
