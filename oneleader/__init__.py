@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from oneleader.moved_modules import MOVED_MODULES
+from oneleader.redirects import MovedModuleImporter
 
 if TYPE_CHECKING:
     from oneleader.generated.production import AsyncElection as AsyncElection
@@ -64,8 +65,6 @@ CORE_PACKAGES = ("spec", "modelcheck", "codegen", "generated", "runtime")
 _repository = Path(__file__).parent.parent
 if (_repository / "pyproject.toml").is_file() and (_repository / "spec" / "protocol.py").is_file():
     __path__.append(str(_repository))
-
-from oneleader.runtime.base.redirects import MovedModuleImporter  # noqa: E402  (it needs the path above)
 
 sys.meta_path.insert(0, MovedModuleImporter(__name__, MOVED_MODULES))
 

@@ -19,6 +19,7 @@ from tests.released.places import DEBF372C, V0_2_0, V0_3_0
 
 COPIES = {
     "runtime/base/text_file.py": "spec/text_file.py",
+    "oneleader/redirects.py": "runtime/base/redirects.py",
     "editors/vscode/LICENSE": "LICENSE",
     "editors/vscode/elect.tmLanguage.json": "spec/elect.tmLanguage.json",
 }

@@ -19,7 +19,14 @@ COMMANDS = (
     *(command for per in CALENDARS for command in (f"claim-calendar 2020-03-29T12:00Z {per}", "leave")),
     "call 7",
 )
-CLIENT_SOURCES = ("oneleader/__init__.py", "oneleader/moved_modules.py", "oneleader/locks", "runtime", "generated")
+CLIENT_SOURCES = (
+    "oneleader/__init__.py",
+    "oneleader/moved_modules.py",
+    "oneleader/redirects.py",
+    "oneleader/locks",
+    "runtime",
+    "generated",
+)
 
 
 def add_client(archive, checkout):
