@@ -14,23 +14,30 @@ from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, LIVENESS_KINDS, Prop
 from tests.paths import ROOT
 
 PACKAGES = ("spec", "modelcheck", "codegen", "runtime", "oneleader")
-OPEN = ("codegen.python", "codegen.testing", "modelcheck.translation_validation", "modelcheck.native.symmetry")
+OPEN = (
+    "codegen.python",
+    "codegen.testing",
+    "modelcheck.translation_validation",
+    "modelcheck.native.generation.symmetry",
+)
 """Modules that are not held to it."""
 DEFAULTS = {
-    "spec.clock_limits._find_counter_uses": "walks a tree, and looks for a few kinds of nodes",
-    "spec.clocks._Rewriting.rewrite.changed": "walks a tree, and looks for a few kinds of nodes",
-    "spec.lint_confirmation": "a warning is for what is plain: of all else it says nothing",
-    "spec.narrowing.find_narrowed_options": "other conditions say of no option that it holds something",
-    "spec.process_inference": "walks a tree, and looks for the nodes that bind or use a name",
-    "modelcheck.proof.layers.roles.match_role_test": "recognizes a few shapes of comparison",
-    "modelcheck.proof.inference.relational.lease_backers.merge_backer_clauses": "rewrites one shape of clause",
-    "spec.flatten": "whatever else is written has one value, and stays as it is",
-    "spec.declarations.resolve_shape": "all others are types of one value, and `type_of` is complete",
-    "spec.order.decode_pair": "recognizes one shape of token",
-    "modelcheck.proof.inference.small_state.State._literal": "`condition` handles all other cases",
-    "modelcheck.proof.inference.small_state.State._open_in": "the default treats all variables as open",
-    "modelcheck.proof.inference.small_state.State.among_the_nearest": "looks at leading quantifiers alone",
-    "modelcheck.proof.recovery.obligation._mentions_messages_throughout": "other conditions are encoded and examined",
+    "spec.lowering.clock_limits._find_counter_uses": "walks a tree, and looks for a few kinds of nodes",
+    "spec.lowering.clocks._Rewriting.rewrite.changed": "walks a tree, and looks for a few kinds of nodes",
+    "spec.linting.confirmation": "a warning is for what is plain: of all else it says nothing",
+    "spec.typechecking.narrowing.find_narrowed_options": "other conditions say of no option that it holds something",
+    "spec.typechecking.process_inference": "walks a tree, and looks for the nodes that bind or use a name",
+    "modelcheck.proof.trusted.runtime_models.roles.match_role_test": "recognizes a few shapes of comparison",
+    "modelcheck.proof.search.inference.relational.lease_backers.merge_backer_clauses": "rewrites one shape of clause",
+    "spec.typechecking.flatten": "whatever else is written has one value, and stays as it is",
+    "spec.typechecking.declarations.resolve_shape": "all others are types of one value, and `type_of` is complete",
+    "spec.typechecking.order.decode_pair": "recognizes one shape of token",
+    "modelcheck.proof.search.inference.small_state.State._literal": "`condition` handles all other cases",
+    "modelcheck.proof.search.inference.small_state.State._open_in": "the default treats all variables as open",
+    "modelcheck.proof.search.inference.small_state.State.among_the_nearest": "looks at leading quantifiers alone",
+    "modelcheck.proof.trusted.recovery.obligation._mentions_messages_throughout": (
+        "other conditions are encoded and examined"
+    ),
     "codegen.lean.expressions.match_ballot": "other numbers are no ballots",
     "codegen.murphi.expressions.extract_parameters": "other values are given by their place",
     "codegen.murphi.statements._assign_set": "other sets are assigned entry by entry",
@@ -45,11 +52,11 @@ DEFAULTS = {
     "modelcheck.source_check.text.process_types": "walks a tree, and looks for the nodes that bind or use a name",
     "modelcheck.diff.product._prefix_names.other": "walks a tree, and renames a few kinds of nodes",
     "modelcheck.mutations.operators._EditFinder.mutate_expression": "other expressions are not mutated",
-    "modelcheck.liveness.unreachable_goals._truth": "of other conditions it says that they are not known",
+    "modelcheck.liveness.models.unreachable_goals._truth": "of other conditions it says that they are not known",
     "modelcheck.analysis.shiftable_numbers._read": "numbers in other expressions are taken to be fixed, which is safe",
     "modelcheck.analysis.shiftable_numbers.sum_offsets.added": "walks a tree, and looks for a few kinds of nodes",
-    "modelcheck.native.enabled_messages._mask": "other conditions are asked of each message by itself",
-    "modelcheck.proof.inference.printing": "what has no wording of its own is shown as a spec would write it",
+    "modelcheck.native.generation.enabled_messages._mask": "other conditions are asked of each message by itself",
+    "modelcheck.proof.search.inference.printing": "what has no wording of its own is shown as a spec would write it",
     "modelcheck.upgrades.renaming": "walks a tree, and renames a few kinds of nodes",
     "modelcheck.upgrades.merge_specs._widen_types": "only these name an enumeration",
     "modelcheck.traces.explain": "what cannot be taken apart is shown with its value",

@@ -80,7 +80,7 @@ def test_earlier_version_cannot_claim_a_guarantee(tmp_path):
 @pytest.fixture
 def without_models(monkeypatch):
     """Leave out the proofs of the models, which take most of the time and do not depend on the spec."""
-    monkeypatch.setattr(layers, "_build_general_obligations", lambda *_: ())
+    monkeypatch.setattr(layers, "build_general_obligations", lambda *_: ())
 
 
 @pytest.mark.usefixtures("without_models")
