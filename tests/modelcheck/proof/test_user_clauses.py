@@ -79,8 +79,8 @@ def test_clauses_file_cannot_redefine_the_quorum(tmp_path):
 
 
 def test_false_clause_without_a_trace_is_not_a_violation_of_the_spec(tmp_path, monkeypatch):
-    def check_without_traces(*arguments):
-        verdict = run_check(*arguments)
+    def check_without_traces(*arguments, **options):
+        verdict = run_check(*arguments, **options)
         return replace(verdict, explorations=tuple(replace(item, trace=None) for item in verdict.explorations))
 
     monkeypatch.setattr("oneleader.modelcheck.search.checks.run_check", check_without_traces)
