@@ -32,7 +32,9 @@ def test_every_fault_replaces_a_function():
 
 def test_outdated_replacement_is_rejected():
     with pytest.raises(ValueError, match="occurs 0 times"):
-        source_check.edit_sources(source_check.Fault("", (source_check.Edit("typechecking/order", "no such text", ""),)))
+        source_check.edit_sources(
+            source_check.Fault("", (source_check.Edit("typechecking/order", "no such text", ""),))
+        )
 
 
 @pytest.mark.parametrize(
