@@ -100,6 +100,16 @@ def test_every_released_module_path_still_imports():
             assert importlib.import_module(name) is importlib.import_module(find_new_path(name) or name)
 
 
+def test_every_released_module_imports_from_its_package():
+    """A new process is needed, because an earlier `import old.module` makes the module an attribute of its package."""
+    names = [name for name in sorted(RELEASED_MODULES) if "." in name and not name.startswith(DELETED_MODULES)]
+    program = "\n".join("from {0} import {2}".format(*name.rpartition(".")) for name in names)
+    run = subprocess.run(
+        [sys.executable, "-W", "ignore"], input=program, cwd=ROOT, capture_output=True, text=True, check=False
+    )
+    assert run.returncode == 0, run.stderr
+
+
 def test_generated_package_keeps_the_released_paths_of_its_runtime(tmp_path):
     runtime = tmp_path / "elector" / "runtime"
     for path, text in relocate_modules(ROOT / "runtime", "elector"):

@@ -8,7 +8,7 @@ import sys
 import warnings
 from collections.abc import Mapping, Sequence
 from importlib import import_module
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import find_spec
 from types import ModuleType
 
@@ -24,6 +24,12 @@ class MovedModuleImporter:
     def __init__(self, package: str, moves: Mapping[str, str]) -> None:
         self._prefix = f"{package}."
         self._moves = moves
+        # For `from old_package import module`, Python looks for the module's old name in the new package.
+        self._former_children: dict[str, str] = {}
+        for old_path, new_path in moves.items():
+            parent, _, child = (self._prefix + old_path).rpartition(".")
+            if new_parent := self.find_new_path(parent):
+                self._former_children[f"{new_parent}.{child}"] = self._prefix + new_path
 
     def find_new_path(self, old_path: str) -> str | None:
         """Return the current path of a module that has moved, or None if it has not moved."""
@@ -36,8 +42,11 @@ class MovedModuleImporter:
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
         new_path = self.find_new_path(name)
+        if new_path is None and name in self._former_children and PathFinder.find_spec(name, path) is None:
+            new_path = self._former_children[name]
         if new_path is None or find_spec(new_path) is None:
             return None
+        # A loader needs only the two methods below, although its declared type asks for a base class.
         return ModuleSpec(name, self, loader_state=new_path)  # type: ignore[arg-type]
 
     def create_module(self, spec: ModuleSpec) -> None:
