@@ -224,3 +224,8 @@ UpgradedWithin = Annotated[
         shown="the spec's first check",
     ),
 ]
+
+
+PRODUCTION = Path("production")
+ToDeploy = Annotated[Path, spec_argument("A spec file, or the name of a built-in spec.", "production")]
+"""The built-in spec that is deployed by default."""

@@ -9,8 +9,8 @@ from pathlib import Path
 
 from click.exceptions import Exit
 
-from oneleader.cli.options.nodes import PRODUCTION
 from oneleader.cli.options.reporting import ALL, FORMATS, PARTS, ReportOptions
+from oneleader.cli.options.shared import PRODUCTION
 from oneleader.cli.output.console import fail, handle_output_errors, write_bytes
 from oneleader.cli.reporting.build import EXIT_UNKNOWN, build_report
 from oneleader.cli.reporting.inputs import read_author_inputs, read_without_directory

@@ -12,7 +12,7 @@ from click.exceptions import Exit
 from oneleader import format_install_command
 from oneleader.api.comparing import PROSE_COLUMNS, CompareResult, compare
 from oneleader.api.results import ignore
-from oneleader.cli.options.nodes import CompareOptions
+from oneleader.cli.options.sizing import CompareOptions
 from oneleader.cli.output.console import (
     exit_on_error,
     fail,

@@ -16,7 +16,7 @@ from click.exceptions import Exit
 
 from oneleader import format_install_command
 from oneleader.cli.nodes.generate import EXIT_UNKNOWN, emit
-from oneleader.cli.options.nodes import TuneOptions
+from oneleader.cli.options.sizing import TuneOptions
 from oneleader.cli.output.console import fail, handle_output_errors, measure_width, read, write, write_bytes
 from oneleader.cli.shared.distribution import exit_on_cluster_error
 from oneleader.cli.shared.nodes_option import resolve_sizes

@@ -17,7 +17,7 @@ from jsonschema import Draft202012Validator
 
 from oneleader import api
 from oneleader.api.generating import build_package
-from oneleader.cli.options.nodes import TuneOptions
+from oneleader.cli.options.sizing import TuneOptions
 from oneleader.cli.sizing.tune import _plan_sweep
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.tools.tune.pool import start_workers

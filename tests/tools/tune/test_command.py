@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from click.exceptions import Exit
 
-from oneleader.cli.options.nodes import TuneOptions
+from oneleader.cli.options.sizing import TuneOptions
 from oneleader.cli.sizing.tune import run
 from tests.paths import ROOT
 
