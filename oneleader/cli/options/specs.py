@@ -87,7 +87,7 @@ class ExportOptions:
     Examples:
       oneleader export raft --to tla --within '3 nodes, term <= 2' --out build
       oneleader export raft --to murphi --symmetry > raft.m
-      oneleader export trusted/certificate/proof.elect --to lean > raft.lean
+      oneleader export certificate/proof.elect --to lean > raft.lean
     """
 
     spec: Spec
