@@ -127,8 +127,11 @@ def observe_waiting(wrapper: Sequence[str], fatal: Container[int] = ()) -> dict[
 
 def is_waiting(pid: int) -> bool:
     """Return whether `flock` has opened its file, or `run` has started its background thread."""
-    has_file = any(os.path.realpath(path).endswith("/flock") for path in Path(f"/proc/{pid}/fd").glob("*"))
-    return has_file or len(list(Path(f"/proc/{pid}/task").iterdir())) > 1
+    for path in Path(f"/proc/{pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):  # The process has closed the file since it was listed.
+            if path.readlink().name == "flock":
+                return True
+    return len(list(Path(f"/proc/{pid}/task").iterdir())) > 1
 
 
 @pytest.mark.parametrize("phase", EXCEPTIONS)
