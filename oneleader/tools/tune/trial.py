@@ -74,11 +74,14 @@ class Trial:
         self._longest_timer = max(
             (timer.longest for process in members.values() for timer in process.timers.values()), default=0.0
         )
-        for name in members:
-            self._call_later(self.random.uniform(0.0, self._longest_timer), partial(self.cluster.start, name))
+        starts = {name: self.random.uniform(0.0, min(self._longest_timer, limit)) for name in members}
+        for name, start in starts.items():
+            self._call_later(start, partial(self.cluster.start, name))
         for name in members:
             self._schedule_pauses(name)
             self._schedule_requests(name)
+        # A quorum can elect a leader long before the last start. A trial at that time would measure a smaller cluster.
+        self.run(max(starts.values()))
         if world.given:  # The first leader may not be the preferred one.
             self.wait_for_stable_leader()
             self.settle()

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from statistics import correlation
+from dataclasses import replace
+from statistics import correlation, median
 from typing import Any
 
 import pytest
 
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
+from oneleader.runtime.process import Timer
 from oneleader.runtime.simulation.cluster import LeaseSettings
 from oneleader.tools.tune.distributions import Constant, Uniform
 from oneleader.tools.tune.trials import (
@@ -87,6 +89,15 @@ def test_failover_is_slower_with_two_of_five_down() -> None:
         return sum(one.seconds for one in found) / len(found)
 
     assert average(1) > average(0)
+
+
+@pytest.mark.parametrize("seconds", [5.0, 3600.0])
+def test_unrelated_long_timer_does_not_delay_failover(seconds: float) -> None:
+    """The starts are spread over the longest timer, and the crash must wait for the last of them."""
+    process = replace(PROCESS, timers={**PROCESS.timers, "tenure": Timer("tenure", seconds, seconds)})
+    elections = [measure_failover({"node": process}, {"node": 3}, EXACT, TIMERS, seed, limit=5.0) for seed in range(15)]
+    assert not any(election.limited for election in elections)
+    assert median(election.seconds for election in elections) < TIMERS["election"][1]
 
 
 def test_detected_connection_loss_gives_fast_failover() -> None:
