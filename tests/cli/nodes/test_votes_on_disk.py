@@ -16,6 +16,8 @@ from tests.paths import PYTHONPATH
 from tests.support.ports import free_ports
 
 SECONDS = 30.0
+TERM = r"(\\\d{1,3}|\\?.)"
+"""The byte that encodes a term below 128, as strace prints it."""
 
 
 def write_configs(folder: Path) -> list[Path]:
@@ -61,17 +63,54 @@ def test_vote_is_sent_only_after_fsync(tmp_path: Path) -> None:
 
 
 def votes_of(traced: Path) -> list[bool]:
-    """For each vote that leaves, whether the disk was synchronised after the request came in that it answers."""
+    """Return for each vote that leaves whether a whole sync lies between the first request of its term and the vote.
+
+    One sync can cover the requests of several terms. If another thread makes a call meanwhile, strace prints the start
+    and the end of a call on separate lines.
+    """
     if not traced.exists():
         return []
     found = []
-    synchronised = 0
+    requested_terms, stored_terms = set(), set()
+    terms_by_thread = {}
     for line in traced.read_text(encoding="utf-8", errors="replace").splitlines():
-        if re.search(r"\b(fdatasync|fsync)\(.*= 0$", line):
-            synchronised += 1
-        elif re.search(r"\b(recvfrom|read)\(", line) and "request_vote" in line:
-            synchronised = 0
-        elif re.search(r"\b(sendto|sendmsg|write)\(", line) and re.search(r"(?<!request_)vote", line):
-            found.append(synchronised > 0)
-            synchronised = 0
+        thread = line.partition(" ")[0]
+        if re.search(r"\b(fdatasync|fsync)\(", line):
+            terms_by_thread[thread] = set(requested_terms)
+        if re.search(r"\b(fdatasync|fsync)(\(| resumed>).*= 0$", line):
+            stored_terms |= terms_by_thread.pop(thread, set())
+        elif re.search(r"\brecvfrom(\(| resumed>)", line):
+            requested_terms.update(re.findall(rf"request_vote{TERM}", line))
+        elif re.search(r"\b(sendto|sendmsg|write)\(", line):
+            found += [term in stored_terms for term in re.findall(rf"(?<!request_)vote{TERM}", line)]
     return found
+
+
+CALLS = {
+    "request": r'1 recvfrom(9, "request_vote\1", 8192, 0, NULL, NULL) = 30',
+    "request-ends": r'1 <... recvfrom resumed>"request_vote\1", 8192, 0, NULL, NULL) = 30',
+    "next-request": r'1 recvfrom(9, "request_vote\2", 8192, 0, NULL, NULL) = 30',
+    "sync": "2 fdatasync(7) = 0",
+    "sync-begins": "2 fdatasync(7 <unfinished ...>",
+    "sync-ends": "2 <... fdatasync resumed>) = 0",
+    "vote": r'1 sendto(10, "vote\1", 30, 0, NULL, 0) = 30',
+    "next-vote": r'1 sendto(10, "vote\2", 30, 0, NULL, 0) = 30',
+}
+
+
+@pytest.mark.parametrize(
+    ("calls", "expected"),
+    [
+        ("request sync vote", [True]),
+        ("request-ends sync-begins sync-ends vote", [True]),
+        ("request sync-begins vote sync-ends", [False]),
+        ("sync-begins request sync-ends vote", [False]),
+        ("sync request-ends vote", [False]),
+        ("request next-request sync vote next-vote", [True, True]),
+        ("request sync-begins next-request sync-ends vote next-vote", [True, False]),
+    ],
+)
+def test_vote_needs_a_whole_sync_after_its_request(tmp_path: Path, calls: str, expected: list[bool]) -> None:
+    traced = tmp_path / "calls"
+    traced.write_text("\n".join(CALLS[name] for name in calls.split()), encoding="utf-8")
+    assert votes_of(traced) == expected
