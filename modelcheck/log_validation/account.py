@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.log_validation.facts import Fact, FactKind
 from oneleader.modelcheck.log_validation.timeline import Timeline
-from oneleader.modelcheck.log_validation.timestamps import parse_timestamp
+from oneleader.modelcheck.log_validation.timestamps import Timestamp, parse_timestamp
 from oneleader.modelcheck.log_validation.verdict import Election, Vote
 
 CAMPAIGN_KINDS = (FactKind.TRIES, FactKind.STANDS)
@@ -68,9 +68,10 @@ class _VacancyClock:
             return _Times()
         is_next = previous is not None and self._excludes_leader_between(previous.counter, leads[0].counter)
 
-        def measure(start: float | None) -> float | None:
+        def measure(start: Timestamp | None) -> float | None:
+            seconds = None if start is None else won_at.measure_since(start)
             # A leader that was paused or cut off steps down only after its successor has won.
-            return round(won_at - start, 3) if start is not None and start <= won_at else None
+            return round(seconds, 3) if seconds is not None and seconds >= 0 else None
 
         attempts = list(self._iter_attempts_backwards(leads[0]))
         starts = [self._read_time(attempt.node, attempt.position) for attempt in attempts]
@@ -89,7 +90,7 @@ class _VacancyClock:
             for position in timeline.gaps
         )
 
-    def _find_step_down(self, lead: Fact) -> float | None:
+    def _find_step_down(self, lead: Fact) -> Timestamp | None:
         """Return the time of the line in which a leader steps down, or None if it may have stopped before."""
         timeline = self._timelines[lead.node]
         position = lead.position + 1
@@ -115,5 +116,5 @@ class _VacancyClock:
         if start is not None:
             yield start
 
-    def _read_time(self, node: int, position: int) -> float | None:
+    def _read_time(self, node: int, position: int) -> Timestamp | None:
         return parse_timestamp(self._timelines[node].events[position].line.text)

@@ -6,6 +6,7 @@ import calendar
 import re
 from contextlib import suppress
 from datetime import date
+from typing import NamedTuple
 
 MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 MONTH = "|".join(MONTHS)
@@ -20,8 +21,21 @@ LEAP_YEAR = 2000
 """The year of a timestamp that has none."""
 
 
-def parse_timestamp(text: str) -> float | None:
-    """Return the first timestamp of a line, in seconds. Only differences between lines of one format have a meaning."""
+class Timestamp(NamedTuple):
+    """A time in seconds, with the parts of the date that its line states."""
+
+    seconds: float
+    has_day: bool
+    has_year: bool
+
+    def measure_since(self, start: Timestamp) -> float | None:
+        """Return the seconds since `start`, or None if only one of the two states its day or its year."""
+        is_comparable = (self.has_day, self.has_year) == (start.has_day, start.has_year)
+        return self.seconds - start.seconds if is_comparable else None
+
+
+def parse_timestamp(text: str) -> Timestamp | None:
+    """Return the first timestamp of a line."""
     if (match := TIMESTAMP.search(text)) is None:
         return None
     name = match["month_second"] or match["month_first"]
@@ -32,5 +46,6 @@ def parse_timestamp(text: str) -> float | None:
     minutes = 60 * int(match["hour"]) + int(match["minute"]) + (zone_minutes if match["sign"] == "-" else -zone_minutes)
     with suppress(ValueError):
         midnight = calendar.timegm(date(year, month, day).timetuple())
-        return midnight + 60 * minutes + float(match["second"].replace(",", "."))
+        seconds = midnight + 60 * minutes + float(match["second"].replace(",", "."))
+        return Timestamp(seconds, bool(name or match["month"]), bool(match["year"] or match["year_last"]))
     return None

@@ -96,6 +96,13 @@ def test_leader_that_no_line_shows_is_only_assumed(decide):
     assert verdict["elections"] == []
 
 
+def test_account_does_not_compare_timestamps_with_and_without_a_year(decide):
+    a = "I am a\ncandidate in 1\nleader in 1\nJan 31 10:00:05 follower in 1\nvote for b in 2\n"
+    b = "I am b\nvote for a in 1\n2026-01-31 10:00:07 candidate in 2\n2026-01-31 10:00:07.5 leader in 2\n"
+    election = decide("--nodes", "3", a=a, b=b)["elections"][-1]
+    assert (election["seconds_without_leader"], election["is_lower_bound"]) == (0.5, True)
+
+
 def test_account_lists_candidates_votes_winners_and_times(decide):
     a = "I am a\n10:00:01.0 candidate in 1\n10:00:01.2 leader in 1\n10:00:05 follower in 1\n10:00:07 vote for b in 3\n"
     b = "I am b\n10:00:01.1 vote for a in 1\n10:00:06 candidate in 2\n10:00:07 candidate in 3\n10:00:07.5 leader in 3\n"

@@ -1,5 +1,7 @@
 """Timestamps in the formats of common loggers."""
 
+from itertools import permutations
+
 import pytest
 
 from oneleader.modelcheck.log_validation.timestamps import parse_timestamp
@@ -18,7 +20,14 @@ from oneleader.modelcheck.log_validation.timestamps import parse_timestamp
     ],
 )
 def test_difference_of_two_timestamps(earlier, later, seconds):
-    assert parse_timestamp(later) - parse_timestamp(earlier) == pytest.approx(seconds, abs=1e-4)
+    assert parse_timestamp(later).measure_since(parse_timestamp(earlier)) == pytest.approx(seconds, abs=1e-4)
+
+
+@pytest.mark.parametrize(
+    ("first", "second"), list(permutations(["10:00:00", "Jan 31 10:00:00", "2026-01-31T10:00:00Z"], 2))
+)
+def test_timestamps_with_different_parts_of_the_date_have_no_difference(first, second):
+    assert parse_timestamp(first).measure_since(parse_timestamp(second)) is None
 
 
 @pytest.mark.parametrize("text", ["no time", "peer 02:42:10:11:00:02", "2026-13-45 10:00:00"])
