@@ -100,6 +100,8 @@ class PythonSearch:
                 return Status.VIOLATION
             if self.limits.max_depth is not None and depth >= self.limits.max_depth:
                 return Status.DEPTH
+            if 0 < self.limits.max_states < len(self._parents):
+                return Status.DEPTH
             next_level: list[State] = []
             for state in frontier:
                 self._expand(state, depth, next_level, deadline)

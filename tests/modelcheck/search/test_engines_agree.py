@@ -6,7 +6,7 @@ import pytest
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
@@ -53,6 +53,21 @@ procedure forget(t: nat):
 check small: 2 nodes, term <= 1
 """)
     assert (answer, reason) == ("violated", "2 nodes: failure: violated after 2 steps")
+
+
+@pytest.mark.parametrize("engine", [EngineKind.PYTHON, EngineKind.NATIVE])
+def test_search_starts_no_level_above_its_limit_on_states(engine: EngineKind) -> None:
+    text = """protocol counting
+process node:
+    count: int 0..20 = 0
+action rise if count < 20: count := count + 1
+safety is_small: count <= 20
+check small: 1 nodes
+"""
+    protocol, _ = check(Source("small.elect", text))
+    options = Options(Limits(max_states=5), EngineOptions(engine, reduced_after=None))
+    (one,) = run_check(protocol, protocol.checks[0], options).explorations
+    assert (one.outcome.status, one.outcome.states) == (Status.DEPTH, 6)
 
 
 def test_a_bound_below_the_initial_value_is_refused() -> None:
