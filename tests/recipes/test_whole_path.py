@@ -10,8 +10,6 @@ from tests.recipes.recipes_support import RECIPES, edit_production, read_setting
 from tests.support.commands import run_cli
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.timeout(1800)
-
 WARNINGS = {"action": "actions = ", "up_to_date": "cannot rejoin"}
 
 
