@@ -38,7 +38,7 @@ class Vertex(NamedTuple):
 class Excuse(NamedTuple):
     """The reason why a step has no line: a gap at a position, or a crash there that undid the events before it.
 
-    `needs` has, for undone events, the messages of which one must be sent at some time, because the event received it.
+    `needs` has, for undone events, the messages of which the event received one, which is sent before the crash.
     """
 
     node: int
@@ -74,6 +74,7 @@ class Window(NamedTuple):
         old_counters: Further counter values of hidden messages.
         max_rise: The largest jump of a hidden step, except into the window.
         can_leave: Whether a node may move above `top`, where its state is no longer tracked.
+        ends: The last position of each node. By default, the window has all events up to `top`.
     """
 
     roots: Sequence[Vertex]
@@ -84,6 +85,7 @@ class Window(NamedTuple):
     old_counters: tuple[int, ...] = ()
     max_rise: int | None = None
     can_leave: bool = False
+    ends: Sequence[int] = ()
 
 
 @dataclass
@@ -120,7 +122,7 @@ class Graph:
     def __init__(self, cluster: Cluster, window: Window) -> None:
         self.cluster = cluster
         self.window = window
-        self.ends = [timeline.find_end(window.top) for timeline in cluster.timelines]
+        self.ends = window.ends or [timeline.find_end(window.top) for timeline in cluster.timelines]
         self.vertices: list[Vertex] = []
         self.edges: list[Edge] = []
         self.sent: set[int] = set()

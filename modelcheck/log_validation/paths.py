@@ -7,7 +7,7 @@ The order is checked afterwards: if the paths wait for each other, a clause forb
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Sequence
 from functools import cached_property
 from itertools import combinations, count
 from types import TracebackType
@@ -248,32 +248,46 @@ class PathSolver:
                 blocked[node] = pending
             else:
                 is_consistent = False
-                sent.update(self._forbid_deadlock(blocked, current))  # Go on, to find other deadlocks in this round.
+                sent.update(self._forbid_deadlock(blocked, current, sent))  # Go on, to find other deadlocks.
         return run if is_consistent else None
 
     def _pop_enabled(self, variables: list[int], sent: set[int]) -> Edge | None:
         for variable in variables:
-            edge = self.edges[variable - 1]
-            if edge.received is None or edge.received in sent or self.graph.window.is_available(edge.received):
+            if not self._find_awaited(variable, sent):
                 variables.remove(variable)
-                return edge
+                return self.edges[variable - 1]
         return None
 
-    def _forbid_deadlock(self, blocked: dict[int, list[int]], current: dict[int, int]) -> set[int]:
+    def _find_awaited(self, variable: int, sent: set[int]) -> Collection[int]:
+        """Return messages of which one has yet to be sent before an edge, or none if the edge is enabled."""
+        edge = self.edges[variable - 1]
+        for need in list_needs(edge.excuse) if edge.received is None else [(edge.received,)]:
+            if sent.isdisjoint(need) and not any(map(self.graph.window.is_available, need)):
+                return need
+        return ()
+
+    def _forbid_deadlock(self, blocked: dict[int, list[int]], current: dict[int, int], sent: set[int]) -> set[int]:
         """Add a clause: if all blocked edges are chosen, an earlier edge sends one of their messages. Return those."""
         get_sender = self.graph.cluster.table.get_sender
         waits: nx.DiGraph[int] = nx.DiGraph()
-        for node, variables in blocked.items():
-            waits.add_edges_from((node, get_sender(message)) for message in self._list_received(variables))
+        awaited_by_node = {
+            node: {message for variable in variables for message in self._find_awaited(variable, sent)}
+            for node, variables in blocked.items()
+        }
+        for node, messages in awaited_by_node.items():
+            waits.add_edges_from((node, sender) for sender in map(get_sender, messages) if sender in blocked)
         nodes = frozenset(next(nx.attracting_components(waits)))
         stuck = {variable for node in nodes for variable in blocked[node]}
         for variable in stuck:
             edge = self.edges[variable - 1]
             if (counter := self.get_vertex(edge.target).counter) > self.get_vertex(edge.source).counter:
                 self._require_first_arrival(nodes, counter)
-        awaited = self._list_received(stuck)
+        awaited = {message for node in nodes for message in awaited_by_node[node]}
         clause = [-variable for variable in stuck]
         for message in awaited:
+            if get_sender(message) not in nodes:  # This node has finished without sending the message.
+                clause += self._senders[message]
+                continue
             number = current[get_sender(message)]
             for variable in self._senders[message]:
                 source, target, *_ = self.edges[variable - 1]
@@ -322,6 +336,3 @@ class PathSolver:
             for variable, (before, after) in enumerate(ends, 1)
             if before.counter < after.counter
         }
-
-    def _list_received(self, variables: Iterable[int]) -> set[int]:
-        return {message for variable in variables if (message := self.edges[variable - 1].received) is not None}

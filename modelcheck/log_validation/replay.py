@@ -24,8 +24,8 @@ def replay(
 ) -> tuple[Trace, set[tuple[int, int]]]:
     """Take the steps from the initial state, with its counters raised to `base`, and compare them with their events.
 
-    If the run `is_complete`, it must also send the messages that undone events have received. Return the last steps
-    as a trace, and the pairs of a leader and its token.
+    If the run `is_complete`, it must also send the messages of `cluster.receipts`. Return the last steps as a
+    trace, and the pairs of a leader and its token.
     """
     table = cluster.table
     model = table.model
@@ -36,6 +36,10 @@ def replay(
     for before, after, received, _, move, excuse in run:
         cluster.context.check()
         successor = None
+        for need in list_needs(excuse):
+            _require(
+                not sent.isdisjoint(map(table.decode, need)), "an undone step receives a message before it is sent"
+            )
         if move is not None:
             packet = move.step.packet if received is None else table.decode(received)
             _require(packet is None or packet in sent, "a message is received before it is sent")
@@ -51,8 +55,7 @@ def replay(
             is_undone = excuse is not None and excuse.undoes and event.claim.before_sync
             _require(is_undone or _is_true(cluster, event, after.node, state, successor), event.line.location)
     if is_complete:
-        needs = (need for step in run for need in list_needs(step.excuse))
-        for need in (*needs, *(receipt.messages for receipt in cluster.receipts)):
+        for need in (receipt.messages for receipt in cluster.receipts):
             _require(not sent.isdisjoint(map(table.decode, need)), "an undone step receives a message that is not sent")
     # In the chart, a message is in flight if one of the steps shown receives it.
     in_flight = frozenset(successor.step.packet for _, successor in recent if successor.step.packet)

@@ -1,8 +1,8 @@
 """Build a run that explains the logs, window by window, so that time grows linearly and the graphs stay small.
 
 Each window looks a little further than the part of its run that is kept. A quick attempt leaves out unlikely steps.
-If it fails, the search narrows the window, and then alternates between thorough attempts from earlier points and
-attempts to refute the window.
+If it fails, the search narrows the window, and then alternates between attempts from earlier points, first quick and
+then thorough, and attempts to refute the window.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ WINDOW_EDGES = 10_000
 LOOKAHEAD = 2
 """The number of counter values at the end of a window whose steps are not kept."""
 RETREATS = (2, 12)
-"""The numbers of counter values by which successive thorough attempts go back."""
+"""The numbers of counter values by which successive attempts go back."""
 THOROUGH_AGE = 6
 THOROUGH_LAPS = 3
 
@@ -119,6 +119,9 @@ class Search:
                     return self._approach(refutation)
         for retreat in RETREATS:
             self._roll_back(floor - retreat)
+            # An earlier window may only have made an unlucky choice, and a thorough attempt can take minutes.
+            if self._advance(top, is_thorough=False):
+                return None
             # Events without a counter value may follow hidden steps beyond the last logged value.
             if self._advance(top + (retreat if top == self.last else 0), is_thorough=True):
                 return None
@@ -173,7 +176,11 @@ class Search:
 
         With `has_receipts`, they also send the messages that undone events have received.
         """
-        window = Window(self.current, self.sent.__contains__, self.floor, top, age=1, max_rise=1)
+        ends = [
+            timeline.find_waiting_place(max(goal, at.position), timeline.find_end(top))
+            for timeline, goal, at in zip(self.cluster.timelines, goals, self.current, strict=True)
+        ]
+        window = Window(self.current, self.sent.__contains__, self.floor, top, age=1, max_rise=1, ends=ends)
         if is_thorough:
             old_counters = tuple(sorted(set(self._latest_counters.values())))
             window = window._replace(age=THOROUGH_AGE, old_counters=old_counters, max_rise=None)
@@ -202,7 +209,7 @@ class Search:
             needed.update([id(step) for step in run if step.after.counter >= cut][:1])
         for need in (*needs, *(need for step in run for need in list_needs(step.excuse))):
             if self.sent.isdisjoint(need):
-                needed.add(next(id(first_senders[message]) for message in sorted(need) if message in first_senders))
+                needed.add(next(id(step) for step in run if not need.isdisjoint(step.sent)))
         kept = []
         continuing_nodes = set()
         for step in reversed(run):
@@ -219,10 +226,9 @@ class Search:
         for step in run:
             node = step.after.node
             is_above = cut is not None and step.after.counter > cut
-            # The step that sends such a message may come later in this run, and may not be kept.
-            is_waiting = cut is not None and any(self.sent.isdisjoint(need) for need in list_needs(step.excuse))
+            lacks_need = any(self.sent.isdisjoint(need) for need in list_needs(step.excuse))
             lacks_message = step.received is not None and step.received not in self.sent
-            if node in stopped_nodes or is_above or is_waiting or lacks_message:
+            if node in stopped_nodes or is_above or lacks_need or lacks_message:
                 stopped_nodes.add(node)
                 continue
             self.run.append(step)

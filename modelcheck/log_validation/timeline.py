@@ -81,6 +81,16 @@ class Timeline:
             position -= 1
         return position
 
+    def find_waiting_place(self, start: int, end: int) -> int:
+        """Return the first gap from `start` on that only restarts separate from `end`, or else `end`.
+
+        A node loses nothing by staying there, because it can take any step in a gap and can restart at any time.
+        """
+        position = end
+        while position > start and self.events[position - 1].claim.restart:
+            position -= 1
+        return next((gap for gap in range(position, end) if gap in self.gaps), end)
+
     def is_break(self, position: int) -> bool:
         """Return whether the node may have stopped at a position."""
         return position in self.gaps or self.events[position].claim.restart

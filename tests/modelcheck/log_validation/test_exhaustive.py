@@ -48,18 +48,34 @@ check quick: 3 nodes, term <= 2
 """
 RULES = r"""
 [[line]]
-match = '^(?P<role>candidate|leader) (?P<t>\d)'
+match = '^(?P<role>candidate|leader) (?P<t>\d+)'
 state = { role = "$role", term = "$t" }
 [[line]]
-match = '^voted (?P<t>\d) (?P<peer>\d)'
+match = '^voted (?P<t>\d+) (?P<peer>\d)'
 sends = "vote($t) to $peer"
 state = { term = "$t" }
 [[line]]
-match = '^got (?P<t>\d) (?P<peer>\d)'
+match = '^got (?P<t>\d+) (?P<peer>\d)'
 receives = "vote($t) from $peer"
 [[line]]
 match = '^restart'
 restart = true
+"""
+CRASH_RULES = r"""
+[[line]]
+match = '^unsynced (?P<t>\d+) (?P<peer>\d)'
+sends = "vote($t) to $peer"
+state = { term = "$t" }
+before_sync = true
+[[line]]
+match = '^boot (?P<t>\d+)'
+restart = true
+state = { term = "$t" }
+"""
+UNDATED_RULE = r"""
+[[line]]
+match = '^granted (?P<t>\d+) (?P<peer>\d)'
+sends = "vote($t) to $peer"
 """
 OBLIGATIONS = (
     [],
@@ -207,20 +223,33 @@ def test_win_without_the_line_of_its_vote_is_rejected(tmp_path):
 def test_undone_vote_needs_its_request(is_forgotten, tmp_path):
     """Node 0 logs a vote that it never stores. The vote has no effect, but some node must have asked for it."""
     rng = random.Random(0)
-    rules = RULES + (
-        "[[line]]\nmatch = '^unsynced (?P<t>\\d) (?P<peer>\\d)'\nsends = 'vote($t) to $peer'\n"
-        "state = { term = '$t' }\nbefore_sync = true\n"
-        "[[line]]\nmatch = '^boot (?P<t>\\d)'\nrestart = true\nstate = { term = '$t' }\n"
-    )
     answers = []
     while len(answers) < 30:
         (_, *others), always_logged = make_logs(rng), ["term", "term with role=candidate"]
         term, peer = rng.randint(1, MAX_TERM), rng.randint(1, NODES - 1)
         own = [("boot", 0), ("unsynced", term, peer), *([("boot", 0)] if is_forgotten else [])]
-        answers.append(validate(tmp_path, [own, *others], always_logged, rules).answer)
+        answers.append(validate(tmp_path, [own, *others], always_logged, RULES + CRASH_RULES).answer)
         expected = is_explained([[], *others], always_logged, [(term, peer, 0)])
         assert answers[-1] == ("explained" if expected else "not explained"), (own, others)
     assert min(answers.count("explained"), answers.count("not explained")) >= 3
+
+
+@pytest.mark.parametrize(("receipts", "answer"), [([("got", 1, 0)], "not explained"), ([], "explained")])
+def test_undone_vote_cannot_answer_a_request_that_follows_the_crash(receipts, answer, tmp_path):
+    """Node 0 votes in term 1 after its crash. If node 1 receives that vote, its request of term 2 comes too late."""
+    logs = [
+        [("boot", 0), ("unsynced", 2, 1), ("restart",), ("granted", 1, 1)],
+        [("boot", 0), ("candidate", 1), *receipts, ("candidate", 2)],
+        [],
+    ]
+    assert validate(tmp_path, logs, ["term", "send vote"], RULES + CRASH_RULES + UNDATED_RULE).answer == answer
+
+
+def test_log_in_which_no_line_states_the_term_is_explained(tmp_path):
+    terms = range(1, 21)
+    wins = [line for term in terms for line in (("candidate", term), ("got", term, 1), ("leader", term), ("restart",))]
+    logs = [wins, [("granted", term, 0) for term in terms], []]
+    assert validate(tmp_path, logs, ["send vote"], RULES + UNDATED_RULE).answer == "explained"
 
 
 @pytest.mark.parametrize(
