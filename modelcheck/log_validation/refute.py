@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
+from itertools import product
 
 from oneleader.modelcheck.log_validation.graph import Cluster, Graph, Vertex, Window
 from oneleader.modelcheck.log_validation.log_map import Obligation
@@ -127,7 +128,9 @@ def _iter_entries(cluster: Cluster, node: int, shapes: Sequence[int], floor: int
     start = timeline.find_last_dated(floor - 1)
     if gap >= start:
         lowest = max(floor - 1 - cluster.table.reach, timeline.levels[start - 1] - 1 if start else 0)
-        yield from (Vertex(node, gap, shape, counter) for shape in shapes for counter in range(lowest, floor))
+        # The events after the gap state no counter value, so the node may have written any of them long before.
+        places = product(range(gap, end + 1), shapes, range(lowest, floor))
+        yield from (Vertex(node, position, shape, counter) for position, shape, counter in places)
         return
     # The events that follow may belong to the same step as the last dated one, so the node can enter after each.
     for position in range(start, end + 1):

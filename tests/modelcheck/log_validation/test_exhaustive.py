@@ -245,6 +245,12 @@ def test_undone_vote_cannot_answer_a_request_that_follows_the_crash(receipts, an
     assert validate(tmp_path, logs, ["term", "send vote"], RULES + CRASH_RULES + UNDATED_RULE).answer == answer
 
 
+@pytest.mark.parametrize("always_logged", [[], ["send vote"]], ids=["nothing", "votes"])
+def test_line_without_a_term_may_be_much_older_than_the_next_line(always_logged, tmp_path):
+    logs = [[], [("candidate", 3)], [("granted", 1, 1), ("candidate", 40)]]
+    assert validate(tmp_path, logs, always_logged, RULES + UNDATED_RULE).answer == "explained"
+
+
 def test_log_in_which_no_line_states_the_term_is_explained(tmp_path):
     terms = range(1, 21)
     wins = [line for term in terms for line in (("candidate", term), ("got", term, 1), ("leader", term), ("restart",))]
