@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.log_validation.log_files import Line, Segment, make_capture_error, read_counter
-from oneleader.modelcheck.log_validation.log_map import ANY, SELF, MessageTemplate, Rule, Term
+from oneleader.modelcheck.log_validation.log_map import ANY, SELF, LogMap, MessageTemplate, Rule, Term
 from oneleader.modelcheck.log_validation.moves import ORIGIN, Move, MoveTable
 from oneleader.modelcheck.log_validation.scan import LOST_LINES
 from oneleader.spec.types import NatType, OptionType, Value
@@ -145,7 +145,7 @@ def build_timeline(
     reader = _EventReader(table, node, {identity: index for index, identity in enumerate(identities)})
     entries: list[Event | str] = []
     previous = None
-    for segment in _order_segments(segments, timeline):
+    for segment in _order_segments(table.log_map, segments, timeline):
         start = segment.lines[0].location
         entries.append(f"before {start}" if previous is None else f"between {previous.location} and {start}")
         for line in segment.lines:
@@ -168,7 +168,7 @@ def build_timeline(
     return timeline
 
 
-def _order_segments(segments: Sequence[Segment], timeline: Timeline) -> list[Segment]:
+def _order_segments(log_map: LogMap, segments: Sequence[Segment], timeline: Timeline) -> list[Segment]:
     """Order the files of a node by their counter values, and remove the lines that an earlier file also has."""
     usable = [segment for segment in segments if segment.counters]
     usable = usable or [segment for segment in segments if segment.lines][:1]
@@ -188,9 +188,19 @@ def _order_segments(segments: Sequence[Segment], timeline: Timeline) -> list[Seg
             seen += new_lines
     for earlier, later in pairwise(ordered):
         is_continued = later.lines[0].number > next(s for s in usable if s.file == later.file).lines[0].number
-        if not is_continued and (later.counters[0] < earlier.counters[-1] or later.counters[-1] == earlier.counters[0]):
+        overlaps = _may_begin_below(log_map, later, earlier.counters[-1]) or later.counters[-1] == earlier.counters[0]
+        if overlaps and not is_continued:
             timeline.doubts.append(f"the order of {earlier.file} and {later.file} is unclear; join them into one file")
     return ordered
+
+
+def _may_begin_below(log_map: LogMap, segment: Segment, counter: int) -> bool:
+    """Return whether a file begins below a counter value, or would if a crash had undone its first lines."""
+    for line in segment.lines:
+        value = None if line.rule == LOST_LINES else read_counter(log_map, log_map.rules[line.rule], line)
+        if value is not None and (value < counter or not log_map.rules[line.rule].before_sync):
+            return value < counter
+    return False
 
 
 def _count_repeated(earlier: list[Line], later: list[Line]) -> int:

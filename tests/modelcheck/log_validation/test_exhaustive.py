@@ -251,6 +251,20 @@ def test_line_without_a_term_may_be_much_older_than_the_next_line(always_logged,
     assert validate(tmp_path, logs, always_logged, RULES + UNDATED_RULE).answer == "explained"
 
 
+def test_file_that_begins_with_an_undone_line_is_not_rejected_for_its_order(tmp_path):
+    (tmp_path / "map.toml").write_text(RULES + CRASH_RULES)
+    texts = {"earlier.log": "unsynced 6 1\nboot 3\n", "later.log": "candidate 4\ncandidate 5\n"}
+    texts["joined.log"] = "".join(texts.values())
+    for name, text in texts.items():
+        (tmp_path / name).write_text(text)
+
+    def decide(*names):
+        files = [f"0={tmp_path / name}" for name in names]
+        return api.validate_logs(api.parse(SPEC), tmp_path / "map.toml", files, nodes=NODES).answer
+
+    assert (decide("earlier.log", "later.log"), decide("joined.log")) == ("unknown", "explained")
+
+
 def test_log_in_which_no_line_states_the_term_is_explained(tmp_path):
     terms = range(1, 21)
     wins = [line for term in terms for line in (("candidate", term), ("got", term, 1), ("leader", term), ("restart",))]
