@@ -245,6 +245,17 @@ def test_undone_vote_cannot_answer_a_request_that_follows_the_crash(receipts, an
     assert validate(tmp_path, logs, ["term", "send vote"], RULES + CRASH_RULES + UNDATED_RULE).answer == answer
 
 
+@pytest.mark.parametrize(("third_log", "answer"), [([("candidate", 1)], "not explained"), ([], "explained")])
+def test_undone_vote_needs_its_request_before_the_crash_in_the_same_run(third_log, answer, tmp_path):
+    """Node 1 wins term 1 before it asks in term 2. Unless node 2 voted for it, that needs node 0's later vote."""
+    logs = [
+        [("boot", 0), ("unsynced", 2, 1), ("restart",), ("granted", 1, 1)],
+        [("candidate", 1), ("leader", 1), ("restart",), ("candidate", 2)],
+        third_log,
+    ]
+    assert validate(tmp_path, logs, ["send vote"], RULES + CRASH_RULES + UNDATED_RULE).answer == answer
+
+
 @pytest.mark.parametrize("always_logged", [[], ["send vote"]], ids=["nothing", "votes"])
 def test_line_without_a_term_may_be_much_older_than_the_next_line(always_logged, tmp_path):
     logs = [[], [("candidate", 3)], [("granted", 1, 1), ("candidate", 40)]]
