@@ -14,6 +14,7 @@ import pytest
 from oneleader.cli.main import GC_THRESHOLD_OBJECTS
 from oneleader.modelcheck.native.compilation import build
 from tests.paths import ROOT
+from tests.support.machine_cache import MACHINE_CACHE
 from tests.support.profiles import register_profiles
 
 # The commands print annotations in GitHub Actions, where these tests run too.
@@ -65,14 +66,12 @@ def freeze_surviving_objects() -> Iterator[None]:
 
 
 @pytest.fixture(scope="module")
-def quickly_compiled(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+def quickly_compiled() -> Iterator[None]:
     """Compile without optimization, for modules whose searches take less time than the compiler does."""
-    # All modules and workers of a run share one cache. In the user's own cache, random specs would evict the others.
-    base = tmp_path_factory.getbasetemp()
-    shared = base.parent if "PYTEST_XDIST_WORKER" in os.environ else base
+    # Among the user's own models, those of random specs would evict the others.
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(build, "MAX_LEVEL", build.UNOPTIMISED)
-        patch.setenv("ONELEADER_CACHE", str(shared / "quickly-compiled"))
+        patch.setenv("ONELEADER_CACHE", str(MACHINE_CACHE / "quickly-compiled"))
         yield
 
 

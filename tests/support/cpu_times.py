@@ -1,7 +1,12 @@
 """A pytest plugin that measures the CPU time of each test, including the child processes that it waits for.
 
-With `-p tests.support.cpu_times`, the run ends with the most expensive tests and writes all times to
-`build/cpu-times.txt`. Unlike `--durations`, the result hardly depends on what else the machine is doing.
+With `-p tests.support.cpu_times`, the run ends with the most expensive tests. Unlike `--durations`, the result hardly
+depends on what else the machine is doing. Each finished test adds a line to `build/cpu-times.tsv`, with these columns:
+
+1. The CPU seconds that remain once the solvers' answers are stored.
+2. The solvers' CPU seconds for the answers that this run has stored.
+3. The wall seconds.
+4. The test's ID.
 """
 
 from __future__ import annotations
@@ -14,11 +19,10 @@ import pytest
 
 from tests.paths import ROOT
 
-OUTPUT = ROOT / "build" / "cpu-times.txt"
+OUTPUT = ROOT / "build" / "cpu-times.tsv"
 SHOWN = 20
 
 _START = pytest.StashKey[float]()
-_seconds: Counter[str] = Counter()
 
 
 def _cpu_seconds() -> float:
@@ -26,9 +30,10 @@ def _cpu_seconds() -> float:
     return sum(usage.ru_utime + usage.ru_stime for usage in usages)
 
 
-@pytest.hookimpl(tryfirst=True)
-def pytest_runtest_protocol(item: pytest.Item) -> None:
-    item.stash[_START] = _cpu_seconds()
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
+    item.stash.setdefault(_START, _cpu_seconds())  # A retry counts as part of the test.
+    return (yield)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -38,16 +43,31 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     return report
 
 
-def pytest_runtest_logreport(report: pytest.TestReport) -> None:
-    _seconds[report.nodeid] = getattr(report, "cpu_seconds", 0.0)
+class TimeTable:
+    """The hooks of the process that receives all reports."""
+
+    def __init__(self) -> None:
+        self._cpu_seconds: Counter[str] = Counter()
+        self._wall_seconds: Counter[str] = Counter()
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        test = report.nodeid
+        self._wall_seconds[test] += report.duration
+        if report.when == "teardown":
+            self._cpu_seconds[test] = report.cpu_seconds
+            stored = getattr(report, "stored_seconds", 0.0)
+            columns = max(report.cpu_seconds - stored, 0), stored, self._wall_seconds[test]
+            with OUTPUT.open("a", encoding="utf-8") as file:
+                print(*(f"{seconds:.2f}" for seconds in columns), test, sep="\t", file=file)
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        terminalreporter.section(f"{self._cpu_seconds.total():.0f} CPU seconds in tests")
+        for test, seconds in self._cpu_seconds.most_common(SHOWN):
+            terminalreporter.line(f"{seconds:.2f} {test}")
 
 
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    if hasattr(terminalreporter.config, "workerinput"):
-        return
-    lines = [f"{seconds:.2f} {test}" for test, seconds in _seconds.most_common()]
-    OUTPUT.parent.mkdir(exist_ok=True)
-    OUTPUT.write_text("".join(f"{line}\n" for line in lines), encoding="utf-8")
-    terminalreporter.section(f"{_seconds.total():.0f} CPU seconds in tests")
-    for line in lines[:SHOWN]:
-        terminalreporter.line(line)
+def pytest_configure(config: pytest.Config) -> None:
+    if not hasattr(config, "workerinput"):
+        OUTPUT.parent.mkdir(exist_ok=True)
+        OUTPUT.write_bytes(b"")
+        config.pluginmanager.register(TimeTable())

@@ -16,6 +16,8 @@ from oneleader.modelcheck.proof.trusted import solvers
 from oneleader.modelcheck.proof.trusted.solvers import check_interruptibly, open_z3_pool, z3_answers
 from oneleader.modelcheck.search import exploration
 
+pytestmark = pytest.mark.real_solvers
+
 HOLES = 30
 PIGEONS = [f"pigeon{number}" for number in range(HOLES + 1)]
 ENDLESS = "".join(f"(declare-const {one} Int)(assert (< 0 {one} {HOLES + 1}))" for one in PIGEONS)
