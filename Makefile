@@ -25,7 +25,7 @@ LINKS := $(addprefix oneleader/,spec modelcheck codegen generated runtime)
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help setup verify test slow tiers external tools cluster coverage chaos lint format trusted bench lock codemirror clean
+.PHONY: help setup verify test slow gate full tiers external tools cluster coverage chaos lint format trusted bench lock codemirror clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' Makefile
@@ -74,8 +74,15 @@ PYTEST  = $(if $(SEED),PYTHONHASHSEED=$(SEED) )$(BIN)/python -m pytest -n $(JOBS
 test: $(DEV) | $(LINKS) ## run the fast tests; ARGS='...' passes options to pytest
 	$(PYTEST) -m "not slow and not external"
 
-slow: $(DEV) | $(LINKS) ## run the slow tests, and the property tests with more examples
-	$(PYTEST) -m "(slow or exhaustive or hypothesis) and not external" --hypothesis-profile thorough
+slow: $(DEV) | $(LINKS) ## run the slow tests
+	$(PYTEST) -m "slow and not external"
+
+gate: $(DEV) | $(LINKS) ## run the fast and the slow tests, and list the most expensive ones
+	$(PYTEST) -m "not external" -p tests.support.cpu_times
+
+full: SEED := $(strip $(shell od -An -N4 -tu4 /dev/urandom))
+full: $(DEV) | $(LINKS) ## run all tiers without stored answers, with more examples and a new seed; takes hours
+	$(PYTEST) -m "not external" --exhaustive --hypothesis-profile thorough --timeout 3600
 
 tiers: $(DEV) | $(LINKS) ## measure the tests in ARGS, or else the default suites, and update their tiers (needs Python 3.14)
 	rm -rf build/tiers

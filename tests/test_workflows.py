@@ -1,6 +1,7 @@
 """The GitHub workflows."""
 
 import os
+import re
 import subprocess
 import tomllib
 
@@ -29,7 +30,7 @@ def test_macos_job_runs_the_fast_tests():
     assert job["steps"][-1]["run"] == "make test"
 
 
-@pytest.mark.parametrize("name", ["slow", "external"])
+@pytest.mark.parametrize("name", ["full", "external"])
 def test_nightly_job_runs_every_shard_with_the_drawn_seed(name):
     job = read_job(name)
     shards = job["strategy"]["matrix"]["shard"]
@@ -43,9 +44,16 @@ def test_nightly_job_runs_every_shard_with_the_drawn_seed(name):
 
 def test_make_ignores_a_seed_in_the_environment():
     environment = {"PATH": os.environ["PATH"], "SEED": "42"}
-    command = ["make", "--dry-run", "test", "slow", "external"]
+    command = ["make", "--dry-run", "test", "slow", "gate", "external"]
     run = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
     assert "--hypothesis-seed" not in run.stdout
+
+
+def test_full_run_draws_one_new_seed():
+    command, environment = ["make", "--dry-run", "full"], {"PATH": os.environ["PATH"]}
+    outputs = [subprocess.check_output(command, cwd=ROOT, env=environment, text=True) for _ in range(2)]
+    first, second = (re.search(r"PYTHONHASHSEED=(\d+) .*--hypothesis-seed \1 ", output)[1] for output in outputs)
+    assert first != second
 
 
 @pytest.mark.external("actionlint")

@@ -21,7 +21,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
@@ -33,6 +33,11 @@ jobs:
           python-version: ${{ matrix.python }}
           cache: pip
           cache-dependency-path: constraints.txt
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/oneleader # solver answers and compiled models
+          key: oneleader-${{ matrix.python }}-${{ github.sha }}
+          restore-keys: oneleader-${{ matrix.python }}-
       - run: .ci/run
 
   macos:
@@ -65,9 +70,9 @@ jobs:
             exit 1
           fi
           echo "seed=$seed" >> "$GITHUB_OUTPUT"
-          echo "::notice title=Seed $seed::To repeat a failure: make slow SEED=$seed ARGS='--exhaustive TEST_ID'"
+          echo "::notice title=Seed $seed::To repeat a failure: make full SEED=$seed ARGS=TEST_ID"
 
-  slow:
+  full:
     needs: seed
     runs-on: ubuntu-latest
     timeout-minutes: 300
@@ -83,7 +88,7 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
-      - run: make slow SEED="$SEED" ARGS="--exhaustive --timeout 3600 --shard $SHARD"
+      - run: make full SEED="$SEED" ARGS="--shard $SHARD"
 
   external:
     needs: seed

@@ -1,4 +1,4 @@
-"""Hypothesis profiles: `fast` for `make test`, and `thorough` for `make slow`. A seed varies either of them."""
+"""Hypothesis profiles: `fast` by default, and `thorough` for `make full`. A seed varies either of them."""
 
 from __future__ import annotations
 

@@ -47,6 +47,7 @@ def test_prove_rejects_invalid_input(arguments: tuple[str, ...], said: str) -> N
     assert "Traceback" not in found.stderr
 
 
+@pytest.mark.real_solvers
 def test_interrupting_a_search_leaves_no_traceback() -> None:
     command = cli_command("prove", RAFT, "--fresh", "--progress")
     with subprocess.Popen(command, stderr=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT) as process:
