@@ -82,7 +82,15 @@ def _suggest_for_runaway(result: LeadsToResult, run: BlockedRun) -> Iterator[str
         yield (
             "This run ends with a partition or a crashed process, and the fairness assumptions allow that to last "
             "forever. To assume that partitions heal and processes restart, add `weak recovery` to the spec's "
-            "`fairness` line."
+            "`fairness` line. The property then no longer detects a run that stalls while such a fault lasts."
         )
-    goal = show(result.claim.then)
-    yield f"To check that the goal always remains reachable, use `recovers {result.claim.name}: {goal}` instead."
+    name, about, goal = result.claim.name, result.claim.about, show(result.claim.then)
+    yield (
+        f"`recovers {name}: {goal}` is easier to decide, but weaker. It checks only that the goal remains reachable, "
+        "so it no longer detects a run that could reach the goal but never does."
+    )
+    if about is not None:
+        yield (
+            f"If a {about} must be able to reach the goal without help from the others, write "
+            f"`recovers {name} with one {about}`, which detects one that cannot."
+        )

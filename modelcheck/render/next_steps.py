@@ -41,7 +41,10 @@ def list_next_steps(verdicts: Sequence[Verdict], blocked: Sequence[tuple[Model, 
         if verdict.coverage.missing:
             yield "Delete code that can never run, or mark it as `unreachable`. If it should run, raise the bounds."
         if verdict.coverage.unwitnessed:
-            yield "Raise the bounds, or delete a `reachable` property that the spec is no longer meant to reach."
+            yield (
+                "Raise the bounds, or delete a `reachable` property that the spec is no longer meant to reach. "
+                "Without it, the check no longer detects that other properties hold only because this never happens."
+            )
         for exploration in verdict.explorations:
             yield from _suggest_next_steps(exploration)
 
@@ -51,7 +54,10 @@ def _suggest_next_steps(exploration: Exploration) -> Iterator[str]:
     for result in exploration.liveness:
         if isinstance(result, LeadsToResult) and result.is_violated and not str(result.fairness):
             example = "`fairness: eventually calm, weak delivery, weak timeout`"
-            yield f"The spec has no fairness assumption, so a run may stop at any time. Add one, such as {example}."
+            yield (
+                f"The spec has no fairness assumption, so a run may stop at any time. Add one, such as {example}. "
+                "With that one, the property no longer detects a run that stalls only while faults continue."
+            )
     if exploration.answer is Answer.VIOLATED and exploration.trace is not None:
         yield from suggest_smaller_tick(exploration.model.protocol, exploration.model.faults)
     if exploration.answer is not Answer.UNKNOWN:

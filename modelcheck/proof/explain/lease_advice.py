@@ -47,7 +47,10 @@ def iter_clock_advice(proof: Proof) -> Iterator[str]:
     if format_lease_templates(proof):
         yield "If safety relies on the timers, fill in the templates below and pass them with --clauses FILE."
     elif clocks.pauses:
-        yield "Clocks cannot be compared if a process may pause. If a property relies on timers, add `without pause`."
+        yield (
+            "Clocks cannot be compared if a process may pause. If a property relies on timers, add `without pause`. "
+            "It then no longer detects a violation that a pause causes."
+        )
     else:
         yield "No timer is sure to outlast another by a whole tick, so none were compared. Try a shorter `tick`."
 

@@ -257,7 +257,7 @@ def test_summary_reports_unknown_leads_to_once_for_all_given_values() -> None:
         == 1
     )
     assert "worker1 can exceed any bound" in summary and "--within" not in summary
-    assert "use `recovers finishes: exists b in boss: b.done` instead" in summary
+    assert "`recovers finishes: exists b in boss: b.done` is easier to decide, but weaker" in summary
     advised = edit_spec(RUNAWAY, ("leads_to finishes: true ~>", "recovers finishes:"))
     assert summarize(advised).endswith("holds within bounds")
 
