@@ -45,7 +45,7 @@ def group_by_column(verdicts: Sequence[Verdict]) -> Columns:
     groups: dict[tuple[Column, tuple[str, ...]], list[Exploration]] = {}
     for verdict in verdicts:
         key = None
-        for exploration in verdict.explorations:
+        for exploration in verdict.generalize_explorations():
             model = exploration.model
             column = Column(describe_sizes_without_given(model), describe_bounds(model))
             # Properties that are stated without some faults get their own search, right after the main one.

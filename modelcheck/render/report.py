@@ -317,6 +317,7 @@ def _format_properties(verdict: Verdict) -> Iterator[str]:
     ]
     worst: dict[str, PropertyResult] = {}
     sizes = dict.fromkeys(describe_sizes(exploration.model) for exploration in verdict.explorations)
+    sizes |= dict.fromkeys(verdict.skipped)
     checked_sizes: dict[str, dict[str, None]] = {}
     for exploration in verdict.explorations:
         for result in exploration.properties:
@@ -334,6 +335,7 @@ def _format_properties(verdict: Verdict) -> Iterator[str]:
             restriction = (
                 f", for {' and '.join(checked_sizes[entry.name])} only"
                 if len(checked_sizes[entry.name]) < len(sizes)
+                and entry.result not in (Result.VIOLATED, Result.WITNESSED, Result.UNDECIDED)
                 else ""
             )
             yield f"    {f'{entry.kind} {entry.name}':<{width}}  {entry.result.value}{without}{restriction}"

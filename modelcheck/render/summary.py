@@ -91,7 +91,11 @@ def summarize_findings(findings: Findings, spec: str, width: int = COLUMNS) -> S
     columns = group_by_column(findings.verdicts)
     if findings.violated is not None:
         # Nothing is claimed about the other columns, and the chart needs only the assumptions of its own.
-        own = {column: searches for column, searches in columns.items() if findings.violated in searches}
+        own = {
+            column: searches
+            for column, searches in columns.items()
+            if any(search.model is findings.violated.model for search in searches)
+        }
         claims = list(format_briefly("Assumptions", list_assumptions(own), width))
         advice = []
     else:
@@ -142,7 +146,7 @@ def _list_measurements(columns: Columns) -> Iterator[str]:
             if isinstance(result, BoundedResponseResult):
                 by_name.setdefault(result.claim.name, []).append(result)
         for name, results in by_name.items():
-            if all(result.holds for result in results):
+            if find_result(name, explorations) is Result.HOLDS:
                 slowest = max(results, key=lambda result: result.latest or 0)
                 bounds = sorted({bound for result in results for bound in result.bounds})
                 caveat = f"; runs beyond {join_words(bounds)} may take longer" if bounds else ""

@@ -16,12 +16,11 @@ REACHABLE = PropertyKind.REACHABLE.value
 def build_verdict(protocol: Protocol, check: Check, models: list[Model], explorations: list[Exploration]) -> Verdict:
     """Return the verdict of a check that has explored the first of its `models`, and skipped any others."""
     skipped_models = tuple(models[len(explorations) :])
-    coverage = _compute_coverage(
-        protocol, [exploration for exploration in explorations if not exploration.model.for_proofs]
-    )
+    unstarted = [report_unstarted(model) for model in skipped_models]
+    coverage = _compute_coverage(protocol, [item for item in (*explorations, *unstarted) if not item.model.for_proofs])
     answer, reason = combine_answers(explorations, coverage)
     reported_names = {result.name for exploration in explorations for result in exploration.properties}
-    skipped_results = (result for model in skipped_models for result in report_unstarted(model).properties)
+    skipped_results = (result for placeholder in unstarted for result in placeholder.properties)
     undecided = {result.name: result for result in skipped_results if result.name not in reported_names}
     return Verdict(
         protocol=protocol,

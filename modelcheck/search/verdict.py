@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from enum import Enum, auto
+from itertools import groupby
 from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Outcome, Status
@@ -164,6 +166,26 @@ class Verdict:
         """Whether Ctrl-C or a cancellation ended one of the searches."""
         return any(exploration.is_interrupted for exploration in self.explorations)
 
+    def generalize_explorations(self) -> list[Exploration]:
+        """Return the explorations with only those results that are true of their size, whatever the constants.
+
+        A size has one model for each assignment. A property holds for it, or is never reached, only if every one of
+        those models was searched to the end. Any statement that names a size without its constants must use this.
+        """
+        skipped = [key for key, _ in groupby(replace(model, given=()) for model in self.skipped_models)]
+        generalized = []
+        for size, group in groupby(self.explorations, lambda search: replace(search.model, given=())):
+            searches = list(group)
+            is_partial = size in skipped or any(search.outcome is None for search in searches)
+            open_names = {
+                entry.name
+                for search in searches
+                for entry in search.properties
+                if search.model.given and (is_partial or entry.result in (Result.UNDECIDED, Result.VIOLATED))
+            }
+            generalized += [_reopen(search, open_names) for search in searches]
+        return generalized
+
     def raise_if_interrupted(self) -> None:
         """Raise the KeyboardInterrupt that a search has caught, for callers that cannot use a partial verdict."""
         if self.is_interrupted:
@@ -172,13 +194,27 @@ class Verdict:
     @property
     def not_decided(self) -> list[str]:
         """The properties that were not selected, not reached, or left open at some size without being violated."""
+        return self.list_undecided(is_partial=bool(self.skipped))
+
+    def list_undecided(self, *, is_partial: bool) -> list[str]:
+        """Return `not_decided`. If the work `is_partial`, only a run decides a property."""
         results: dict[str, set[Result]] = {name: set() for name in property_names(self.protocol)}
         for exploration in self.explorations:
             for result in exploration.properties:
                 results.setdefault(result.name, set()).add(result.result)
-        is_partial = bool(self.skipped)
         return [
             name
             for name, seen in results.items()
             if not seen & {Result.VIOLATED, Result.WITNESSED} and (not seen or Result.UNDECIDED in seen or is_partial)
         ]
+
+
+def _reopen(exploration: Exploration, names: set[str]) -> Exploration:
+    """Mark the named properties as undecided, unless a run shows their result."""
+    properties = (
+        replace(entry, result=Result.UNDECIDED)
+        if entry.name in names and entry.result not in (Result.VIOLATED, Result.WITNESSED)
+        else entry
+        for entry in exploration.properties
+    )
+    return replace(exploration, properties=tuple(properties)) if names else exploration

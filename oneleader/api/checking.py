@@ -80,7 +80,10 @@ class CheckResult(Result):
     @property
     def not_decided(self) -> list[str]:
         """The names of the properties that at least one check did not decide."""
-        return list(dict.fromkeys(name for verdict in self.planned_verdicts for name in verdict.not_decided))
+        names = [name for verdict in self.planned_verdicts for name in verdict.not_decided]
+        if len(self.planned_verdicts) < self._planned:
+            names += self.planned_verdicts[-1].list_undecided(is_partial=True)
+        return list(dict.fromkeys(names))
 
     def to_json(self) -> dict[str, Any] | list[dict[str, Any]]:
         """Return one verdict if one check was requested, and otherwise a list of verdicts."""

@@ -123,7 +123,7 @@ class Evidence:
 
     @property
     def explorations(self) -> Iterator[Exploration]:
-        return (exploration for verdict in self.verdicts for exploration in verdict.explorations)
+        return (exploration for verdict in self.verdicts for exploration in verdict.generalize_explorations())
 
     @property
     def refuted(self) -> tuple[RefutedProperty, ...]:

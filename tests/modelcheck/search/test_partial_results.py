@@ -1,0 +1,57 @@
+"""A check that has skipped some assignments of the constants says nothing about their size as a whole."""
+
+from __future__ import annotations
+
+from functools import cache
+
+from oneleader import api
+from oneleader.api.checking import CheckResult
+from oneleader.modelcheck.render.columns import find_result, group_by_column
+from oneleader.modelcheck.search.verdict import Result
+from oneleader.tools.report.applicability import Cluster, find_status
+from oneleader.tools.report.claims import build_claims
+from oneleader.tools.report.evidence import Evidence
+from oneleader.tools.report.model import ClaimStatus
+
+SITES = """protocol sites
+process node:
+    given site: main | standby
+    tried: bool = false
+    waited: bool = false
+action wait if site == standby: waited := true
+action attempt: tried := true
+safety never_waits: not waited
+reachable has_waited: exists n in node: n.waited
+recovers can_try_again: exists n in node: not n.tried
+check small: 2 nodes
+"""
+
+
+@cache
+def check_sites() -> CheckResult:
+    result = api.check(api.parse(SITES), jobs=1)
+    assert len(result.verdicts[0].explorations) == 1 and result.answer == "violated"
+    return result
+
+
+def test_coverage_is_not_judged_if_a_model_was_skipped() -> None:
+    coverage = check_sites().verdicts[0].coverage
+    assert (coverage.complete, coverage.missing, coverage.unwitnessed) == (False, (), ())
+
+
+def test_size_has_no_result_from_only_some_constants() -> None:
+    (searches,) = group_by_column(check_sites().verdicts).values()
+    results = [find_result(name, searches) for name in ("never_waits", "has_waited", "can_try_again")]
+    assert results == [Result.UNDECIDED, Result.UNDECIDED, Result.VIOLATED]
+
+
+def test_report_claims_nothing_from_only_some_constants() -> None:
+    verdicts = check_sites().verdicts
+    evidence = Evidence(verdicts[0].protocol, verdicts)
+    assert find_status(evidence, "never_waits", Cluster((2,))) is ClaimStatus.UNKNOWN
+    assert [claim.standing for claim in build_claims(evidence, "1")] == [ClaimStatus.REFUTED]
+
+
+def test_check_that_did_not_run_decides_nothing() -> None:
+    text = SITES.replace("given site: main | standby", "site: main | standby = main") + "check large: 3 nodes\n"
+    assert "never_waits" in api.check(api.parse(text), jobs=1).not_decided
