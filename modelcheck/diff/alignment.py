@@ -8,7 +8,7 @@ from dataclasses import replace
 from oneleader.modelcheck.diff.dead_state import analyze_dead_state
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem, Variable
 from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.models import build_model
+from oneleader.modelcheck.search.models import build_model, configure
 from oneleader.modelcheck.semantics.initial_states import Beginning, enumerate_given_values
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.constants import find_cluster_wide_construct
@@ -55,13 +55,8 @@ def align_models(
     """
     for reason in _find_incompatibilities(other, subject):
         raise IncomparableError(reason)
-    faults = tuple(fault for fault in subject.faults if fault.kind not in row.without)
-    environment = replace(
-        options,
-        network=options.network or row.network_of(subject.network),
-        faults=faults if options.faults is None else options.faults,
-        only=None,
-    )
+    shared = configure(subject, row, sizes, options)
+    environment = replace(options, network=shared.network, faults=shared.faults, only=None)
     reordered = replace(other, kinds=tuple(other.kind(kind.name) for kind in subject.kinds))
     my_model, other_model = (
         replace(_build_model(protocol, row, sizes, environment), given=given) for protocol in (subject, reordered)

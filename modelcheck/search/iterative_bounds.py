@@ -14,7 +14,7 @@ from typing import NamedTuple
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
-from oneleader.modelcheck.search.models import DEFAULT_CHANNEL
+from oneleader.modelcheck.search.models import DEFAULT_CHANNEL, configure
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.diagnostics import SpecError
@@ -186,10 +186,8 @@ def iter_raisable_bounds(protocol: Protocol, row: Row, options: Options, duratio
     Numeric, channel and fault bounds are raised at the row's smallest size, where searches are cheapest. Process counts
     are raised from its largest size.
     """
-    network = options.network or row.network_of(protocol.network)
-    faults = options.faults
-    if faults is None:  # Faults that the row excludes stay excluded.
-        faults = tuple(fault for fault in protocol.faults if fault.kind not in row.without)
+    configuration = configure(protocol, row, row.sizes[0], options)
+    network, faults = configuration.network, configuration.faults
     smallest, largest = (replace(row, sizes=(choose(row.sizes, key=sum),)) for choose in (min, max))
     kinds = zip(smallest.sizes[0], protocol.kinds, strict=True)
     at = ", with " + " and ".join(f"{size} {kind.name}{'' if size == 1 else 's'}" for size, kind in kinds)

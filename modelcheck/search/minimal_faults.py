@@ -12,11 +12,11 @@ from itertools import combinations
 
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.models import DEFAULT_CHANNEL
+from oneleader.modelcheck.search.models import DEFAULT_CHANNEL, configure, list_configurations
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result
 from oneleader.spec.environment import is_covered
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import LIVENESS_KINDS, Check, Fault, FaultKind, Network, Protocol, Row
+from oneleader.spec.protocol import LIVENESS_KINDS, Check, Network, Protocol, Row
 
 NETWORK_FAULTS = ("loss", "duplication", "reordering")
 
@@ -55,16 +55,17 @@ def find_minimal_faults(
     """
     if any(item.name == name and item.kind in LIVENESS_KINDS for item in protocol.properties):
         raise ValueError(f"{name} is a liveness property; fault analysis supports only safety properties")
-    network = options.network or protocol.network
+    configurations = list_configurations(protocol, check, options)
     faults = protocol.faults if options.faults is None else options.faults
     # Skip faults that add no behaviour: those that are subsumed by other steps, and those that every row excludes.
     faults = tuple(
         fault
         for fault in faults
         if not is_covered(fault.kind, timed=protocol.timed)
-        if any(fault.kind not in _find_excluded_faults(row, options) for row in check.rows)
+        if any(fault in configuration.faults for configuration in configurations)
     )
-    possible = (*(word for word in NETWORK_FAULTS if getattr(network, word)), *map(str, faults))
+    of_network = {word for configuration in configurations for word in configuration.network.faults}
+    possible = (*(word for word in NETWORK_FAULTS if word in of_network), *map(str, faults))
     smallest: list[Cause] = []
     undecided: list[Cause] = []
     channel = 0
@@ -72,7 +73,7 @@ def find_minimal_faults(
         if any(set(known) <= set(subset) for known in smallest):
             continue
         notify(" and ".join(subset) or "no faults")
-        explorations = [item for row in check.rows for item in _check_row(protocol, row, options, subset, faults, name)]
+        explorations = [item for row in check.rows for item in _check_row(protocol, row, options, subset, name)]
         if any(
             result.name == name and result.result is Result.VIOLATED
             for item in explorations
@@ -105,27 +106,19 @@ def summarize_causes(causes: Causes, name: str) -> str:
     return f"within the bounds{links}, violating {name} requires {sets}{unknown}"
 
 
-def _find_excluded_faults(row: Row, options: Options) -> frozenset[FaultKind]:
-    """Return the faults that a row excludes. Faults that the user passed explicitly apply to every row."""
-    return row.without if options.faults is None else frozenset()
-
-
 def _iter_subsets(possible: Cause) -> Iterator[Cause]:
     for size in range(len(possible) + 1):
         yield from combinations(possible, size)
 
 
-def _check_row(
-    protocol: Protocol, row: Row, options: Options, subset: Cause, faults: tuple[Fault, ...], name: str
-) -> tuple[Exploration, ...]:
+def _check_row(protocol: Protocol, row: Row, options: Options, subset: Cause, name: str) -> tuple[Exploration, ...]:
     """Check a row under the faults in `subset`, except those that the row excludes.
 
     A violation of another property does not stop the search.
     """
-    network = Network(*(word in subset for word in NETWORK_FAULTS))
-    active_faults = tuple(
-        fault for fault in faults if str(fault) in subset and fault.kind not in _find_excluded_faults(row, options)
-    )
+    allowed = configure(protocol, row, row.sizes[0], options)
+    network = Network(*(word in subset and word in allowed.network.faults for word in NETWORK_FAULTS))
+    active_faults = tuple(fault for fault in allowed.faults if str(fault) in subset)
     limits = replace(options.limits, stop_at_violation=False, run=options.run.quiet())
     row_options = replace(options, network=network, faults=active_faults, only=frozenset({name}), limits=limits)
     return run_check(

@@ -12,6 +12,7 @@ from oneleader.modelcheck.semantics.initial_states import enumerate_given_values
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
 from oneleader.spec.analysis.founders import assign_founders, expand_founder_choices
+from oneleader.spec.configuration import Configuration, configure_row
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.show import show_value
 from oneleader.spec.protocol import Check, ProcessKind, Property, PropertyKind, Protocol, Row
@@ -23,35 +24,64 @@ DEFAULT_CHANNEL = 2
 """The default link capacity in messages. It does not apply to a monotonic message set."""
 
 
-def build_model(
-    protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options, claims: frozenset[str] | None = None
+def configure(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> Configuration:
+    """Return a row's configuration for one size. The options override the spec and the row's `without` clauses."""
+    declared = configure_row(protocol, row, sizes)
+    return declared._replace(
+        constants=options.given,
+        network=options.network or declared.network,
+        faults=declared.faults if options.faults is None else options.faults,
+        fairness=declared.fairness if options.fairness is None else options.fairness,
+        timing=options.timing or declared.timing,
+    )
+
+
+def list_configurations(protocol: Protocol, check: Check, options: Options) -> list[Configuration]:
+    """Return a configuration for each row, size and choice of initial members of a check."""
+    return [
+        configure(protocol, choice, sizes, options)
+        for row in check.rows
+        for sizes in row.sizes
+        for choice in expand_founder_choices(protocol, row, sizes)
+    ]
+
+
+def build_model(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> Model:
+    """Build the first model of a row for one size, with all properties. Raises like `instantiate`."""
+    return instantiate(protocol, configure(protocol, row, sizes, options), options.only)
+
+
+def instantiate(
+    protocol: Protocol,
+    configuration: Configuration,
+    only: frozenset[str] | None = None,
+    claims: frozenset[str] | None = None,
 ) -> Model:
-    """Build the model for one size under a row's bounds, with the properties in `claims` (by default all).
+    """Build the model of a configuration and its first assignment of constants.
+
+    The model has the properties in `claims`, and checks those in `only`. None stands for all.
 
     Raises:
         SpecError: A `nat` has no bound, or there are too many processes.
     """
+    sizes, founders, constants, network, faults, fairness, timing, bounds, channel = configuration
     if problems := tuple(check_loop_cost(protocol, max(sizes))):
         raise SpecError(protocol.source, problems)
-    network = options.network or row.network_of(protocol.network)
-    faults = protocol.faults if options.faults is None else options.faults
-    protocol = assign_founders(protocol, sizes, row.founders)
-    fair = protocol if options.fairness is None else replace(protocol, fairness=options.fairness)
-    if options.timing is not None:
-        fair = replace(fair, timing=options.timing)
-    timed = with_time(fair, network, faults)  # Clock ranges must not depend on which properties are selected.
+    protocol = assign_founders(protocol, sizes, founders)
+    # Clock ranges must not depend on which properties are selected.
+    timed = with_time(replace(protocol, fairness=fairness, timing=timing), network, faults)
     properties = tuple(claim for claim in timed.properties if claims is None or claim.name in claims)
-    model_caps = compute_caps(protocol, sizes, row.bounds)
+    model_caps = compute_caps(protocol, sizes, bounds)
     return Model(
         replace(timed, properties=properties),
         sizes,
         model_caps,
         network,
         faults,
-        row.channel or DEFAULT_CHANNEL,
-        only=options.only,
-        given=enumerate_given_values(protocol, sizes, model_caps, options.given)[0],
-        fixed=tuple(dict.fromkeys(name for (_, name), _ in options.given)),
+        channel or DEFAULT_CHANNEL,
+        only=only,
+        given=enumerate_given_values(protocol, sizes, model_caps, constants)[0],
+        fixed=tuple(dict.fromkeys(name for (_, name), _ in constants)),
     )
 
 
@@ -66,34 +96,24 @@ def build_models(protocol: Protocol, check: Check, options: Options) -> list[Mod
     """
     selected = options.only
     models = []
-    for row in check.rows:
-        # Faults from the command line also override the row's `without` clause.
-        faults = tuple(f for f in protocol.faults if f.kind not in row.without)
-        faults = faults if options.faults is None else options.faults
-        for sizes, founded_row in (
-            (row_sizes, variant)
-            for row_sizes in row.sizes
-            for variant in expand_founder_choices(protocol, row, row_sizes)
-        ):
-            for without, claims in group_by_excluded_faults(protocol, faults).items():
-                active_faults = tuple(fault for fault in faults if fault.kind not in without)
-                stated = frozenset(claim.name for claim in claims)
-                names = stated if without else stated | set(STANDARD_PROPERTIES)
-                if selected is not None and not names & selected:
-                    continue
-                if not without:
-                    only = selected
-                elif selected is None:
-                    only = names
-                else:
-                    only = names & selected
-                model = build_model(
-                    protocol, founded_row, sizes, replace(options, faults=active_faults, only=only), stated
-                )
-                models += [
-                    replace(model, given=given)
-                    for given in enumerate_given_values(model.protocol, sizes, model.caps, options.given)
-                ]
+    for configuration in list_configurations(protocol, check, options):
+        for without, claims in group_by_excluded_faults(protocol, configuration.faults).items():
+            active_faults = tuple(fault for fault in configuration.faults if fault.kind not in without)
+            stated = frozenset(claim.name for claim in claims)
+            names = stated if without else stated | set(STANDARD_PROPERTIES)
+            if selected is not None and not names & selected:
+                continue
+            if not without:
+                only = selected
+            elif selected is None:
+                only = names
+            else:
+                only = names & selected
+            model = instantiate(protocol, configuration._replace(faults=active_faults), only, stated)
+            models += [
+                replace(model, given=given)
+                for given in enumerate_given_values(model.protocol, model.sizes, model.caps, configuration.constants)
+            ]
     for model in models:
         if problems := tuple(
             bounded_response_model.find_unsupported_properties(protocol, model.network, _select_properties(model))

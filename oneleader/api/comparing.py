@@ -23,6 +23,7 @@ from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.runtime.configuration.durations import DurationError, parse_duration, parse_duration_range
+from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.protocol import Protocol, Row
 from oneleader.spec.typechecking.overrides import check_from
 from oneleader.tools.compare.as_json import comparison_to_json
@@ -316,8 +317,6 @@ def _build_world(
 
 
 def _within(protocol: Protocol, row: Row) -> str:
-    """Format the bounds of a model configuration."""
-    parts = [f"{bound.variable} <= {bound.limit}" for bound in row.bounds]
-    if not protocol.network.is_growing_set and row.channel is not None:
-        parts.append(f"channel <= {row.channel}")
-    return ", ".join(parts)
+    """Format everything that restricts the model check of a size."""
+    has_links = not row.network_of(protocol.network).is_growing_set
+    return ", ".join(format_restrictions(protocol, row if has_links else replace(row, channel=None)))

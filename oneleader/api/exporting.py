@@ -90,6 +90,8 @@ def build_model(protocol: Protocol, within: str | None, faults: str | None = Non
     if within is None and not protocol.checks:
         raise InputError(f"{protocol.source.name} has no check; pass one, such as --within '3 nodes'")
     check = protocol.checks[0] if within is None else check_from(within, protocol, "<within>")
+    if within is not None and sum(len(row.sizes) for row in check.rows) > 1:
+        raise InputError("expected one size for each process type", "within")
     options = Options(
         faults=None if faults is None else parse_faults(faults, protocol, "<faults>"),
         timing=None if timed is None else parse_timing(timed, protocol, "<timed>"),

@@ -26,7 +26,8 @@ def expand_founder_choices(protocol: Protocol, row: Row, sizes: tuple[int, ...])
     kinds = {kind_of(variable.type) for variable in find_founder_variables(protocol)}
     if not isinstance(row.founders, int) or not any(protocol.kind(kind).ordered for kind in kinds):
         return [row]
-    subsets = combinations(range(min(size_of[kind] for kind in kinds)), row.founders)
+    size = min(size_of[kind] for kind in kinds)
+    subsets = combinations(range(size), min(row.founders, size))
     return [replace(row, founders=frozenset(subset)) for subset in subsets]
 
 
@@ -40,7 +41,8 @@ def founders_among(protocol: Protocol, kind: str) -> frozenset[int] | None:
 def assign_founders(protocol: Protocol, sizes: tuple[int, ...], some: int | frozenset[int] | None = None) -> Protocol:
     """Return the protocol with the initial values of its `founders` variables filled in.
 
-    `some` is a set of process indices, or a count N for the first N processes. By default, all are founders.
+    `some` is a set of process indices, or a count N for the first N processes. By default, all are founders,
+    as they are if a row is applied to a cluster of fewer than N processes.
 
     Symmetry reduction remains sound. Disk loss is not allowed together with founders, so no process returns to its
     initial state, and states that differ only by a renaming of processes have the same behaviours.
@@ -52,11 +54,8 @@ def assign_founders(protocol: Protocol, sizes: tuple[int, ...], some: int | froz
     def initialize_variable(variable: Variable) -> Variable:
         if not variable.founders:
             return variable
-        process_count = sizes_of[kind_of(variable.type)]
-        return replace(
-            variable,
-            initial=some if isinstance(some, frozenset) else frozenset(range(process_count if some is None else some)),
-        )
+        processes = range(sizes_of[kind_of(variable.type)])
+        return replace(variable, initial=some if isinstance(some, frozenset) else frozenset(processes[:some]))
 
     def initialize_kind(kind: ProcessKind) -> ProcessKind:
         return replace(kind, variables=tuple(map(initialize_variable, kind.variables)))

@@ -44,6 +44,7 @@ from oneleader.modelcheck.proof.trusted.encode.setting import (
 from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
 from oneleader.modelcheck.proof.trusted.encode.transitions.units import POST_STATE_PREFIX, Unit
 from oneleader.modelcheck.semantics.model import Name, StepKind
+from oneleader.spec.analysis.founders import founders_among
 from oneleader.spec.immutable import immutable
 
 PARTICIPANT_CONSTANTS = ("actor", "sender", "receiver")
@@ -289,7 +290,8 @@ def list_state_cells(setting: Setting) -> dict[str, str]:
 def _break_symmetry(setting: Setting, all_choices: list[GroundStep]) -> Iterator[Term]:
     """Require interchangeable processes to take their first steps in index order.
 
-    This is symmetry breaking: every run equals such a run up to a renaming of the processes.
+    This is symmetry breaking: every run equals such a run up to a renaming of the processes. A founder is not
+    interchangeable with a process that is none.
     """
     for kind in setting.protocol.kinds:
         count = len(setting.processes[kind.name])
@@ -300,8 +302,9 @@ def _break_symmetry(setting: Setting, all_choices: list[GroundStep]) -> Iterator
             index = option.processes.get("actor")
             if index is not None and option.unit.actor == kind.name:
                 acting[index].append(option.chosen)
+        founders = founders_among(setting.model.protocol, kind.name) or frozenset()
         for index, now in acting.items():
-            if index:
+            if index and (index in founders) == (index - 1 in founders):
                 yield implication(disjunction(now), _has_acted(kind.name, index - 1, BEFORE))
             was = _has_acted(kind.name, index, BEFORE)
             yield equal(_has_acted(kind.name, index, LATER), disjunction((was, *now)))

@@ -18,16 +18,17 @@ from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.bmc.report import Instance, format_bmc_report, list_undecided, to_json
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, ReplayMismatchError, search
+from oneleader.modelcheck.proof.bmc.settings import iter_settings
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
-from oneleader.modelcheck.proof.trusted.scope import make_proof_setting, resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, z3_version
-from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.models import describe_sizes, list_configurations
+from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, find_disjoint_quorums
-from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.analysis.constants import find_cluster_wide_construct
+from oneleader.spec.configuration import format_bounds
 from oneleader.spec.protocol import Check, PropertyKind, Protocol
 from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
 from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
@@ -41,6 +42,9 @@ def run(request: BmcOptions) -> None:
     protocol = read_checked(request.spec)
     if (found := find_cluster_wide_construct(protocol)) is not None:
         fail(f"{protocol.source.name}:{found[1].span.line}: `bmc` does not support {found[0]}; use `check` or `prove`")
+    for constant in (variable for kind in protocol.kinds for variable in kind.variables if variable.given):
+        where = f"{protocol.source.name}:{constant.span.line}"
+        fail(f"{where}: `bmc` does not support the `given` constant `{constant.name}`; use `check` or `prove`")
     only = _select_properties(protocol, request)
     settings = _build_settings(protocol, request, only)
     try:
@@ -112,7 +116,7 @@ def _was_interrupted(instance: Instance) -> bool:
 def _build_settings(
     protocol: Protocol, request: BmcOptions, only: frozenset[str] | None
 ) -> list[tuple[Setting, frozenset[str] | None]]:
-    """Build one setting for each size and each set of faults that some properties exclude.
+    """Build one setting for each configuration and each set of faults that some properties exclude.
 
     Each setting is paired with the names of the properties to check, or with None for all of them.
     """
@@ -123,16 +127,14 @@ def _build_settings(
     with exit_on_error():
         network = parse_network(request.network, protocol, "--network") if request.network is not None else None
         faults = parse_faults(request.faults, protocol, "--faults") if request.faults is not None else None
+    configurations = list_configurations(
+        protocol, _select_check(protocol, request), Options(network=network, faults=faults)
+    )
+    # The search covers all numbers and link lengths, which includes those within the bounds of the spec's check.
+    unbounded = dict.fromkeys(item._replace(bounds=(), channel=None) for item in configurations)
     settings = []
-    rows = _select_check(protocol, request).rows
-    for sizes, excluded_faults, row_network in dict.fromkeys(
-        (sizes, row.without, row.network_of(protocol.network)) for row in rows for sizes in row.sizes
-    ):
-        row_faults = tuple(fault for fault in protocol.faults if fault.kind not in excluded_faults)
-        assumptions = resolve_assumptions(protocol, network or row_network, row_faults if faults is None else faults)
-        for without in group_by_excluded_faults(protocol, assumptions.faults):
-            with exit_on_error():
-                setting = make_proof_setting(protocol, sizes, replace(assumptions, without=without))
+    with exit_on_error():
+        for setting in (setting for item in unbounded for setting in iter_settings(protocol, item)):
             names = setting.goals
             if only is not None:
                 known = frozenset((*(p.name for p in setting.protocol.properties), *STANDARD_PROPERTIES))
@@ -143,17 +145,16 @@ def _build_settings(
 
 
 def _select_check(protocol: Protocol, request: BmcOptions) -> Check:
-    """Return the check that supplies the sizes, the network and the excluded faults. Its bounds are not used."""
-    within = resolve_sizes(protocol, request.nodes, request.within, is_bounded=False)
+    """Return the check to search. Exit with status 2 if the user has passed bounds."""
+    within = resolve_sizes(protocol, request.nodes, request.within)
     if within is None:
         if not protocol.checks:
             fail(f"{request.spec} has no check; pass a size, such as --nodes 3")
         return protocol.checks[0]
     with exit_on_error():
         check = check_from(within, protocol, "--within")
-    bounds = [f"{bound.variable} <= {bound.limit}" for row in check.rows for bound in row.bounds]
-    bounds += [f"channel <= {row.channel}" for row in check.rows if row.channel is not None]
-    if bounds:
+    bounds = [bound for row in check.rows for bound in format_bounds(protocol, row)]
+    if bounds and request.within is not None:
         fail(f"--within: bmc does not bound numbers or links; remove `{bounds[0]}`, or use `oneleader check`")
     return check
 

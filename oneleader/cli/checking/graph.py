@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import sys
+
 from oneleader.api.exporting import build_model
 from oneleader.cli.options.traces import GraphOptions
 from oneleader.cli.output.console import exit_on_error, fail, read_checked, write
 from oneleader.cli.output.formats import GRAPHS
 from oneleader.cli.shared.nodes_option import resolve_sizes
 from oneleader.modelcheck.render.state_graph import TooManyStatesError, build_state_graph
+from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.spec.analysis.founders import find_founder_variables
 
 
 def run(request: GraphOptions) -> None:
@@ -21,6 +25,8 @@ def run(request: GraphOptions) -> None:
         graph = build_state_graph(model, request.limit)
     except (TooManyStatesError, ValueError) as error:
         fail(str(error))
+    if model.given or find_founder_variables(protocol):
+        print(f"oneleader: the graph shows only {describe_sizes(model)}", file=sys.stderr)
     text = GRAPHS[request.to](graph)
     if request.out is None:
         print(text, end="")

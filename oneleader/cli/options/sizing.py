@@ -9,7 +9,6 @@ from oneleader.cli.options.builder import Option
 from oneleader.cli.options.shared import (
     PRODUCTION,
     PROGRESS,
-    Cluster,
     Given,
     Jobs,
     NodeCount,
@@ -129,7 +128,14 @@ class TuneOptions:
 
     spec: ToDeploy = PRODUCTION
     nodes: NodeCount = None
-    within: Cluster = None
+    within: Annotated[
+        str | None,
+        Option(
+            "Set the number of processes of each type, for example '2 clients, 1 server'.",
+            metavar="SIZES",
+            shown="the smallest size in the spec's first check",
+        ),
+    ] = None
     delay: Annotated[
         str,
         Option(

@@ -6,7 +6,8 @@ from collections.abc import Sequence
 
 from oneleader.api.checking import select_checks
 from oneleader.cli.output.console import exit_on_error, fail
-from oneleader.spec.lowering.resizing import format_bounds, resize_check
+from oneleader.spec.configuration import format_bounds
+from oneleader.spec.lowering.resizing import resize_check
 from oneleader.spec.protocol import Protocol
 
 
@@ -26,7 +27,7 @@ def resolve_sizes(
         nodes: The value of `--nodes`.
         within: The value of `--within`.
         checks: The names of the checks that may provide the bounds. By default, all of them may.
-        is_bounded: Whether the command takes bounds.
+        is_bounded: Whether the command takes a whole row of a check, and not only sizes.
         is_single: Whether the command takes only one size.
     """
     if nodes is None:

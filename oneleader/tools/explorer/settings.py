@@ -10,11 +10,14 @@ from oneleader.api.loading import parse
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.analysis.founders import find_founder_variables
+from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Bound, Check, Fault, Network, Protocol, Row
 from oneleader.spec.source import NOWHERE, Source
 from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network, parse_timing
+from oneleader.spec.types import kind_of
 from oneleader.tools.explorer.schema import Part
 
 WITHIN, NETWORK, FAULTS, TIMED = "sizes", "network", "faults", "time"
@@ -70,9 +73,7 @@ def build_setup(settings: Settings) -> Setup:
         timing=parse_timing(settings.timed, protocol, TIMED) if settings.timed else None,
     )
     row = asked.rows[0]
-    faults = tuple(fault for fault in protocol.faults if fault.kind not in row.without)
-    of_row = options if options.faults is not None else replace(options, faults=faults)
-    return Setup(protocol, tuple(warnings), build_model(protocol, row, row.sizes[0], of_row), asked, options, rows)
+    return Setup(protocol, tuple(warnings), build_model(protocol, row, row.sizes[0], options), asked, options, rows)
 
 
 def format_sizes_field(model: Model, faults: tuple[Fault, ...] = ()) -> str:
@@ -80,15 +81,16 @@ def format_sizes_field(model: Model, faults: tuple[Fault, ...] = ()) -> str:
     channel = None if model.network.is_growing_set else model.channel
     bounds = tuple(Bound(kind, name, limit) for (kind, name), limit in model.caps.declared.items())
     without = frozenset(fault.kind for fault in faults) - {fault.kind for fault in model.faults}
-    return _format_row(model.protocol, Row((model.sizes,), bounds, channel, without=without))[0]
+    kept = frozenset(model.protocol.network.faults) - set(model.network.faults)
+    members = find_founder_variables(model.protocol)
+    founders = next((item.initial for item in members if len(item.initial) < model.size(kind_of(item.type))), None)
+    row = Row((model.sizes,), bounds, channel, without=without, kept=kept, founders=founders)
+    return _format_row(model.protocol, row)[0]
 
 
 def _format_row(protocol: Protocol, row: Row) -> list[str]:
     """Format a row of a check, once for each of its sizes."""
-    several = len(protocol.kinds) > 1
-    parts = [f"{f'{bound.kind}.' if several else ''}{bound.variable} <= {bound.limit}" for bound in row.bounds]
-    parts += [] if row.channel is None else [f"channel <= {row.channel}"]
-    parts += [f"without {word}" for word in sorted((*(kind.value for kind in row.without), *row.kept))]
+    parts = format_restrictions(protocol, row)
     return [", ".join((*_format_sizes(protocol, sizes), *parts)) for sizes in row.sizes]
 
 

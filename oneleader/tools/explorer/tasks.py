@@ -24,6 +24,7 @@ from oneleader.modelcheck.search.models import build_model, describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.analysis.founders import expand_founder_choices
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.protocol import LIVENESS_KINDS, Not, Property, PropertyKind
 from oneleader.spec.source import Source
@@ -171,6 +172,8 @@ def _find_goal(chosen: Setup, task: Task, notify: ProgressCallback) -> SearchRes
     notify("compiling")
     trace, reason = _search_for_goal(build_model(protocol, row, chosen.model.sizes, options), options, notify)
     if trace is None:
+        if len(expand_founder_choices(protocol, row, chosen.model.sizes)) > 1:
+            reason += "; only the first processes were tried as founders"
         return SearchResult(answer="nowhere", headline=reason)
     steps = "1 step" if len(trace) == 1 else f"{len(trace)} steps"
     return SearchResult(

@@ -136,6 +136,8 @@ class Setting:
     """The properties to prove, or None for all of them, including the standard ones. The others may serve as hypotheses
     if they are proved as well.
     """
+    founders: int | frozenset[int] | None = None
+    """The initial members of `model`, from whose initial state `bmc` starts. A proof covers every set of them."""
 
     def __getstate__(self) -> dict[str, object]:
         """Omit the cached properties, because formulas are not valid in another process."""
@@ -211,7 +213,7 @@ class Setting:
         sizes = tuple(size or 1 for size in self.sizes)
         given = pick_given_values(self.protocol, sizes)
         return Model(
-            assign_founders(self.protocol, sizes),
+            assign_founders(self.protocol, sizes, self.founders),
             sizes,
             Caps({}, {}, 0),
             self.network,
