@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.configuration.errors import ConfigError
-from oneleader.runtime.configuration.schema import KEYS, Config, TlsConfig, convert_document
+from oneleader.runtime.configuration.schema import Config, TlsConfig, convert_document
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.configuration.sources import ConfigSource, copy_mapping, read_environment, read_toml
 from oneleader.runtime.configuration.state_location import Origin, locate_state
@@ -39,7 +39,7 @@ def load_settings(source: ConfigSource, kinds: Mapping[str, Process[Any, Any]], 
         return settings_of(convert_document(copy_mapping(source), node), kinds)
     if source is not None:
         return read_settings(Path(source), kinds, node)
-    document, warnings = read_environment(KEYS)
+    document, warnings = read_environment(Config)
     if missing := [f"ONELEADER_{key.upper()}" for key in ("cluster", "state") if key not in document]:
         raise ConfigError(f"missing environment variable: set {' and '.join(missing)}")
     try:

@@ -11,6 +11,9 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Any
 
+import msgspec
+from msgspec import inspect
+
 from oneleader.runtime.base.text_file import TextDecodeError, read_text
 from oneleader.runtime.configuration.errors import ConfigError
 
@@ -20,8 +23,8 @@ ConfigSource = str | os.PathLike[str] | Mapping[str, Any] | None
 PREFIX = "ONELEADER_"
 OTHER_VARIABLES = ("CACHE", "CC", "COMPLETE", "COPY", "REUSE", "SERVER", "SLOT", "TOKEN", "WORK", "WORK_URL")
 """The variables that have the prefix, but are not settings of a node."""
-TABLES = ("timers", "tls", "given")
-"""The keys whose entries each have their own variable, such as `ONELEADER_TIMERS_ELECTION`."""
+LISTED_TABLE = "members"
+"""The table that one variable sets. Each entry of another has its own variable, such as `ONELEADER_TIMERS_ELECTION`."""
 BOOLEANS = {"true": True, "false": False, "1": True, "0": False}
 
 
@@ -71,24 +74,26 @@ def copy_mapping(mapping: Mapping[str, Any]) -> dict[str, Any]:
     return copy
 
 
-def read_environment(keys: Collection[str]) -> tuple[dict[str, Any], list[str]]:
-    """Return the `keys` that environment variables set, and a warning for each other variable with the prefix.
+def read_environment(schema: type[msgspec.Struct]) -> tuple[dict[str, Any], list[str]]:
+    """Return the keys of `schema` that environment variables set, and a warning for each other one with the prefix.
 
     An empty variable counts as unset. Raises `ConfigError` if a variable looks like a misspelled key.
     """
     document: dict[str, Any] = {}
     warnings = []
-    keys_by_name = {key.upper().replace("-", "_"): key for key in keys if key not in TABLES}
+    types = {field.encode_name: _list_types(field.type) for field in msgspec.structs.fields(schema)}
+    tables = {key for key in types if types[key] & {inspect.DictType, inspect.StructType}} - {LISTED_TABLE}
+    keys_by_name = {key.upper().replace("-", "_"): key for key in types if key not in tables}
     for variable, text in sorted(os.environ.items()):
         name = variable.removeprefix(PREFIX)
         if name == variable or name in OTHER_VARIABLES or not text:
             continue
         table, _, entry = name.lower().partition("_")
         if name in keys_by_name:
-            document[keys_by_name[name]] = _parse_value(keys_by_name[name], text)
-        elif table in TABLES and entry:
+            document[keys_by_name[name]] = _parse_value(types[keys_by_name[name]], text)
+        elif table in tables and entry:
             document.setdefault(table, {})[entry] = _parse_constants(variable, text) if table == "given" else text
-        elif table in TABLES:
+        elif table in tables:
             raise ConfigError(f"{variable}: set each entry in a variable of its own, named {variable}_NAME")
         elif matches := get_close_matches(name, keys_by_name, 1, cutoff=0.8):
             raise ConfigError(f"unknown variable {variable}; did you mean {PREFIX}{matches[0]}?")
@@ -101,12 +106,20 @@ def read_environment(keys: Collection[str]) -> tuple[dict[str, Any], list[str]]:
     return document, warnings
 
 
-def _parse_value(key: str, text: str) -> object:
-    if key in ("members", "founders", "wanted-members", "actions"):
+def _list_types(annotation: object) -> set[type[inspect.Type]]:
+    info = inspect.type_info(annotation)
+    return set(map(type, info.types if isinstance(info, inspect.UnionType) else (info,)))
+
+
+def _parse_value(types: Collection[type[inspect.Type]], text: str) -> object:
+    """Convert a variable's text to one of the types that its key accepts, or else leave it for validation to reject."""
+    if inspect.StrType in types:
+        return text
+    if inspect.VarTupleType in types or inspect.DictType in types:
         return _split(text)
-    if key == "tokens-above" and re.fullmatch("[0-9]{1,20}", text):
+    if inspect.IntType in types and re.fullmatch("[0-9]{1,20}", text):
         return int(text)
-    return BOOLEANS.get(text.lower(), text) if key in ("insecure", "hints", "exclusive") else text
+    return BOOLEANS.get(text.lower(), text) if inspect.BoolType in types else text
 
 
 def _parse_constants(variable: str, text: str) -> dict[str, object]:
