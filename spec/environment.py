@@ -176,6 +176,11 @@ def find_state_losses(faults: Iterable[Fault], kind: str | None = None) -> froze
     return losses - {StateLoss.NOTHING}
 
 
+def list_faults_losing(*losses: StateLoss) -> tuple[FaultKind, ...]:
+    """Return the kinds of fault in which a process loses one of these kinds of state."""
+    return tuple(kind for kind, step in FAULTS.items() if isinstance(step, ProcessStep) and step.forgets in losses)
+
+
 def find_step(name: str) -> ProcessStep | NetworkStep | None:
     """Return the process or network step with this name, or None if there is none."""
     steps = (*FAULTS.values(), RECOVERY, RESUMPTION, HEALING)

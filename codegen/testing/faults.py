@@ -4,6 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from oneleader.spec.environment import (
+    StateLoss,
+    list_faults_losing,
+)
 from oneleader.spec.protocol import FaultKind, Protocol
 
 
@@ -38,7 +42,7 @@ def find_allowed_faults(protocol: Protocol) -> AllowedFaults:
     descriptions = [_describe_network(protocol)]
     if network.loss:
         descriptions.append("links are cut and the network is partitioned, for any length of time")
-    if crash_kinds := [word for word in (FaultKind.RESTART, FaultKind.CRASH) if word in faults]:
+    if crash_kinds := [word for word in list_faults_losing(StateLoss.MEMORY) if word in faults]:
         word = "kill" if network.loss else "restart"
         words += ["kill", "start"] if network.loss else ["restart"]
         counts = [faults[kind] for kind in crash_kinds]
@@ -50,11 +54,13 @@ def find_allowed_faults(protocol: Protocol) -> AllowedFaults:
             else "processes are killed and restarted immediately"
         )
         descriptions.append(description + _describe_limit(limits.get(word)))
-    if FaultKind.DISK_LOSS in faults:
+    if counts := [faults[kind] for kind in list_faults_losing(StateLoss.DISK) if kind in faults]:
         words.append("lose the disk")
-        if (times := faults[FaultKind.DISK_LOSS]) is not None:
-            limits["lose the disk"] = times
-        descriptions.append("processes lose their disks and restart with empty state" + _describe_limit(times))
+        if None not in counts:
+            limits["lose the disk"] = sum(count or 0 for count in counts)
+        descriptions.append(
+            "processes lose their disks and restart with empty state" + _describe_limit(limits.get("lose the disk"))
+        )
     paused = not protocol.timed or FaultKind.PAUSE in faults
     if paused:
         words += ["pause", "resume"]

@@ -32,7 +32,10 @@ from oneleader.modelcheck.native.compilation.build import CompilationError, Comp
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Name
-from oneleader.spec.protocol import FaultKind, Protocol, Row
+from oneleader.spec.environment import (
+    may_be_down,
+)
+from oneleader.spec.protocol import Protocol, Row
 
 Side = frozenset[Name]
 Bits = NDArray[np.uint8]
@@ -92,7 +95,7 @@ class NativeEngine:
 
     def __call__(self, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
         """Check one scenario; see `modelcheck.fault_tolerance.scenarios.Survives`."""
-        crashes = any(fault.kind is FaultKind.CRASH for fault in protocol.faults)
+        crashes = may_be_down(protocol.faults)
         if crashes or protocol.leader is None or not scenario.sides:
             return self.plain(protocol, sizes, scenario)
         return check_with_needs(protocol, partial(self._check, sizes, scenario))

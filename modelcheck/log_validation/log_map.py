@@ -12,8 +12,12 @@ from typing import Any, NamedTuple, NoReturn, assert_never
 from oneleader.modelcheck.log_validation.errors import LogInputError
 from oneleader.spec import types
 from oneleader.spec.diagnostics import suggest_name
+from oneleader.spec.environment import (
+    StateLoss,
+    find_state_losses,
+)
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import FaultKind, Protocol
+from oneleader.spec.protocol import Protocol
 
 BUILT_IN_MAPS = Path(__file__).with_name("maps")
 LEADS = "leads"
@@ -377,4 +381,4 @@ class _Table:
 
 
 def allows_restarts(protocol: Protocol) -> bool:
-    return any(fault.kind in (FaultKind.RESTART, FaultKind.CRASH) for fault in protocol.faults)
+    return StateLoss.MEMORY in find_state_losses(protocol.faults)

@@ -13,10 +13,14 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model, Packet, State, StepKind, Successor, packet_order
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, iter_deliveries
+from oneleader.spec.environment import (
+    FAULTS,
+    ProcessStep,
+)
 from oneleader.spec.protocol import MessageQuantification
 from oneleader.spec.traversal import walk_nodes
 
-RESTARTS = (StepKind.RESTART, StepKind.DISK_LOSS)
+RESTARTS = tuple(StepKind(step.name) for step in FAULTS.values() if isinstance(step, ProcessStep) and step.starts)
 
 
 def can_memoize(model: Model) -> bool:

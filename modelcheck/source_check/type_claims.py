@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
+from typing import assert_never
 
 from oneleader.modelcheck.source_check.result import report_mismatch
 from oneleader.spec import protocol as ir
@@ -62,10 +63,16 @@ def _derive_range(expression: ir.Expression, protocol: ir.Protocol) -> Range:
     (left_low, left_high), (right_low, right_high) = (
         _derive_range(part, protocol) for part in (expression.left, expression.right)
     )
-    return {
-        ir.Operator.PLUS: (left_low + right_low, left_high + right_high),
-        ir.Operator.MINUS: (left_low - right_high, left_high - right_low),
-        ir.Operator.TIMES: (0, math.inf) if min(left_low, right_low) >= 0 else ALL,
-        ir.Operator.MINIMUM: (min(left_low, right_low), min(left_high, right_high)),
-        ir.Operator.MAXIMUM: (max(left_low, right_low), max(left_high, right_high)),
-    }[expression.operator]
+    match expression.operator:
+        case ir.Operator.PLUS:
+            return left_low + right_low, left_high + right_high
+        case ir.Operator.MINUS:
+            return left_low - right_high, left_high - right_low
+        case ir.Operator.TIMES:
+            return (0, math.inf) if min(left_low, right_low) >= 0 else ALL
+        case ir.Operator.MINIMUM:
+            return min(left_low, right_low), min(left_high, right_high)
+        case ir.Operator.MAXIMUM:
+            return max(left_low, right_low), max(left_high, right_high)
+        case _:
+            assert_never(expression.operator)

@@ -20,7 +20,11 @@ from oneleader.modelcheck.trace_validation.trace_file import (
     parse_packet,
     parse_state,
 )
-from oneleader.spec.protocol import FaultKind, OnInput
+from oneleader.spec.environment import (
+    StateLoss,
+    find_state_losses,
+)
+from oneleader.spec.protocol import OnInput
 
 Event = tuple[str | Address, bytes]
 """A recorded event: a sender and a message, or an event name and either a timer's name or a JSON argument list."""
@@ -167,11 +171,11 @@ class LocalSteps:
 
     def list_restarts(self, state: int) -> list[tuple[StepKind, int]]:
         """Return each fault that the spec allows at a restart, with the state that it leaves behind."""
-        kinds = {fault.kind for fault in self.model.faults}
+        losses = find_state_losses(self.model.faults)
         results = []
-        if kinds & {FaultKind.RESTART, FaultKind.CRASH}:
+        if StateLoss.MEMORY in losses:
             results.append((StepKind.RESTART, self.keep_durable(state)))
-        if FaultKind.DISK_LOSS in kinds:
+        if StateLoss.DISK in losses:
             results.append((StepKind.DISK_LOSS, self.get_initial_state()))
         return results
 

@@ -11,9 +11,13 @@ from oneleader.spec import types
 from oneleader.spec.analysis.identity import spec_names
 from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.analysis.renewal import find_other_timers
+from oneleader.spec.environment import (
+    StateLoss,
+    find_state_losses,
+)
 from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Reset, Variable
+from oneleader.spec.protocol import GivenConstraint, OnInput, ProcessKind, Protocol, Reset, Variable
 from oneleader.spec.traversal import find_nodes, list_bodies
 
 
@@ -235,11 +239,9 @@ def _build_description(protocol: Protocol, kind: ProcessKind, names: Names) -> d
         expected["other_timers"] = repr(other_timers)
     if protocol.timed:
         expected["timed"] = "True"
-    if any(
-        fault.kind in (FaultKind.RESTART, FaultKind.CRASH) and fault.happens_to(kind.name) for fault in protocol.faults
-    ):
+    if StateLoss.MEMORY in find_state_losses(protocol.faults, kind.name):
         expected["restarts"] = "True"
-    if any(fault.kind is FaultKind.DISK_LOSS and fault.happens_to(kind.name) for fault in protocol.faults):
+    if StateLoss.DISK in find_state_losses(protocol.faults, kind.name):
         expected["loses_disks"] = "True"
     accepted = ", ".join(
         f"{event.name!r}: ({', '.join(_format_accepted_values(parameter.type) for parameter in event.parameters)},)"

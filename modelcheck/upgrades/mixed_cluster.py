@@ -35,6 +35,11 @@ from oneleader.spec.analysis.upgrade import (
     is_founded_anew,
 )
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.environment import (
+    StateLoss,
+    find_state_losses,
+    list_faults_losing,
+)
 from oneleader.spec.formatting.format import format_declaration, format_source
 from oneleader.spec.immutable import immutable
 from oneleader.spec.parsing.parser import parse
@@ -96,7 +101,7 @@ def build_mixed_cluster(old: Protocol, new: Protocol, world: World, mode: Upgrad
         IncompatibleSpecsError: The specs cannot be combined, or `world` does not allow an upgrade.
         SpecError: `world.within` is invalid.
     """
-    if any(fault.kind is FaultKind.DISK_LOSS for fault in world.faults or ()):
+    if StateLoss.DISK in find_state_losses(world.faults or ()):
         raise IncompatibleSpecsError(("upgrades cannot be checked with disk loss; remove `disk loss` from --faults",))
     cluster, sides = _build_without_check(old, new, world, mode)
     protocol, source = cluster.protocol, cluster.protocol.source
@@ -198,7 +203,7 @@ def _intersect_faults(old: Protocol, new: Protocol) -> Iterator[Fault]:
 
     Disk loss is excluded, because the process would forget which spec it runs.
     """
-    for fault in (candidate for candidate in new.faults if candidate.kind is not FaultKind.DISK_LOSS):
+    for fault in (candidate for candidate in new.faults if candidate.kind not in list_faults_losing(StateLoss.DISK)):
         for other in old.faults:
             if other.kind is fault.kind and (None in (other.of, fault.of) or other.of == fault.of):
                 limits = [candidate.up_to for candidate in (fault, other) if candidate.up_to is not None]

@@ -11,10 +11,12 @@ from typing import assert_never
 
 from oneleader.spec import syntax
 from oneleader.spec.formatting.pretty import Break, Document, Group, Indent, enclose, join_documents
+from oneleader.spec.protocol import Connective, Notation, Operator, SetOperator
 from oneleader.spec.syntax import Expression, TypeExpression, Word
 
-CHAINED = {"and", "or", "implies", "+", "-", "*", "&"}
-LEADING = {"and", "or", "implies"}
+INFIX = {operator.value for operator in Operator if operator.notation is not Notation.CALL}
+CHAINED = INFIX | {operator.value for operator in (*Connective, *SetOperator)}
+LEADING = {connective.value for connective in Connective}
 """Operators that start the continuation line. All others stay at the end of the broken line."""
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.types import NAT, NUMBER, IntType, NatType, OptionType, Type, find_numeric_type
@@ -29,12 +30,17 @@ def find_limits(value: ir.Expression) -> Limits:
     if not isinstance(value, ir.Arithmetic) or value.operator is ir.Operator.TIMES:
         return get_limits(value.type)
     (left_low, left_high), (right_low, right_high) = find_limits(value.left), find_limits(value.right)
-    return {
-        ir.Operator.PLUS: (left_low + right_low, left_high + right_high),
-        ir.Operator.MINUS: (left_low - right_high, left_high - right_low),
-        ir.Operator.MINIMUM: (min(left_low, right_low), min(left_high, right_high)),
-        ir.Operator.MAXIMUM: (max(left_low, right_low), max(left_high, right_high)),
-    }[value.operator]
+    match value.operator:
+        case ir.Operator.PLUS:
+            return left_low + right_low, left_high + right_high
+        case ir.Operator.MINUS:
+            return left_low - right_high, left_high - right_low
+        case ir.Operator.MINIMUM:
+            return min(left_low, right_low), min(left_high, right_high)
+        case ir.Operator.MAXIMUM:
+            return max(left_low, right_low), max(left_high, right_high)
+        case _:
+            assert_never(value.operator)
 
 
 def is_within(value: ir.Expression, type_: Type) -> bool:

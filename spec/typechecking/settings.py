@@ -12,7 +12,13 @@ from oneleader.spec import syntax, types
 from oneleader.spec.analysis.founders import FOUNDERS
 from oneleader.spec.compound import part_name
 from oneleader.spec.diagnostics import Diagnostic
-from oneleader.spec.environment import KNOWN_FAULTS, ProcessStep, step_of
+from oneleader.spec.environment import (
+    KNOWN_FAULTS,
+    ProcessStep,
+    StateLoss,
+    list_faults_losing,
+    step_of,
+)
 from oneleader.spec.fairness import ActionClass, Fairness, FairnessAssumption, Strength
 from oneleader.spec.protocol import Bound, Check, Fault, FaultKind, Handler, Network, OnAction, OnInput, Row
 from oneleader.spec.typechecking.names import AlreadyReportedError, Names
@@ -86,9 +92,9 @@ def read_faults(trees: tuple[syntax.FaultPart, ...], names: Names) -> tuple[Faul
         founders_variable = next(
             (variable for kind in names.kinds.values() for variable in kind.variables if variable.founders), None
         )
-        if known[text] is FaultKind.DISK_LOSS and founders_variable is not None:
+        if known[text] in list_faults_losing(StateLoss.DISK) and founders_variable is not None:
             problem, hint = (
-                f"`disk loss` would reset `{founders_variable.name}` to the founders and start a second cluster",
+                f"`{text}` would reset `{founders_variable.name}` to the founders and start a second cluster",
                 "a node that loses its disk must rejoin as a new process",
             )
             raise names.report("E0320", problem, part.span, "remove this fault", hint)

@@ -5,6 +5,9 @@ from __future__ import annotations
 from enum import IntEnum
 
 from oneleader.modelcheck.semantics.model import StepKind
+from oneleader.spec.environment import (
+    FAULTS,
+)
 
 
 class Phase(IntEnum):
@@ -20,15 +23,5 @@ class Phase(IntEnum):
     """Like `LEFT`, but no messages from crashed processes arrive."""
 
 
-FAULT_STEPS = frozenset(
-    (
-        StepKind.DELIVER_AND_KEEP,
-        StepKind.LOSE,
-        StepKind.RESTART,
-        StepKind.CRASH,
-        StepKind.DISK_LOSS,
-        StepKind.PARTITION,
-        StepKind.PAUSE,
-    )
-)
+FAULT_STEPS = frozenset((StepKind.DELIVER_AND_KEEP, StepKind.LOSE, *(StepKind(step.name) for step in FAULTS.values())))
 """The steps that are faults. None of them occurs after faults stop."""

@@ -11,11 +11,16 @@ from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.renaming import begin_alike
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.spec.diagnostics import Diagnostic, SpecError
-from oneleader.spec.protocol import ElapsedTicks, FaultKind, Network, OnInput, Property, Protocol, Timing
+from oneleader.spec.environment import (
+    LIMITS,
+    StateLoss,
+    list_faults_losing,
+)
+from oneleader.spec.protocol import ElapsedTicks, Network, OnInput, Property, Protocol, Timing
 from oneleader.spec.traversal import walk_with_callees
 
 IN_ORDER = Network(loss=True, duplication=False, reordering=False)
-STAYS_FAULTS = frozenset((FaultKind.RESTART, FaultKind.CRASH, FaultKind.DISK_LOSS, FaultKind.DRIFT))
+STAYS_FAULTS = LIMITS.union(list_faults_losing(StateLoss.MEMORY, StateLoss.DISK))
 """The faults that may affect processes outside the quorum, and clock drift, which affects all of them.
 
 Partitions are covered by message loss, and no process is paused.

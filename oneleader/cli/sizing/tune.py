@@ -25,6 +25,10 @@ from oneleader.cli.shared.simulation_options import parse_cluster_sizes, parse_g
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.render.layout import format_heading
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
+from oneleader.spec.environment import (
+    StateLoss,
+    find_state_losses,
+)
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.tools.given import convert_for_nodes
 from oneleader.tools.tune.distributions import Distribution, DistributionError, parse_distribution, read_round_trips
@@ -135,7 +139,7 @@ def _plan_sweep(protocol: Protocol, request: TuneOptions) -> tuple[SweepParamete
     except TimerRolesError as error:
         fail(f"{request.spec}: {error}" if not str(error).startswith("--") else str(error))
     kinds = {fault.kind for fault in protocol.faults}
-    if not kinds & {FaultKind.RESTART, FaultKind.CRASH}:
+    if StateLoss.MEMORY not in find_state_losses(protocol.faults):
         fail(f"{request.spec}: cannot measure failover, because the spec has no `crash` or `restart` fault")
     world = _build_world(protocol, request)
     sizes = _parse_sizes(protocol, request)

@@ -22,7 +22,11 @@ from oneleader.modelcheck.semantics.properties import (
     QUORUMS_INTERSECT,
     TOKEN_NEVER_GOES_BACKWARDS,
 )
-from oneleader.spec.environment import covers_partitions
+from oneleader.spec.environment import (
+    StateLoss,
+    covers_partitions,
+    find_state_losses,
+)
 from oneleader.spec.linting.writes import WRITES_FOLLOW_TOKENS
 from oneleader.spec.protocol import IN_EVERY_STATE, LIVENESS_KINDS, FaultKind, PropertyKind, Protocol
 from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProperties, RefutedProperty
@@ -314,13 +318,14 @@ def _disclaim_faults(evidence: Evidence) -> Iterator[Statement]:
     rejoins = evidence.has_guarantee(Guarantee.REJOIN)
     network = protocol.network
     kinds = {fault.kind for fault in protocol.faults if fault.up_to != 0}
+    losses = find_state_losses(fault for fault in protocol.faults if fault.up_to != 0)
     growing = network.is_growing_set
     modelled = {
         "loss": network.loss or growing,
         "duplication": network.duplication,
         "reordering": network.reordering,
-        "crash": bool(kinds & {FaultKind.RESTART, FaultKind.CRASH, FaultKind.DISK_LOSS}),
-        "disk_loss": FaultKind.DISK_LOSS in kinds or rejoins,
+        "crash": bool(losses),
+        "disk_loss": StateLoss.DISK in losses or rejoins,
         "pause": not protocol.timed or FaultKind.PAUSE in kinds,
         "drift": not protocol.timed or FaultKind.DRIFT in kinds,
         "byzantine": False,

@@ -16,9 +16,14 @@ from oneleader.runtime.process import Name
 from oneleader.runtime.simulation.schedule import DEADLY, Fault, Schedule, generate_faults, generate_requests
 from oneleader.runtime.simulation.world import Link
 from oneleader.spec.analysis.founders import find_founder_variables
+from oneleader.spec.environment import (
+    StateLoss,
+    find_state_losses,
+    list_faults_losing,
+)
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
-from oneleader.spec.protocol import FaultKind, OnInput, Protocol
+from oneleader.spec.protocol import OnInput, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.types import ProcessType
 
@@ -89,7 +94,7 @@ class World:
 
 def list_operations(protocol: Protocol, words: Iterable[str]) -> list[str]:
     """Return the faults among `words` that the runtime handles instead of the spec, with `bootstrap = "all"`."""
-    declares_loss = any(fault.kind is FaultKind.DISK_LOSS for fault in protocol.faults)
+    declares_loss = StateLoss.DISK in find_state_losses(protocol.faults)
     return [word for word in words if word in {"late", "list"} or (word == "wipe" and not declares_loss)]
 
 
@@ -112,11 +117,11 @@ def explain_unsupported_fault(
         return "it needs a spec that has `confirmed by` and does not model time"
     if word == "slow" and protocol.timed:
         return "it needs a spec that does not model time; use --store for writes within the spec's bounds"
-    kinds = {fault.kind for fault in protocol.faults}
+    losses = find_state_losses(protocol.faults)
     is_operation = bool(list_operations(protocol, (word,)))
-    if (word in RESTARTING or is_operation) and not kinds & {FaultKind.RESTART, FaultKind.CRASH}:
+    if (word in RESTARTING or is_operation) and StateLoss.MEMORY not in losses:
         return "the spec declares neither the `restart` nor the `crash` fault"
-    if is_operation and (upgrades or FaultKind.DISK_LOSS in kinds or not _has_fixed_members_with_state(protocol)):
+    if is_operation and (upgrades or StateLoss.DISK in losses or not _has_fixed_members_with_state(protocol)):
         return (
             "it needs one process type with fixed members and durable variables, and neither --upgrades nor the "
             "`disk loss` fault"
@@ -168,8 +173,8 @@ def schedule_of(protocol: Protocol, world: World, seed: int, both: MixedCluster 
         protocol = both.protocol
     names = list_process_names(protocol, world.sizes)
     faults = tuple(fault for word in world.faults for fault in FAULTS[word])
-    restarts = [fault.up_to for fault in protocol.faults if fault.kind in (FaultKind.RESTART, FaultKind.CRASH)]
-    wipes = [fault.up_to for fault in protocol.faults if fault.kind is FaultKind.DISK_LOSS]
+    restarts = [fault.up_to for fault in protocol.faults if fault.kind in list_faults_losing(StateLoss.MEMORY)]
+    wipes = [fault.up_to for fault in protocol.faults if fault.kind in list_faults_losing(StateLoss.DISK)]
     restarting = DEADLY - {Fault.WIPE} | {*FAULTS["full"], *FAULTS["sync"]}
     budgets = [
         (kinds, sum(limit for limit in limits if limit is not None))

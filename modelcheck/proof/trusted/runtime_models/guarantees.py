@@ -24,9 +24,13 @@ from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import (
 )
 from oneleader.modelcheck.semantics.initial_states import find_given_values
 from oneleader.spec.analysis.founders import find_founder_variables
-from oneleader.spec.environment import StateLoss, find_state_losses
+from oneleader.spec.environment import (
+    StateLoss,
+    find_state_losses,
+    list_faults_losing,
+)
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import FaultKind, Protocol
+from oneleader.spec.protocol import Protocol
 
 DRIFT_LEMMA = """; clocks whose rates are within 1 +- drift differ by at most the ratio of the lease model
 (set-logic ALL)
@@ -127,7 +131,7 @@ def require_form(protocol: Protocol, guarantee: Guarantee) -> None:
     assert protocol.leader is not None
     if StateLoss.DISK in find_state_losses(protocol.faults, protocol.leader.kind):
         # The runtime leaves that fault to the spec: the node neither rejoins nor waits out the promises that it forgot.
-        line = next(fault.span.line for fault in protocol.faults if fault.kind is FaultKind.DISK_LOSS)
+        line = next(fault.span.line for fault in protocol.faults if fault.kind in list_faults_losing(StateLoss.DISK))
         raise UnmetError(
             "nodes notice a lost disk, which they do not if `disk loss` is a fault of the spec",
             "remove `disk loss` from `faults` to let the runtime handle it",

@@ -7,6 +7,9 @@ from collections.abc import Iterator
 from oneleader.modelcheck.proof.search.inference.relational.lease_timers import list_compared_clocks
 from oneleader.modelcheck.proof.trusted.effects import list_effects
 from oneleader.spec import protocol as ir
+from oneleader.spec.environment import (
+    may_be_down,
+)
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import (
     contains_node,
@@ -88,7 +91,7 @@ def list_state_conditions(protocol: Protocol, kind: str) -> list[ir.Expression]:
         for atom in list_tested_atoms(protocol, kind)
         if _is_about_sets(atom) and not list_free_locals(atom) and process in walk_nodes(atom)
     ]
-    crashes = any(fault.kind is ir.FaultKind.CRASH and fault.happens_to(kind) for fault in protocol.faults)
+    crashes = may_be_down(protocol.faults, kind)
     conditions = [
         *tested,
         *(ir.Member(process, ir.Read(process, variable.name, variable.type)) for variable in own_sets),

@@ -20,6 +20,9 @@ from oneleader.modelcheck.semantics.reference import (
     iter_candidate_steps,
     take_initial_step,
 )
+from oneleader.spec.environment import (
+    FAULTS,
+)
 from oneleader.spec.types import BoolType, EnumType, NatType
 
 MAX_WALK_STEPS = 80
@@ -34,7 +37,7 @@ REDELIVERY_PROBABILITY = 0.05
 """The probability of delivering any sent message, including one that was already delivered."""
 RECENT_MESSAGE_COUNT = 6
 """A walk that favours recent messages chooses among this many of the newest."""
-RARE_STEPS = frozenset((StepKind.RESTART, StepKind.CRASH, StepKind.DISK_LOSS, StepKind.PAUSE, StepKind.PARTITION))
+RARE_STEPS = frozenset(StepKind(step.name) for step in FAULTS.values())
 TIMED_FAULT_PROBABILITY = 0.3
 """The probability that a timed walk considers faults. Frequent restarts would keep timers from ever expiring."""
 LEAP_PROBABILITY = 0.25
