@@ -262,8 +262,7 @@ class Declarations:
             return OptionType(of) if self.choose.chance(50) else SetType(of)
         return of
 
-    def _definitions(self) -> list[str]:
-        """The text of the definitions; `around` learns of them one by one, so that later ones may use earlier ones."""
+    def _quorum(self) -> list[str]:
         texts = []
         if self.choose.chance(15):
             kind = self.choose.pick(self.kinds)
@@ -274,6 +273,11 @@ class Declarations:
                 body = self.choose.pick(["size(members) == 1", f"2 * size(members) == size({kind}) + 1"])
             texts.append(f"define quorum(members: set of {kind}): {body}")
             self.around = replace(self.around, quorum_of=kind)
+        return texts
+
+    def _definitions(self) -> list[str]:
+        """The text of the definitions; `around` learns of them one by one, so that later ones may use earlier ones."""
+        texts = self._quorum()
         if self.choose.unusual("calls"):
             # The arguments of a definition are not checked against their types.
             of = self.choose.pick([NAT, IntType(0, 2)])
