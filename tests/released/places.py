@@ -11,7 +11,8 @@ AB86A01 = Path(__file__).parent / "ab86a01"
 DEBF372C = Path(__file__).parent / "debf372c"
 V0_2_0 = Path(__file__).parent / "5a99942a"
 V0_3_0 = Path(__file__).parent / "b9ec1d80"
-RELEASES = (AB86A01, DEBF372C, V0_2_0, V0_3_0)
+V0_4_0 = Path(__file__).parent / "9adcd0a1"
+RELEASES = (AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0)
 
 
 @cache

@@ -26,19 +26,18 @@ from oneleader.spec.analysis.identity import spec_names
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
 
-PROTOCOLS = ("production", "production_members", "veteran")
+PROTOCOLS = ("production", "production_members")
 FILE_COMMANDS = (
     "check vote_forgotten.elect --trace safety.json",
     "check duty.elect --trace lasso.json",
     "check shift.elect --trace timed.json",
     "check restless.elect --trace stays.json",
     "check sluggish.elect --trace bounded-response.json",
-    "prove raft.elect --sizes 3,any --out certificate",
+    "prove raft.elect --sizes 3,any --out certificate --invariant raft.invariant",
     "prove counted.elect --sizes any --out certificate-counters",
     "report raft.elect --out raft-report.html",
     "report vote_forgotten.elect --out vote_forgotten-report.html",
     "report eldest.elect --out eldest-report.html --with refutations",
-    "report chooser.elect --out chooser-report.html",
 )
 JSON_COMMANDS = (
     *(command for command in ANSWERS if not command.startswith(("recheck", "validate-trace"))),
@@ -100,6 +99,7 @@ def run_cluster(protocol):
             "/metrics": names_of_metrics(told(HTTP_PORTS[second], "/metrics")),
         }
     finally:
+        nodes["node1"].kill()  # A crash leaves another format of the state file than a normal stop.
         for name, node in nodes.items():
             node.terminate()
             node.wait()
@@ -152,8 +152,16 @@ def record_answers(checkout):
     save("answers", {key: value for key, value in answers.items() if all(old.get(key) != value for old in earlier)})
 
 
+def list_modules(checkout):
+    command = ["git", "ls-files", *(f"{package}/*.py" for package in ("oneleader", *oneleader.CORE_PACKAGES))]
+    paths = subprocess.check_output(command, cwd=checkout, text=True).splitlines()
+    names = (f"oneleader/{path.removeprefix('oneleader/')}".removesuffix(".py") for path in paths)
+    return sorted(name.removesuffix("/__init__").replace("/", ".") for name in names if "__main__" not in name)
+
+
 def record_names(checkout):
     schemas = sorted(checkout.glob("docs/*.schema.json"))
+    save("modules", list_modules(checkout))
     save("commands", commands())
     save("schemas", {path.name: schema_keys(json.loads(path.read_text(encoding="utf-8"))) for path in schemas})
     save("identities", {name: spec_names(load(path)[0])[0] for name, path in sorted(list_builtin_specs().items())})

@@ -18,6 +18,9 @@ COMMANDS = (
     # In Berlin, this day has 23 hours and no 02:30.
     *(command for per in CALENDARS for command in (f"claim-calendar 2020-03-29T12:00Z {per}", "leave")),
     "call 7",
+    "call-by-key 7 first",
+    "claim-early",
+    "leave",
 )
 CLIENT_SOURCES = (
     "oneleader/__init__.py",
@@ -37,10 +40,11 @@ def add_client(archive, checkout):
 
 
 def use_store(url):
-    """Take the lock and run the jobs, and return the last tokens of the lock and of the hourly job."""
+    """Take the lock and run the jobs, and return their last tokens and the slot that was claimed early."""
     command = [sys.executable, "lock_client.py", url, NAME]
     answers = subprocess.check_output(command, input="\n".join(COMMANDS), text=True).splitlines()
-    return {"name": NAME, "lock_token": json.loads(answers[4]), "job_token": json.loads(answers[8])}
+    positions = {"lock_token": 4, "job_token": 8, "early_slot": -2}
+    return {"name": NAME, **{key: json.loads(answers[position]) for key, position in positions.items()}}
 
 
 def record_directory():

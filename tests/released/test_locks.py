@@ -6,7 +6,7 @@ import os
 import secrets
 import subprocess
 import sys
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 
 import psycopg
@@ -15,11 +15,11 @@ import pytest
 from bench.servers import RedisServer
 from oneleader import Once, __version__
 from tests.paths import PYTHONPATH
-from tests.released.places import V0_2_0, V0_3_0, locate_client
+from tests.released.places import V0_2_0, V0_3_0, V0_4_0, locate_client
 from tests.runtime.coordination.servers import started
 from tests.support.postgresql import run_postgresql
 
-RELEASES = {"0.2.0": V0_2_0, "0.3.0": V0_3_0}
+RELEASES = {"0.2.0": V0_2_0, "0.3.0": V0_3_0, "0.4.0": V0_4_0}
 CALENDARS = ("day", "week", "month", "30_2_*_*_*")
 STORES = [
     "file",
@@ -129,7 +129,7 @@ def test_stored_data_keeps_its_tokens_and_completed_slots(store, start_client):
     assert client("claim 3 at-most-once") > store.recording["job_token"]
 
 
-@pytest.mark.parametrize("released_version", ["0.3.0"])
+@pytest.mark.parametrize("released_version", ["0.3.0", "0.4.0"])
 def test_stored_claims_by_calendar_and_by_arguments_stay_completed(store, start_client):
     store.restore()
     client = start_client(__version__, store.recording["name"])
@@ -140,14 +140,14 @@ def test_stored_claims_by_calendar_and_by_arguments_stay_completed(store, start_
     assert client("call 8") is not None
 
 
-@pytest.mark.parametrize("released_version", ["0.3.0"])
+@pytest.mark.parametrize("released_version", ["0.3.0", "0.4.0"])
 def test_call_by_arguments_runs_in_one_version_only(turns):
     for customer, (runner, rival) in enumerate(turns):
         assert runner(f"call {customer}") is not None
         assert rival(f"call {customer}") is None
 
 
-@pytest.mark.parametrize("released_version", ["0.3.0"])
+@pytest.mark.parametrize("released_version", ["0.3.0", "0.4.0"])
 def test_stored_claim_by_arguments_survives_a_new_optional_parameter(store):
     store.restore()
     at = datetime(2020, 1, 1, tzinfo=UTC)
@@ -157,3 +157,22 @@ def test_stored_claim_by_arguments_survives_a_new_optional_parameter(store):
         return customer
 
     assert [bill(customer, {"é": [1.5, None], "due": at.date()}) for customer in (7, 8)] == [None, 8]
+
+
+@pytest.mark.parametrize("released_version", ["0.4.0"])
+def test_stored_claims_by_key_and_with_tolerance_stay_completed(store, start_client):
+    store.restore()
+    client = start_client(__version__, store.recording["name"])
+    assert client("call-by-key 7 second") is None
+    assert client("call-by-key 8 first") is not None
+    slot = datetime.fromisoformat(store.recording["early_slot"])
+    for at, is_completed in ((slot, True), (slot + timedelta(seconds=4), False)):
+        with Once(store.url, f"{store.recording['name']} early", per="4s", at=at) as claim:
+            assert (claim is None) == is_completed
+
+
+@pytest.mark.parametrize("released_version", ["0.4.0"])
+def test_call_by_key_runs_in_one_version_only(turns):
+    for customer, (runner, rival) in enumerate(turns):
+        assert runner(f"call-by-key {customer} first") is not None
+        assert rival(f"call-by-key {customer} second") is None
