@@ -1,9 +1,9 @@
-"""Release 0.3.0 mistranslated some constructs. Its false claims about them are rejected, and its true ones verify."""
+"""Some releases mistranslated some constructs. Their false claims are rejected, and their true ones verify."""
 
 import pytest
 
 from oneleader.modelcheck.proof.trusted.certificate.recheck import ERRATA
-from tests.released.places import V0_3_0, extract
+from tests.released.places import V0_3_0, V0_4_0, extract
 from tests.released.proofs_support import check_report, recheck
 
 AUTHOR = "oneleader 0.3.0 (build 64b6ab7daf3c)"
@@ -30,3 +30,13 @@ def test_certificate_of_true_claims_holds_although_the_typed_form_has_changed(er
 def test_report_holds_only_if_its_claims_are_true(name, expected, errata, tmp_path):
     status, output = check_report((errata / f"{name}.html").read_text(encoding="utf-8"), tmp_path)
     assert (status, ERRATA.format(author=AUTHOR) in output) == (expected, bool(expected))
+
+
+@pytest.mark.parametrize(("name", "expected"), [("cautious", 0), ("zones", 1)])
+@pytest.mark.all_cases
+def test_claim_about_a_quorum_with_own_and_other_constants_holds_only_if_true(name, expected, tmp_path):
+    folder, advice = extract(V0_4_0 / "errata.tar.xz"), ERRATA.format(author="oneleader 0.4.0 (build 1440d49a3277)")
+    status, result = recheck(folder / name)
+    assert (status, result["open"], advice in result["wrong"]) == (expected, [], bool(expected))
+    status, output = check_report((folder / f"{name}.html").read_text(encoding="utf-8"), tmp_path)
+    assert (status, advice in output) == (expected, bool(expected)), output

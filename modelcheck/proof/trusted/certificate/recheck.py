@@ -204,7 +204,7 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     if specs.with_invariant is not None:
         wrong += verify_size_descriptions(claimed, specs.with_invariant)
     is_rebuilt = specs.original is not None and all(size.matches_stored for size in checked)
-    if wrong and not is_rebuilt and claimed.manifest.version < FIELDS_ADDED["source_check"]:
+    if wrong and not is_rebuilt and _has_errata(claimed):
         wrong.append(ERRATA.format(author=claimed.manifest.made_by))
     declared = [] if specs.original is None else property_names(specs.original)
     claimed_names = {name for claim in _iter_claims(claimed) for name in claim.properties}
@@ -238,6 +238,12 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
         matches_stored=all(size.matches_stored for size in checked),
         matches_titles=all(size.matches_titles for size in checked),
     )
+
+
+def _has_errata(claimed: CertificateContents) -> bool:
+    """Return whether the certificate's author is a release that is known to have proved false claims."""
+    manifest = claimed.manifest
+    return manifest.version < FIELDS_ADDED["source_check"] or manifest.made_by.startswith("oneleader 0.4.0 ")
 
 
 def _verify_source_check(claimed: CertificateContents, original: Protocol, whole: Protocol) -> Iterator[str]:

@@ -184,8 +184,9 @@ def _encode_process(expression: ir.Expression, scope: Scope) -> logic.Term:
 
 
 def _read(expression: ir.Read, scope: Scope) -> Symbolic:
-    if scope.own is not None:
-        return scope.own[expression.variable]  # A handler reads only its own process.
+    if scope.own is not None and isinstance(expression.process, ir.Self):
+        return scope.own[expression.variable]
+    # A handler gets here only for a constant, which `quorum` may read of any process and which no statement changes.
     kind = kind_of(expression.process.type)
     name = f"{kind}.{expression.variable}"
     type_ = scope.setting.kinds[kind].variable(expression.variable).type
@@ -395,8 +396,9 @@ def _encode_call(expression: ir.Apply, scope: Scope) -> Symbolic:
         return _contains_quorum(setting, as_members(arguments[0]), setting.quorum_systems[definition.name].called)
     me = scope.me if expression.process is None else _encode_process(expression.process, scope)
     bound = {parameter.identity: value for parameter, value in zip(definition.parameters, arguments, strict=True)}
-    # A definition may read its own process's variables in the middle of a handler, so `own` is kept.
-    return encode_expression(definition.body, replace(scope, me=me, locals=bound))
+    # In the middle of a handler, `own` applies only while `self` remains the running process.
+    own = scope.own if isinstance(expression.process, ir.Self | None) else None
+    return encode_expression(definition.body, replace(scope, me=me, locals=bound, own=own))
 
 
 def encode_is_quorum(setting: Setting, members: Members) -> logic.Term:
