@@ -12,11 +12,11 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.reference.recovers import crash_and_heal
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.proof.search.recovery.bounded import prove_recovers
-from oneleader.modelcheck.proof.search.recovery.synthesis import ConcreteRounds
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.grounding.concrete_states import raw_to_term, state_to_cells
 from oneleader.modelcheck.proof.trusted.encode.logic import conjunction, equal, negation, truth
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.recovery.concrete_rounds import ConcreteRounds
 from oneleader.modelcheck.proof.trusted.recovery.rounds import SymbolicRounds
 from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unsupported
 from oneleader.modelcheck.proof.trusted.recovery.smtlib import write_query

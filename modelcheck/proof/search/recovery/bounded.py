@@ -14,11 +14,12 @@ from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.models.survivors import list_crashable_groups
 from oneleader.modelcheck.proof.search.recovery.goals import is_provable
-from oneleader.modelcheck.proof.search.recovery.lemmas import QUERY_SECONDS, derive_lemmas, to_claim
+from oneleader.modelcheck.proof.search.recovery.lemmas import derive_lemmas, to_claim
 from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate, claim_from_expression
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.recovery.confirmation import QUERY_SECONDS
 from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unschedulable
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.search.checks import Options, explore

@@ -11,7 +11,6 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContex
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes
 from oneleader.modelcheck.proof.search.recovery.goals import is_provable, prove_goal
 from oneleader.modelcheck.proof.search.recovery.lemmas import (
-    QUERY_SECONDS,
     TOKEN_LEMMA,
     derive_lemmas,
     parse_candidates,
@@ -22,6 +21,7 @@ from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.recovery.confirmation import QUERY_SECONDS
 from oneleader.modelcheck.proof.trusted.recovery.schedule import (
     CAN_ELECT,
     CAN_ELECT_OR_HAS_LEADER,

@@ -10,10 +10,9 @@ from oneleader.modelcheck.proof.search.recovery.synthesis import minimize, synth
 from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.recovery.confirmation import confirm_recovery
 from oneleader.modelcheck.proof.trusted.recovery.obligation import RecoveryObligation, list_sides
-from oneleader.modelcheck.proof.trusted.recovery.queries import write_query
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, Schedule, Strategy
-from oneleader.modelcheck.proof.trusted.solvers import UNSAT, z3_values
 
 Instantiate = Callable[[int | None], tuple[Setting, Sequence[StatePredicate]]]
 """Returns the setting and the invariant for a cluster size."""
@@ -32,21 +31,19 @@ def prove_goal(
     fixed_sizes = {size for size in sizes if size is not None} | ({TEMPLATE_SIZE} if None in sizes else set())
     with suppress(UnprovableError):
         for size in sorted(fixed_sizes):
-            if (strategies := _prove_fixed_size(*instantiate(size), goal, hints, seconds, run)) is not None:
-                proofs[size] = RecoveryProof(goal, size, strategies)
-                hints = tuple(dict.fromkeys(schedule for strategy in strategies for schedule in strategy.schedules))
+            if (proof := _prove_fixed_size(*instantiate(size), goal, hints, seconds, run)) is not None:
+                proofs[size] = proof
+                hints = tuple(dict.fromkeys(schedule for item in proof.strategies for schedule in item.schedules))
             elif size > 2:  # failures are slow, and a larger cluster rarely succeeds where a smaller one has failed
                 break
         if None in sizes and TEMPLATE_SIZE in proofs:
             setting, invariant = instantiate(None)
-            (side,) = list_sides(setting, goal)
             strategy = Strategy(proofs[TEMPLATE_SIZE].strategies[0].schedules)
-            shallow = RecoveryObligation(setting, invariant, goal, side).write(strategy, is_shallow=True)
-            if (
-                z3_values(shallow, seconds, run)[0] == UNSAT
-                or z3_values(write_query(setting, tuple(invariant), goal, side, strategy), seconds, run)[0] == UNSAT
-            ):
-                proofs[None] = RecoveryProof(goal, None, (strategy,))
+            proposals = [
+                (RecoveryObligation(setting, invariant, goal, side), strategy) for side in list_sides(setting, goal)
+            ]
+            if (proof := confirm_recovery(setting, invariant, goal, proposals, seconds, run)) is not None:
+                proofs[None] = proof
     return [proofs[size] for size in sizes if size in proofs]
 
 
@@ -67,8 +64,8 @@ def _prove_fixed_size(
     seconds: float,
     run: RunContext,
     minimizes: bool = True,
-) -> tuple[Strategy, ...] | None:
-    strategies = []
+) -> RecoveryProof | None:
+    proposals = []
     for side in list_sides(setting, goal):
         obligation = RecoveryObligation(setting, invariant, goal, side)
         strategy = synthesize(obligation, hints, seconds, run)
@@ -78,6 +75,6 @@ def _prove_fixed_size(
         has_own_quorums = obligation.claim is not None and obligation.claim.quorum_is_own
         if (minimizes or has_own_quorums) and strategy.schedules != tuple(hints):  # Hints are already minimized.
             strategy = minimize(obligation, strategy, seconds, run)
-        strategies.append(strategy)
+        proposals.append((obligation, strategy))
         hints = strategy.schedules
-    return tuple(strategies)
+    return confirm_recovery(setting, invariant, goal, proposals, seconds, run)

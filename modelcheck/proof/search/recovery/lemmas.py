@@ -7,9 +7,8 @@ token with which a node has led. Houdini keeps the candidates that are inductive
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import partial
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.reference.recovers import holds
@@ -20,12 +19,11 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import (
     Goal,
     Invariant,
     Obligation,
-    build_obligations,
-    render_obligation,
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.trusted.encode.values import make_founders_set
-from oneleader.modelcheck.proof.trusted.solvers import UNSAT, Z3Pool, open_z3_pool, z3_answers
+from oneleader.modelcheck.proof.trusted.recovery.confirmation import confirm_lemmas, find_unproved
+from oneleader.modelcheck.proof.trusted.solvers import Z3Pool, open_z3_pool
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.diagnostics import SpecError
@@ -34,7 +32,6 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import BoolType, EnumType, NatType, kind_of
 
-QUERY_SECONDS = 5.0
 SAMPLED_STATES = 60
 TOKEN_LEMMA = "quorum_knows_led_tokens"
 
@@ -54,7 +51,7 @@ def derive_lemmas(
     usable = [claim for claim in invariant.claims if not _mentions_messages(setting, claim)]
     with open_z3_pool(run) as pool:
         lemmas = _drop_implied(pool, setting, usable, list(claims.values()))
-        lemmas = _run_houdini(pool, setting, invariant, lemmas)
+        lemmas = confirm_lemmas(pool, setting, invariant, lemmas)
         names = {lemma.name for lemma in _drop_implied(pool, setting, usable, lemmas, keeps_earlier=True)}
     return tuple(lemma for lemma in candidates if lemma.name in names)
 
@@ -69,7 +66,7 @@ def select_inductive(
     kinds = dict.fromkeys(kind_of(variable.type) for variable in find_founder_variables(setting.protocol))
     founded = conjunction(disjunction(map(make_founders_set(kind).has, setting.processes[kind])) for kind in kinds)
     with open_z3_pool() as pool:
-        return _run_houdini(pool, setting, invariant, list(candidates), (Goal("has-founder", "", founded),))
+        return confirm_lemmas(pool, setting, invariant, list(candidates), (Goal("has-founder", "", founded),))
 
 
 def to_claim(setting: Setting, lemma: Property) -> StatePredicate:
@@ -143,38 +140,7 @@ def _drop_implied(
     texts: dict[object, str] = {}
     for batch in [[lemma] for lemma in lemmas] if keeps_earlier else [list(lemmas)]:
         obligation = Obligation("implied", "the lemma is implied", tuple(hypotheses), None, tuple(map(to_goal, batch)))
-        unproved = _find_unproved(pool, setting, obligation, {lemma.name for lemma in batch}, texts)
+        unproved = find_unproved(pool, setting, obligation, {lemma.name for lemma in batch}, texts)
         remaining += [lemma for lemma in batch if lemma.name in unproved]
         hypotheses += [goal for goal in obligation.goals if goal.name in unproved]
     return remaining
-
-
-def _run_houdini(
-    pool: Z3Pool, setting: Setting, invariant: Invariant, lemmas: list[StatePredicate], initially: tuple[Goal, ...] = ()
-) -> list[StatePredicate]:
-    """Return the largest subset of the lemmas that is inductive relative to the invariant."""
-    texts: dict[object, str] = {}
-    while lemmas:
-        names = {lemma.name for lemma in lemmas}
-        extended = replace(invariant, clauses=(*invariant.clauses, *lemmas))
-        for obligation in build_obligations(setting, extended):
-            hypotheses = (*obligation.hypotheses, *(initially if obligation.name == "initial" else ()))
-            names -= _find_unproved(pool, setting, replace(obligation, hypotheses=hypotheses), names, texts)
-        if len(names) == len(lemmas):
-            break
-        lemmas = [lemma for lemma in lemmas if lemma.name in names]
-    return lemmas
-
-
-def _find_unproved(
-    pool: Z3Pool, setting: Setting, obligation: Obligation, names: Collection[str], texts: dict[object, str]
-) -> set[str]:
-    """Return the named goals that are not proved. `texts` caches the rendered hypotheses of one setting."""
-    goals = [goal.name for goal in obligation.goals if goal.name in names]
-    if not goals:
-        return set()
-    query = render_obligation(setting, obligation, {}, texts, only=goals)
-    answers = pool.call(partial(z3_answers, reuses_context=True), query, QUERY_SECONDS)
-    if len(answers) != len(goals):
-        return set(goals)
-    return {goal for goal, (answer, _) in zip(goals, answers, strict=True) if answer != UNSAT}

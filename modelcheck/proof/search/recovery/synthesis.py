@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import cache
 from itertools import product
@@ -10,15 +10,15 @@ from itertools import product
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.reference.recovers import holds
 from oneleader.modelcheck.proof.trusted.encode.grounding.concrete_states import Raw, decode_state
+from oneleader.modelcheck.proof.trusted.recovery.concrete_rounds import ConcreteRounds, Mail, Processes
+from oneleader.modelcheck.proof.trusted.recovery.confirmation import is_proved, solve_strategy
 from oneleader.modelcheck.proof.trusted.recovery.obligation import GREATEST_TOKEN, RecoveryObligation
-from oneleader.modelcheck.proof.trusted.recovery.schedule import Event, Round, Schedule, Strategy, list_events
-from oneleader.modelcheck.proof.trusted.solvers import UNSAT, z3_values
-from oneleader.modelcheck.semantics import handlers, reference
-from oneleader.modelcheck.semantics.evaluate import evaluate
+from oneleader.modelcheck.proof.trusted.recovery.schedule import Schedule, Strategy
+from oneleader.modelcheck.proof.trusted.solvers import UNSAT
+from oneleader.modelcheck.semantics import reference
 from oneleader.modelcheck.semantics.initial_states import read_given_values
-from oneleader.modelcheck.semantics.model import Model, Packet, ProcessState, State
+from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.spec.analysis.constants import find_constant_quorum
-from oneleader.spec.protocol import OnAction, OnTimeout
 
 MAX_ROUNDS = 12
 MAX_STATES = 5_000
@@ -27,10 +27,6 @@ MAX_SCHEDULES = 12
 MAX_REPEATS = 3
 """The limit on repeating a round. It keeps the search from chasing a gap between terms that can be arbitrarily
 large."""
-
-Processes = tuple[ProcessState, ...]
-Mail = frozenset[tuple[tuple[str, int, int], Packet]]
-"""The newest undelivered message for each message type, sender and receiver."""
 
 
 def synthesize(
@@ -52,12 +48,6 @@ def synthesize(
     )
 
 
-def is_proved(
-    obligation: RecoveryObligation, strategy: Strategy, seconds: float, run: RunContext = DEFAULT_RUN
-) -> bool:
-    return z3_values(obligation.write(strategy), seconds, run)[0] == UNSAT
-
-
 def _extend(obligation: RecoveryObligation, strategy: Strategy, seconds: float, run: RunContext) -> Strategy | None:
     """Add a schedule for each counterexample until there are no more counterexamples."""
     setting, side = obligation.rounds.setting, obligation.side
@@ -70,7 +60,7 @@ def _extend(obligation: RecoveryObligation, strategy: Strategy, seconds: float, 
     ]
     terms = [obligation.rounds.start(symbol, tuple(processes[n] for n in numbers)) for symbol, numbers in cells]
     while len(strategy.schedules) <= MAX_SCHEDULES:
-        answer, texts = z3_values(obligation.write(strategy, (GREATEST_TOKEN, *terms)), seconds, run)
+        answer, texts = solve_strategy(obligation, strategy, seconds, run, (GREATEST_TOKEN, *terms))
         if answer != "sat":
             return strategy if answer == UNSAT else None
         greatest_token, *values = map(_parse_value, texts)
@@ -147,54 +137,3 @@ def find_schedule(
                     seen.add(successor)
                     queue.append((successor, (*schedule, round_)))
     return None
-
-
-class ConcreteRounds:
-    """The counterpart of `SymbolicRounds` in the reference semantics."""
-
-    def __init__(self, model: Model, side: Sequence[int]) -> None:
-        self.model = model
-        self.side = side
-        self.events = list_events(model.protocol)
-        self._handle = cache(self._handle_uncached)
-
-    def list_rounds(self, mail: Mail, coordinator: int) -> Iterator[Round]:
-        """Yield the rounds that can have an effect, with deliveries first."""
-        for message, to_coordinator in sorted({(message, to == coordinator) for (message, _, to), _ in mail}):
-            if ("deliver", message) in self.events:
-                yield Round("deliver", message, "coordinator" if to_coordinator else "others")
-        for kind, name in self.events:
-            if kind != "deliver":
-                yield from (Round(kind, name, "others"), Round(kind, name, "coordinator"))
-
-    def run(self, processes: Processes, mail: Mail, round_: Round, coordinator: int) -> tuple[Processes, Mail]:
-        states = list(processes)
-        waiting = dict(mail)
-        if round_.at == "others":
-            steps = [(actor, coordinator) for actor in self.side if actor != coordinator]
-        else:
-            steps = [(coordinator, sender) for sender in (self.side if round_.kind == "deliver" else (coordinator,))]
-        for actor, sender in steps:
-            packet = waiting.pop((round_.name, sender, actor), None) if round_.kind == "deliver" else None
-            result = self._handle(round_.event, actor, states[actor], packet)
-            if result is None or result.process is None:
-                continue
-            states[actor] = result.process
-            for sent in result.sent:
-                if sent.receiver.number in self.side and coordinator in (actor, sent.receiver.number):
-                    waiting[sent.message, actor, sent.receiver.number] = sent
-        return tuple(states), frozenset(waiting.items())
-
-    def _handle_uncached(
-        self, event: Event, actor: int, state: ProcessState, packet: Packet | None
-    ) -> handlers.EventEffect | None:
-        (kind, name), process = event, self.model.names[0][actor]
-        if kind == "timeout":
-            # A schedule skips a timeout that no handler accepts. A handler that does nothing still disarms the timer.
-            scope = handlers.HandlerExecution(self.model, process, state).scope
-            guards = (handler.guard for handler, _ in handlers.match_handlers(self.model, process, OnTimeout(name)))
-            is_handled = any(guard is None or evaluate(guard, scope) for guard in guards)
-            return handlers.on_timeout(self.model, process, state, name) if is_handled else None
-        if kind == "action":
-            return handlers.on_request(self.model, process, state, OnAction(name), ())
-        return None if packet is None else handlers.on_packet(self.model, state, packet)

@@ -124,6 +124,8 @@ class RecoveryObligation:
         Raises:
             UnprovableError: Recovery proofs do not support the spec or the goal.
         """
+        self.setting = setting
+        self.invariant = tuple(invariant)
         self.goal = goal
         self.side = side
         self.claim = find_claim(setting, goal)
@@ -135,7 +137,7 @@ class RecoveryObligation:
             if any(part.name == "led" or part.name.startswith("sent/") for part in logic.subterms(formula)):
                 raise UnprovableError("a goal that mentions messages or earlier leaders")
         self._successes: dict[tuple[Schedule, logic.Term], logic.Term] = {}
-        self._facts = list(self._encode_facts(setting, invariant))
+        self._facts = list(self._encode_facts(setting, self.invariant))
 
     def write(self, strategy: Strategy, values: Sequence[logic.Term] = (), *, is_shallow: bool = False) -> str:
         """Return an SMT-LIB query that is unsatisfiable only if the strategy succeeds from every state.
@@ -153,9 +155,7 @@ class RecoveryObligation:
         if len(coordinators) == 1 and self.rounds.setting.protocol.leader is not None:
             # Some survivor has the highest rank. At a fixed size, symmetry lets us call it the first one.
             facts.append(self.rounds.all_survivors(lambda p: self._ranks_at_most(p, coordinators[0])))
-        failures = [
-            logic.negation(self._succeeds(schedule, c)) for schedule in strategy.schedules for c in coordinators
-        ]
+        failures = [logic.negation(self.succeeds(schedule, c)) for schedule in strategy.schedules for c in coordinators]
         if self.side is None:
             is_alone = self.claim is not None and self.claim.one_is_enough
             facts.append(self._survives(coordinators[0]))
@@ -286,7 +286,7 @@ class RecoveryObligation:
     def _encode_claim(self, claim: ir.Property, view: View) -> logic.Term:
         return claim_from_expression(self.rounds.setting, claim.name, claim.expression, claim.about).holds(view)
 
-    def _succeeds(self, schedule: Schedule, coordinator: logic.Term) -> logic.Term:
+    def succeeds(self, schedule: Schedule, coordinator: logic.Term) -> logic.Term:
         """Return the condition that the goal holds after some prefix of a schedule."""
         if self.side is None:  # Each encoding has its own bound variables, which determine the text of the query.
             return self._encode_success(schedule, coordinator)

@@ -7,6 +7,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.mutations.mutants import generate_mutants
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
@@ -14,11 +15,12 @@ from oneleader.modelcheck.proof.search.recovery.bounded import prove_recovers
 from oneleader.modelcheck.proof.search.recovery.extend import add_recovery
 from oneleader.modelcheck.proof.search.recovery.goals import prove_goal
 from oneleader.modelcheck.proof.search.recovery.lemmas import TOKEN_LEMMA, derive_lemmas
-from oneleader.modelcheck.proof.search.recovery.synthesis import is_proved, synthesize
+from oneleader.modelcheck.proof.search.recovery.synthesis import synthesize
 from oneleader.modelcheck.proof.search.stored_invariants import list_stored_invariants
 from oneleader.modelcheck.proof.trusted.clauses import append_clauses
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant
+from oneleader.modelcheck.proof.trusted.recovery.confirmation import confirm_recovery, is_proved
 from oneleader.modelcheck.proof.trusted.recovery.obligation import RecoveryObligation
 from oneleader.modelcheck.proof.trusted.recovery.queries import write_queries
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER, Round, Strategy
@@ -257,3 +259,18 @@ recovers all_done: is_done
     setting = make_untimed_setting(protocol, 3)
     claims = build_invariant(setting, ()).claims
     assert [proof.size for proof in prove_goal(lambda _: (setting, claims), "all_done", [3], SECONDS)] == [3]
+
+
+def test_confirmation_rejects_what_a_wrong_search_proposes():
+    instantiate = assume_stored_invariant(api.load("raft"))
+    (proof,) = prove_goal(instantiate, CAN_ELECT, [3], SECONDS)
+    setting, invariant = instantiate(3)
+
+    def confirm(*proposals):
+        pairs = [(RecoveryObligation(setting, invariant, CAN_ELECT, side), strategy) for side, strategy in proposals]
+        return confirm_recovery(setting, invariant, CAN_ELECT, pairs, SECONDS, DEFAULT_RUN)
+
+    assert confirm(((0, 1), proof.strategies[0])) == proof
+    assert confirm(((0, 1), Strategy(((),)))) is None
+    assert confirm(((0, 1, 2), proof.strategies[0])) is None
+    assert confirm() is None

@@ -1,0 +1,101 @@
+"""Solve the obligations of recovery, and confirm the strategies and the lemmas that a search proposes."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from functools import partial
+from weakref import WeakKeyDictionary
+
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate
+from oneleader.modelcheck.proof.trusted.encode.logic import Term
+from oneleader.modelcheck.proof.trusted.encode.obligations import (
+    Goal,
+    Invariant,
+    Obligation,
+    build_obligations,
+    render_obligation,
+)
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.recovery.obligation import RecoveryObligation, list_sides
+from oneleader.modelcheck.proof.trusted.recovery.queries import write_query
+from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, Strategy
+from oneleader.modelcheck.proof.trusted.solvers import UNSAT, Z3Pool, z3_answers, z3_values
+
+QUERY_SECONDS = 5.0
+
+_proved: WeakKeyDictionary[RecoveryObligation, set[Strategy]] = WeakKeyDictionary()
+"""The strategies that `solve_strategy` has proved, so that confirming one needs no second query."""
+
+
+def solve_strategy(
+    obligation: RecoveryObligation, strategy: Strategy, seconds: float, run: RunContext, values: Sequence[Term] = ()
+) -> tuple[str, Sequence[str]]:
+    """Return `unsat` if a strategy succeeds from every state, or else the answer and the values in a counterexample."""
+    is_general = obligation.side is None
+    answer, texts = z3_values(obligation.write(strategy, values, is_shallow=is_general), seconds, run)
+    if is_general and answer != UNSAT:
+        query = write_query(obligation.setting, obligation.invariant, obligation.goal, None, strategy)
+        answer, texts = z3_values(query, seconds, run)
+    if answer == UNSAT:
+        _proved.setdefault(obligation, set()).add(strategy)
+    return answer, texts
+
+
+def is_proved(
+    obligation: RecoveryObligation, strategy: Strategy, seconds: float, run: RunContext = DEFAULT_RUN
+) -> bool:
+    return strategy in _proved.get(obligation, ()) or solve_strategy(obligation, strategy, seconds, run)[0] == UNSAT
+
+
+def confirm_recovery(
+    setting: Setting,
+    invariant: Sequence[StatePredicate],
+    goal: str,
+    proposals: Sequence[tuple[RecoveryObligation, Strategy]],
+    seconds: float,
+    run: RunContext,
+) -> RecoveryProof | None:
+    """Return the proof of a goal, or None unless each group of survivors has a strategy that the solver proves.
+
+    Raises:
+        UnprovableError: Recovery proofs do not support the spec or the goal.
+    """
+    required = [(setting, tuple(invariant), goal, side) for side in list_sides(setting, goal)]
+    if [(item.setting, item.invariant, item.goal, item.side) for item, _ in proposals] != required:
+        return None
+    if not all(is_proved(obligation, strategy, seconds, run) for obligation, strategy in proposals):
+        return None
+    return RecoveryProof(goal, setting.sizes[0], tuple(strategy for _, strategy in proposals))
+
+
+def confirm_lemmas(
+    pool: Z3Pool, setting: Setting, invariant: Invariant, lemmas: list[StatePredicate], initially: tuple[Goal, ...] = ()
+) -> list[StatePredicate]:
+    """Return the largest subset of the lemmas that is inductive relative to the invariant."""
+    texts: dict[object, str] = {}
+    while lemmas:
+        names = {lemma.name for lemma in lemmas}
+        extended = replace(invariant, clauses=(*invariant.clauses, *lemmas))
+        for obligation in build_obligations(setting, extended):
+            hypotheses = (*obligation.hypotheses, *(initially if obligation.name == "initial" else ()))
+            names -= find_unproved(pool, setting, replace(obligation, hypotheses=hypotheses), names, texts)
+        if len(names) == len(lemmas):
+            break
+        lemmas = [lemma for lemma in lemmas if lemma.name in names]
+    return lemmas
+
+
+def find_unproved(
+    pool: Z3Pool, setting: Setting, obligation: Obligation, names: Collection[str], texts: dict[object, str]
+) -> set[str]:
+    """Return the named goals that are not proved. `texts` caches the rendered hypotheses of one setting."""
+    goals = [goal.name for goal in obligation.goals if goal.name in names]
+    if not goals:
+        return set()
+    query = render_obligation(setting, obligation, {}, texts, only=goals)
+    answers = pool.call(partial(z3_answers, reuses_context=True), query, QUERY_SECONDS)
+    if len(answers) != len(goals):
+        return set(goals)
+    return {goal for goal, (answer, _) in zip(goals, answers, strict=True) if answer != UNSAT}
