@@ -124,8 +124,8 @@ format: $(DEV) ## format the code
 	$(BIN)/ruff check --fix
 	$(BIN)/ruff format
 
-# The front end, and the part of the prover that must be correct for a verified certificate to be true.
-TRUSTED := spec $(addprefix spec/,parsing typechecking lowering analysis formatting) modelcheck/proof/trusted \
+# The front end, the reference semantics, and the part of the prover that must be correct for a verified certificate to be true.
+TRUSTED := spec $(addprefix spec/,parsing typechecking lowering analysis formatting) modelcheck/semantics modelcheck/proof/trusted \
     $(addprefix modelcheck/proof/trusted/,rewrites encode encode/transitions encode/grounding runtime_models recovery solving certificate)
 trusted: ## count the lines of code that a proof trusts, by folder
 	@for folder in $(TRUSTED); do echo "$$(cat $$folder/*.py | wc -l) $$folder"; done \
