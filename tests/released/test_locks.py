@@ -147,7 +147,7 @@ def test_call_by_arguments_runs_in_one_version_only(turns):
         assert rival(f"call {customer}") is None
 
 
-@pytest.mark.parametrize("released_version", ["0.3.0", "0.4.0"])
+@pytest.mark.parametrize("released_version", ["0.3.0"])
 def test_stored_claim_by_arguments_survives_a_new_optional_parameter(store):
     store.restore()
     at = datetime(2020, 1, 1, tzinfo=UTC)

@@ -14,10 +14,11 @@ from oneleader.codegen.python.module import find_given_constant
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
+from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.requirements import find_objection
 from oneleader.tools.report.build import COMPARISON, MISTAKES, NODE, SIMULATION
-from oneleader.tools.report.model import FORMAT
+from oneleader.tools.report.model import FORMAT, Report
 from oneleader.tools.report.mutations import run_mutation_testing
 from oneleader.tools.report.optional_sections import Extras, Node
 
@@ -42,10 +43,15 @@ def try_generate_node(protocol: Protocol) -> GeneratedPackage | str:
         return str(problem)
 
 
-def try_generate_node_for_format_1(protocol: Protocol) -> GeneratedPackage | str:
-    """Do the same as `try_generate_node`, but only for specs that the release with report format 1 could generate."""
-    if find_given_constant(protocol) is not None:
+def try_generate_node_as_author(report: Report, protocol: Protocol) -> GeneratedPackage | str:
+    """Do the same as `try_generate_node`, but only for specs that the release which wrote a report could generate."""
+    if report.format == 1 and find_given_constant(protocol) is not None:
         return "code generation did not support `given` constants"
+    quorum = find_constant_quorum(protocol)
+    if report.made_by.startswith("Oneleader 0.4.0 ") and not report.node and quorum is not None and quorum.kind:
+        # That release misread such a quorum, and so rejected correct code.
+        node = try_generate_node(protocol)
+        return node if isinstance(node, str) else "the generated code could not be proved equivalent to the spec"
     return try_generate_node(protocol)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from typing import NoReturn
 
@@ -14,7 +15,7 @@ from oneleader.build_id import is_this_build
 from oneleader.cli.options.reporting import ReportOptions
 from oneleader.cli.output.console import exit_on_error, fail, handle_output_errors, read
 from oneleader.cli.reporting.build import build_report
-from oneleader.cli.reporting.sections import try_generate_node, try_generate_node_for_format_1
+from oneleader.cli.reporting.sections import try_generate_node_as_author
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
@@ -107,7 +108,7 @@ def _compute_again(
             lambda *_: None if rechecked is None else rechecked.certified,
             context,
             __version__ if is_this_build(stored.made_by) else received.version or __version__,
-            try_generate_node_for_format_1 if stored.format == 1 else try_generate_node,
+            partial(try_generate_node_as_author, stored),
             stored.format,
             stored.given or (),
             stored.author_inputs if stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS,

@@ -32,6 +32,7 @@ from oneleader.modelcheck.proof.trusted.scope import ANY
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, cvc5_answers, cvc5_proofs, cvc5_version
 from oneleader.modelcheck.proof.trusted.solving.discharge import discharge
 from oneleader.modelcheck.proof.trusted.solving.size_problem import render_obligation_files
+from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text
@@ -42,6 +43,8 @@ TRIAL_SECONDS = 1.0
 REFUTATION_SIZES = (2, 3)
 REFUTATION_SECONDS = 5.0
 """The sizes at which another build's proof for any number of processes is tested, and the time limit of each query."""
+LAYOUT_SIZES = (4, 5, 6, 7)
+"""Further sizes for a quorum that reads constants, because a small cluster has few layouts of zones or weights."""
 
 COMMENT = re.compile(r"^;[^\r\n]*$", re.MULTILINE)
 """A comment line of SMT-LIB. Another build may word its comments differently."""
@@ -161,7 +164,7 @@ def _refute_with_few_processes(name: str, group: ClaimGroup, whole: Protocol, so
     """
     if MEMBERSHIP_THEOREM in group.told.invariant:
         return []  # Its obligations do not depend on the size.
-    for count in REFUTATION_SIZES:
+    for count in (*REFUTATION_SIZES, *(LAYOUT_SIZES if find_constant_quorum(whole) else ())):
         with suppress(UnprovableError):
             rebuilt = render_obligation_files(group.setting(whole, str(count)), group.told.invariant, {})
             answers = _solve(rebuilt, Cvc5Options(min(solving.seconds, REFUTATION_SECONDS), solving.run))
