@@ -1,4 +1,4 @@
-"""Measure how much the source check adds to the wall time of whole commands.
+"""Measure how much the source check and the encoding check add to the wall time of whole commands.
 
 python -m bench.source_check_cost [--runs 5] [--document]
 """
@@ -20,13 +20,18 @@ from oneleader.spec.builtin import list_builtin_specs
 COMMAND = "python -m bench.source_check_cost"
 SPECS = ("production", "raft", "ring")
 WITH_CHECK = "from oneleader.__main__ import main; main()"
-WITHOUT_CHECK = f"""
+WITHOUT_ENCODING_CHECK = f"""
+from oneleader.modelcheck.source_check import background
+background.run_check_once = lambda key, check: None
+{WITH_CHECK}
+"""
+WITHOUT_CHECKS = f"""
 from oneleader.modelcheck.source_check import background, result
 background.fingerprint = lambda protocol: ""
 background._recall = lambda key: result.SourceCheck(0, 0, 0, 0, ())
-{WITH_CHECK}
+{WITHOUT_ENCODING_CHECK}
 """
-"""The product has no option that turns the check off, so this pretends that every typed form has passed it."""
+"""The product has no option that turns a check off, so these programs pretend that it has passed."""
 
 
 def list_commands(spec: str) -> Iterator[tuple[str, ...]]:
@@ -48,10 +53,12 @@ def time_command(program: str, arguments: Sequence[str], text: str) -> float:
 
 def measure(arguments: Sequence[str], text: str, runs: int) -> tuple[str, ...]:
     """Return the table row for one command."""
-    jobs = [(partial(time_command, program, arguments, text), runs + 1) for program in (WITHOUT_CHECK, WITH_CHECK)]
+    programs = WITHOUT_CHECKS, WITHOUT_ENCODING_CHECK, WITH_CHECK
+    jobs = [(partial(time_command, program, arguments, text), runs + 1) for program in programs]
     # The first run of each may compile the model or the bytecode.
-    without, with_check = (statistics.median(seconds[1:]) for seconds in run_interleaved(jobs))
-    return f"`{' '.join(arguments)}`", f"{without:.2f} s", f"{with_check:.2f} s", f"{with_check / without:.2f}"
+    neither, source, both = (statistics.median(seconds[1:]) for seconds in run_interleaved(jobs))
+    ratios = f"{source:.2f} s", f"{source / neither:.2f}", f"{both:.2f} s", f"{both / source:.2f}"
+    return f"`{' '.join(arguments)}`", f"{neither:.2f} s", *ratios
 
 
 def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] = print) -> int:
@@ -68,7 +75,9 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
         for command in list_commands(spec):
             rows.append(measure(command, text, options.runs))
             print(*rows[-1], file=sys.stderr, flush=True)
-    table = markdown_table(("command", "without the check", "with it", "ratio"), rows)
+    table = markdown_table(
+        ("command", "without checks", "with the source check", "ratio", "with the encoding check too", "ratio"), rows
+    )
     table += f"\nMedians of {options.runs} interleaved runs on {describe_machine()}.\n"
     if options.document:
         replace_block(RESULTS / "source_check.md", COMMAND, table)

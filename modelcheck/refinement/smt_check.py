@@ -10,6 +10,7 @@ import z3
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encoding_check.check import check_encoding
 from oneleader.modelcheck.refinement.formulas import FlatValue, Formula, NonLocalFormulaError, TermTranslator
 from oneleader.modelcheck.refinement.moves import FIRST, UP, Move, Own, Process, SymbolicSend, name_timer_flag
 from oneleader.modelcheck.refinement.pair import Pair
@@ -72,6 +73,8 @@ def _check_size(pair: Pair, size: int, seconds: float, cache_key: str, run: RunC
                 steps += 1
         except SolverTimeoutError:
             return SizeResult(size, steps, tuple(invariants), undecided=True)
+    for protocol in (pair.full, pair.core):
+        check_encoding(Setting(protocol, pair.sizes(size), protocol.network, protocol.faults, quantified=True))
     return SizeResult(size, steps, tuple(invariants))
 
 

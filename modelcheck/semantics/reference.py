@@ -6,9 +6,9 @@ implementation is tested against it.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
-from itertools import product
+from itertools import chain, product
 from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate, make_reader
@@ -35,6 +35,9 @@ from oneleader.modelcheck.semantics.model import (
 )
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
+
+Sides = tuple[tuple[bool, ...], ...]
+"""A partition, as in `State.sides`."""
 
 # States ----------------------------------------------------------------------------------------------------------
 
@@ -223,8 +226,19 @@ def list_successors(model: Model, state: State) -> list[Successor]:
 def iter_candidate_steps(model: Model, state: State) -> Iterator[CandidateStep]:
     """Yield all candidate steps in a fixed order, unevaluated, so that the caller can try only some of them."""
     yield from iter_deliveries(model, state)
-    yield from _iter_local_steps(model, state)
-    yield from _iter_faults(model, state)
+    yield from iter_local_steps(model, state, chain(*model.names), partial(_enumerate_arguments, model))
+    yield from iter_environment_steps(model, state, partial(list_partitions, model))
+
+
+def _enumerate_arguments(model: Model, event: ir.OnInput) -> Iterable[tuple[types.Value, ...]]:
+    return product(*(enumerate_values(model, parameter.type) for parameter in event.parameters))
+
+
+def iter_environment_steps(
+    model: Model, state: State, partitions: Callable[[], Iterable[Sides]]
+) -> Iterator[CandidateStep]:
+    """Yield the candidate steps of faults and time. `partitions` lists the sides into which the network may split."""
+    yield from _iter_faults(model, state, partitions)
     if model.protocol.clocks is not None and (later := advance_clocks(model, state, model.protocol.clocks)) is not None:
         yield _make_environment_offer(Step(StepKind.TICK), later)
 
@@ -343,13 +357,20 @@ def may_receive(model: Model, state: State, packet: Packet) -> bool:
     return up and is_connected and not is_paused(model, state, packet.receiver)
 
 
-def _iter_local_steps(model: Model, state: State) -> Iterator[CandidateStep]:
+def iter_local_steps(
+    model: Model,
+    state: State,
+    actors: Iterable[Name],
+    inputs: Callable[[ir.OnInput], Iterable[tuple[types.Value, ...]]],
+) -> Iterator[CandidateStep]:
+    """Yield the timeouts, actions and inputs of some processes. `inputs` lists the arguments of an input."""
+
     def make_offers(name: Name, before: State, step: Step, event: ir.Event) -> Iterator[CandidateStep]:
         chooses = any(handler.choices for handler in model.handlers.get((name.kind, event), ()))
         candidates = partial(match_handlers, model, name, event, step.arguments)
         return _iter_event_offers(model, before, step, name, candidates, chooses=chooses)
 
-    for name in (name for names in model.names for name in names):
+    for name in actors:
         process = process_state(model, state, name)
         if not process.up or is_paused(model, state, name):
             continue
@@ -363,8 +384,7 @@ def _iter_local_steps(model: Model, state: State) -> Iterator[CandidateStep]:
             if isinstance(event, ir.OnAction):
                 yield from make_offers(name, state, Step(StepKind.ACTION, name, event.name), event)
             else:
-                universe = [enumerate_values(model, parameter.type) for parameter in event.parameters]
-                for arguments in product(*universe):
+                for arguments in inputs(event):
                     yield from make_offers(name, state, Step(StepKind.INPUT, name, event.name, arguments), event)
 
 
@@ -387,14 +407,14 @@ def enumerate_values(model: Model, of: types.Type) -> list[types.Value]:
             assert_never(of)
 
 
-def _iter_faults(model: Model, state: State) -> Iterator[CandidateStep]:
+def _iter_faults(model: Model, state: State, partitions: Callable[[], Iterable[Sides]]) -> Iterator[CandidateStep]:
     def offer_start(name: Name, before: State, step: Step) -> CandidateStep:
         return _make_offer(model, before, step, name, lambda: match_handlers(model, name, ir.OnStart()))
 
     for fault, spent in _iter_available_faults(model, state):
         kind = fault.kind
         if kind is ir.FaultKind.PARTITION:
-            for sides in list_partitions(model):
+            for sides in partitions():
                 if sides != state.sides:
                     yield _make_environment_offer(Step(StepKind.PARTITION, sides=sides), spent._replace(sides=sides))
             continue
@@ -528,7 +548,7 @@ def _age_messages(model: Model, state: State, delay: int) -> State | None:
     return _with_queues(state, queues)
 
 
-def list_partitions(model: Model) -> list[tuple[tuple[bool, ...], ...]]:
+def list_partitions(model: Model) -> list[Sides]:
     """Return all partitions of the processes into two non-empty sides. The first process is always on side False."""
     total = sum(model.sizes)
     partitions = []

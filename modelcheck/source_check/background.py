@@ -10,13 +10,14 @@ import select
 import signal
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict, replace
+from functools import partial
 from typing import NoReturn, TextIO
 
 from oneleader.build_id import build_id
-from oneleader.modelcheck.base.earlier_runs import RESULTS, is_reuse_enabled
+from oneleader.modelcheck.base.earlier_runs import RESULTS, Store, is_reuse_enabled
 from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext, is_only_thread
 from oneleader.modelcheck.base.signals import defer_interrupts, ignore_ctrl_c
 from oneleader.modelcheck.source_check.result import TYPED_FORM, SourceCheck
@@ -25,9 +26,12 @@ from oneleader.spec.protocol import Protocol
 MIN_FORKED_CHARACTERS = 1_500
 """The length of a spec from which its check takes longer than starting a process."""
 MAX_REMEMBERED = 1_000
+FURTHER_CHECKS = Store("encoding-checks", max_entries=2_000)
 
 _passed: dict[str, SourceCheck] = {}
 """The results of this process, by `fingerprint`."""
+_passed_keys: set[str] = set()
+"""The keys with which `run_check_once` has succeeded in this process."""
 
 
 def fingerprint(protocol: Protocol) -> str:
@@ -45,24 +49,52 @@ def check_source(protocol: Protocol, form_name: str = TYPED_FORM, lines: frozens
     return _recall(key) or _remember(key, _import_comparison()(protocol, form_name, lines))
 
 
+def run_check_once(key: str, check: Callable[[], None]) -> None:
+    """Run a further check, which raises if it fails, unless one with this key has passed in this build."""
+    if key not in _passed_keys and not (is_reuse_enabled() and FURTHER_CHECKS.load(_name_entry(key))):
+        check()
+        if is_reuse_enabled():
+            FURTHER_CHECKS.save(_name_entry(key), "passed")
+    if len(_passed_keys) >= MAX_REMEMBERED:
+        _passed_keys.clear()
+    _passed_keys.add(key)
+
+
 @contextmanager
-def check_source_beside(protocol: Protocol, run: RunContext) -> Iterator[Callable[[], SourceCheck]]:
+def check_source_beside(
+    protocol: Protocol, run: RunContext, further: Sequence[Callable[[], None]] = ()
+) -> Iterator[Callable[..., SourceCheck]]:
     """Start `check_source`, and provide a function that waits for it. Call that before showing any verdict.
 
     The block also waits when it ends, even with an error, which a wrong typed form may have caused.
+
+    The `further` functions anticipate calls of `run_check_once`. They run afterwards if there is a second process, and
+    their errors are ignored. The provided function also waits for those of them that it is given.
     """
     key = fingerprint(protocol)
-    if _recall(key) is not None or not _may_fork(protocol, run):
+    if (_recall(key) is not None and not further) or not _may_fork(protocol, run):
         result = check_source(protocol)
-        yield lambda: result
+        yield lambda *_: result
         return
-    with _start_child(protocol, run.without_deadline()) as read_result:
 
-        def wait() -> SourceCheck:
-            if key not in _passed and (encoded := read_result()):
-                return _remember(key, _decode(encoded))
+    def anticipate(function: Callable[[], None]) -> object:
+        known = set(_passed_keys)
+        with suppress(Exception):
+            function()
+        return list(_passed_keys - known)
+
+    tasks: list[Callable[[], object]] = [lambda: asdict(check_source(protocol))]
+    tasks += (partial(anticipate, function) for function in further)
+    with _start_child(tasks, run.without_deadline()) as read_result:
+
+        def wait(*needed: Callable[[], None]) -> SourceCheck:
+            if key not in _passed and (encoded := read_result(0)):
+                _remember(key, _decode(encoded))
             # Without a result from the child, this finds the difference again and raises it.
-            return _passed.get(key) or check_source(protocol)
+            result = _passed.get(key) or check_source(protocol)
+            for function in needed:
+                _passed_keys.update(json.loads(read_result(1 + further.index(function)) or "[]"))
+            return result
 
         try:
             yield wait
@@ -74,41 +106,45 @@ def check_source_beside(protocol: Protocol, run: RunContext) -> Iterator[Callabl
 
 
 @contextmanager
-def _start_child(protocol: Protocol, run: RunContext) -> Iterator[Callable[[], str]]:
-    """Fork a process for the check, and provide a function that waits for its result, which is empty after a failure.
+def _start_child(tasks: Sequence[Callable[[], object]], run: RunContext) -> Iterator[Callable[[int], str]]:
+    """Fork a process for some tasks, and provide a function that waits for the JSON of one, or "" after a failure.
 
     A process pool would start a thread, and the engines do not fork their own workers while there is one.
     """
     with ExitStack() as cleanup:
         try:
             reader, writer = os.pipe()
-            pipe = cleanup.enter_context(os.fdopen(reader, encoding="utf-8"))
+            pipe = cleanup.enter_context(os.fdopen(reader, "rb", buffering=0))
             with defer_interrupts(), os.fdopen(writer, "w", encoding="utf-8") as output:
                 if (child := os.fork()) == 0:
-                    _run_child(protocol, output)
+                    _run_child(tasks, output)
                 cleanup.callback(_stop_child, child)
         except OSError:  # The system refuses to fork.
             pipe = None
+        lines: list[bytes] = []
 
-        def read_result() -> str:
+        def read_result(index: int) -> str:
             if pipe is None:
                 return ""
             poller = select.poll()
             poller.register(pipe)
-            while not poller.poll(1000 * POLL_INTERVAL_SECONDS):
-                run.check()
-            line = pipe.readline()
-            return line if line.endswith("\n") else ""
+            while len(lines) <= index:
+                if poller.poll(1000 * POLL_INTERVAL_SECONDS):
+                    lines.append(pipe.readline())
+                else:
+                    run.check()
+            return lines[index].decode() if lines[index].endswith(b"\n") else ""
 
         yield read_result
 
 
-def _run_child(protocol: Protocol, output: TextIO) -> NoReturn:
+def _run_child(tasks: Sequence[Callable[[], object]], output: TextIO) -> NoReturn:
     try:
         ignore_ctrl_c()
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
-        output.write(json.dumps(asdict(_import_comparison()(protocol))) + "\n")
-        output.flush()
+        for task in tasks:
+            output.write(json.dumps(task()) + "\n")
+            output.flush()
     finally:
         os._exit(0)
 

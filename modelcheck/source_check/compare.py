@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from random import Random
 
@@ -21,7 +22,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.lowering.clocks import with_clocks
 from oneleader.spec.parsing.parser import parse
-from oneleader.spec.source import NOWHERE
+from oneleader.spec.source import NOWHERE, Source
 from oneleader.spec.types import kind_of
 
 SIZES = (1, 2, 3, 4, 5)
@@ -31,6 +32,11 @@ MAX_NAMED_SIZES = 4
 QUORUM_SIZE = 8
 """A further size for quorums and assumptions alone, which are cheap and depend on the size more than other code."""
 ASSUMPTION_STATES = 400
+
+Witnesses = tuple[Subject, list[list[Sample]]]
+"""A declaration, and for each outcome of each of its decisions the states in which that occurs."""
+
+_latest_searches: deque[tuple[ir.Protocol, list[Search]]] = deque(maxlen=4)
 
 
 def compare_with_text(
@@ -76,7 +82,17 @@ def compare_with_text(
                 search.run(factor=8)
                 search.walk_true_states(ASSUMPTION_STATES if isinstance(subject, subjects.Assumption) else 0)
     explore_paths(searches, is_whole_spec=lines is None)
+    if form_name == TYPED_FORM and lines is None:
+        _latest_searches.appendleft((protocol, searches))
     return _summarize(searches)
+
+
+def find_witnesses(source: Source, load: Callable[[], ir.Protocol]) -> tuple[ir.Protocol, list[Witnesses]]:
+    """Return the typed form of a text and the states of its check, which is run on `load()` unless it was just done."""
+    while not (known := [entry for entry in list(_latest_searches) if entry[0].source.text == source.text]):
+        compare_with_text(load())
+    protocol, searches = known[0]
+    return protocol, [(search.subject, search.list_witnesses()) for search in searches]
 
 
 def _count_largest(cluster: Cluster) -> int:

@@ -281,7 +281,7 @@ class Search:
     """
 
     def __init__(self, subject: Subject, samplers: Sequence[Sampler], compare: Compare, rng: Random) -> None:
-        self._subject = subject
+        self.subject = subject
         self._samplers: dict[Cluster, Sampler] = {sampler.cluster: sampler for sampler in samplers}
         self._compare = compare
         self._rng = rng
@@ -301,10 +301,15 @@ class Search:
         for sampler in self._samplers.values():
             limit = self._work + SIZE_WORK
             for count in range(factor * RANDOM_STATES):
-                if not self._try(self._subject.draw(sampler)) or (count and self._work > limit):
+                if not self._try(self.subject.draw(sampler)) or (count and self._work > limit):
                     break
         self._work_limit = self._work + SUBJECT_WORK
         self._pursue_goals()
+
+    def list_witnesses(self) -> list[list[Sample]]:
+        """Return the states of each outcome so far. A further group ensures that code without decisions has one."""
+        groups = (witnesses for decision in self.decisions.values() for witnesses in decision.witnesses.values())
+        return [[witness.sample for witness in group] for group in (*groups, self._corpus)]
 
     def walk_true_states(self, count: int) -> None:
         """Compare up to `count` states of each size, most of them next to one in which the text is true."""
@@ -312,7 +317,7 @@ class Search:
             limit, true_sample, true_reads = self._work + SUBJECT_WORK, None, self._last_reads
             for _ in range(count):
                 if true_sample is None or self._rng.random() < 0.1:
-                    sample = self._subject.draw(sampler)
+                    sample = self.subject.draw(sampler)
                 else:
                     sample = self._change(true_sample, self._pick_read(true_reads, true_sample), 0, ())
                 if self._work > limit or not self._try(sample):
@@ -346,7 +351,7 @@ class Search:
         if (masked := [decision for decision in self.decisions.values() if decision.masked]) and rng.random() < 0.5:
             sample = self._aim_at(rng.choice(masked))
         elif rng.random() < 0.3:
-            sample = self._subject.draw(self._samplers[sample.cluster])
+            sample = self.subject.draw(self._samplers[sample.cluster])
         else:
             for _ in range(rng.choice((1, 2, 3))):
                 # The last reads are those that ended the path, such as the part of a guard that was false.
@@ -365,9 +370,7 @@ class Search:
         smallest, *others = list(self._samplers.values())[:4]
         avoids_smallest = others and (sample.cluster is smallest.cluster or self._rng.random() < 0.4)
         sampler = self._rng.choice(others) if avoids_smallest else smallest
-        return sampler.adopt(
-            sample, is_whole=sample.cluster.spec.may_read_peers or not isinstance(self._subject, Event)
-        )
+        return sampler.adopt(sample, is_whole=sample.cluster.spec.may_read_peers or not isinstance(self.subject, Event))
 
     def _pick_small(self, witnesses: Sequence[_Witness]) -> _Witness:
         """Prefer small clusters, which are cheaper and hide less in a quantifier.
@@ -382,7 +385,7 @@ class Search:
         """Compare the subject in one state, and return False if that takes too long."""
         observer = _Observer(sample, self.decisions)
         try:
-            meaning = self._subject.run_text(observer, sample)
+            meaning = self.subject.run_text(observer, sample)
         except MeaninglessError as problem:
             meaning = problem
         except _TooMuchWorkError:
@@ -410,7 +413,7 @@ class Search:
             return self._aim_to_expose(self._pick_small(decision.witnesses[rng.choice(decision.masked)]))
         witness = self._pick_small(min(decision.witnesses.values(), key=len))
         sample, is_repeat = witness.sample, len(decision.witnesses) == decision.possible_outcomes
-        if is_repeat and isinstance(self._subject, Event) and rng.random() < 0.5:
+        if is_repeat and isinstance(self.subject, Event) and rng.random() < 0.5:
             # The witnesses descend from few states. Fresh values elsewhere let the handler's statements show effects.
             assert sample.me is not None
             me, state = sample.me, sample.world.processes[sample.me]
@@ -442,7 +445,7 @@ class Search:
     def _pick_read(self, reads: Sequence[_Read], sample: Sample) -> _Read | None:
         """Pick a read that can be changed directly, which a `let` or the parameter of a definition cannot."""
         has_history = sample.world.messages or sample.world.past_leaders
-        is_argument = self._subject.find_arguments
+        is_argument = self.subject.find_arguments
         direct = [read for read in dict.fromkeys(reads) if read.process or has_history or is_argument(read.name)]
         return self._rng.choice(direct) if direct else None
 
@@ -454,15 +457,15 @@ class Search:
         rng, sampler = self._rng, self._samplers[sample.cluster]
         models = operands if operands and rng.random() < 0.7 else ()
         if read is None or read.process is None:
-            named = [] if read is None else self._subject.find_arguments(read.name)
+            named = [] if read is None else self.subject.find_arguments(read.name)
             if sample.arguments and (named or rng.random() < 0.3):
                 index = rng.choice(named or range(len(sample.arguments)))
-                value = sampler.change(sample.arguments[index], self._subject.arguments[index][1], step, models)
+                value = sampler.change(sample.arguments[index], self.subject.arguments[index][1], step, models)
                 return sample._replace(arguments=(*sample.arguments[:index], value, *sample.arguments[index + 1 :]))
             if (sample.world.messages or sample.world.past_leaders) and rng.random() < 0.6:
                 return sample._replace(world=sampler.change_history(sample.world, step, models))
             if len(sample.world.processes) > 1 and rng.random() < 0.4:
-                other = self._subject.draw(sampler)
+                other = self.subject.draw(sampler)
                 return sample._replace(me=other.me, world=other.world._replace(processes=sample.world.processes))
             process = rng.choice(list(sample.world.processes))
             names = [*sample.world.processes[process].variables, *sample.cluster.spec.timers[process.kind], ""]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
+from functools import partial
 from os import PathLike
 from pathlib import Path
 from threading import Event
@@ -41,8 +42,13 @@ from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, form
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisfiable_sizes
 from oneleader.modelcheck.proof.trusted.result import Proof
-from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
-from oneleader.modelcheck.proof.trusted.scope import ANY, MAX_SIZE, expand_size
+from oneleader.modelcheck.proof.trusted.rewrite_checks import (
+    check_proof_against_text,
+    check_size_encoding,
+    choose_main_size,
+)
+from oneleader.modelcheck.proof.trusted.runtime_models.confirmation import check_guarantee_encoding
+from oneleader.modelcheck.proof.trusted.scope import ANY, MAX_SIZE, expand_size, make_proof_setting, resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.render.layout import COLUMNS
 from oneleader.modelcheck.semantics.timed import with_time
@@ -294,7 +300,9 @@ class _ProofSession:
         self._plan = plan
         self._listener = listener
         self._began = time.monotonic()
-        self._wait_for_source_check: Callable[[], object] = lambda: None
+        self._wait_for_source_check: Callable[..., object] = lambda *_: None
+        sizes = sorted(plan.options.sizes, key=lambda size: size is not None)
+        self._size_checks = {size: partial(self._anticipate_size, size) for size in sizes}
         self._checked: tuple[object, ...] = ()
         show = None if listener.on_interim is None else self._show_interim
         self.task = ProofTask(
@@ -302,19 +310,33 @@ class _ProofSession:
         )
 
     def prove(self, run: RunContext) -> tuple[Proof, ProofFailure | None]:
+        further: list[Callable[[], None]] = [*self._size_checks.values(), self._anticipate_guarantees]
         try:
-            with check_source_beside(self._plan.extended, run) as self._wait_for_source_check:
+            with check_source_beside(self._plan.extended, run, further) as self._wait_for_source_check:
                 proof, failure = prove_or_refute(self.task, run)
                 self.task.findings.diagnosis = Diagnosis(proof, failure)
                 if failure is None or not failure.is_real:
                     run.check()
+                    self._wait_for_source_check(*further)
                     proof = replace(proof, guarantees=prove_node_guarantees(self._plan.protocol))
         except KeyboardInterrupt:
             if self._listener.on_interrupt is not None:
-                self._wait_for_source_check = lambda: check_source(self._plan.extended)  # Its process has been stopped.
+                # Its process has been stopped.
+                self._wait_for_source_check = lambda *_: check_source(self._plan.extended)
                 self._listener.on_interrupt(self._summarize(is_interrupted=True))
             raise
         return proof, failure
+
+    def _anticipate_size(self, size: int | None) -> None:
+        """Run the encoding check that a proof of this size will probably need."""
+        protocol, options = self._plan.protocol, self._plan.options
+        assumptions = resolve_assumptions(protocol, options.network, options.faults)
+        setting = make_proof_setting(protocol, expand_size(protocol, size), assumptions)
+        check_size_encoding(setting, protocol, protocol, is_main=size == choose_main_size(options.sizes))
+
+    def _anticipate_guarantees(self) -> None:
+        if (leader := self._plan.protocol.leader) is not None and leader.elected_by is not None:
+            check_guarantee_encoding(self._plan.protocol, None)
 
     def make_result(self, proof: Proof, failure: ProofFailure | None, warnings: tuple[str, ...] = ()) -> ProofResult:
         is_open = not proof.proved and (failure is None or not failure.is_real)
@@ -346,9 +368,11 @@ class _ProofSession:
 
     def _check(self, proof: Proof) -> None:
         """Run the checks on which a verdict depends, unless they have just passed for the same forms of the spec."""
-        forms = proof.protocol, proof.counters, proof.reduced and (proof.reduced.protocol, proof.reduced.counters)
+        parts = (*proof.parts, *filter(None, [proof.reduced]))
+        proved = [[size.size for size in part.sizes if size.proved] for part in parts]
+        forms = proved, [(part.protocol, part.counters, part.assumptions) for part in parts]
         if forms != self._checked:
-            self._wait_for_source_check()
+            self._wait_for_source_check(*(check for size, check in self._size_checks.items() if size in proved[0]))
             check_proof_against_text(proof)
             self._checked = forms
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import product
 
@@ -12,78 +12,36 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis import strategies as st
 from hypothesis.vendor.pretty import RepresentationPrinter
 
-from oneleader.modelcheck.proof.trusted.encode.claims import (
-    claim_from_expression,
-    encode_unchanged,
-    list_declared_step_claims,
-    list_standard_claims,
-)
-from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.logic import (
-    BOOL,
-    FALSE,
-    NUMBER,
-    POSITION,
-    TRUE,
     Term,
-    disjunction,
-    number,
 )
-from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view, is_message_symbol
-from oneleader.modelcheck.proof.trusted.encode.transitions.initial import initial_view
+from oneleader.modelcheck.proof.trusted.encode.minimal_quorums import minimal_quorums
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.trusted.encode.smtlib import Printer, quorum_kinds
 from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
 from oneleader.modelcheck.proof.trusted.encode.transitions.units import Unit
-from oneleader.modelcheck.proof.trusted.encode.values import founders_name
+from oneleader.modelcheck.proof.trusted.encoding_check import claims, random_states, steps
+from oneleader.modelcheck.proof.trusted.encoding_check.evaluation import evaluate_formula
+from oneleader.modelcheck.proof.trusted.encoding_check.formulas import read_script
+from oneleader.modelcheck.proof.trusted.encoding_check.interpretation import Interpretation
+from oneleader.modelcheck.proof.trusted.encoding_check.scripts import Scripts
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import (
-    Link,
     Model,
-    Name,
-    Packet,
-    ProcessState,
     State,
-    Step,
     StepKind,
-    packet_order,
-)
-from oneleader.modelcheck.semantics.properties import (
-    is_hit_in_state,
-    is_hit_in_step,
-    iter_leaders,
-    list_checked_properties,
 )
 from oneleader.modelcheck.semantics.reference import (
-    attempt_all_steps,
+    enumerate_values,
     list_partitions,
-    list_successors,
-    take_initial_step,
 )
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import IN_EVERY_STATE, OnAction, OnInput, Property
+from oneleader.spec.protocol import OnInput, Property
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import (
-    EnumType,
-    IntType,
-    MapType,
     NatType,
-    NumberType,
-    OptionType,
     ProcessType,
-    SetType,
-    Type,
-    Value,
-)
-from tests.modelcheck.proof.trusted.encode.concrete_view import (
-    Evaluation,
-    InFormOfAnyNumber,
-    Place,
-    Tables,
-    quorum_tables,
-    state_of_tables,
-    structure,
-    tables_of,
-    view_of,
 )
 from tests.properties.declarations import Tape
 from tests.properties.expressions import Spot
@@ -94,8 +52,6 @@ SLOW = (HealthCheck.too_slow, HealthCheck.data_too_large, HealthCheck.filter_too
 WITHOUT_SHRINKING = tuple(phase for phase in Phase if phase is not Phase.shrink)
 drawn = settings(max_examples=examples(30), deadline=None, suppress_health_check=SLOW, phases=WITHOUT_SHRINKING)
 """Shrinking encodes thousands of protocols; whoever looks into a failure may leave `phases` out."""
-QUEUE = 3
-"""No link holds more in a state that is looked at."""
 
 
 def looking(writer: Writer) -> Iterator[str]:
@@ -162,19 +118,22 @@ class Encoded:
         return encode_steps(self.meant, base_view(self.meant))
 
     @cached_property
-    def quorums(self) -> Tables:
-        everybody = {
-            founders_name(kind): {(process,): TRUE for process in processes}
-            for kind, processes in self.setting.processes.items()
-        }
-        return {**quorum_tables(self.setting), **everybody, **self.structure[1]}
+    def scripts(self) -> Scripts:
+        return Scripts(self.meant)
 
     @cached_property
-    def structure(self) -> tuple[Mapping[str, tuple[Term, ...]], Tables]:
-        return ({}, {}) if self.meant is self.setting else structure(self.setting)
+    def cluster(self) -> Interpretation:
+        cluster = Interpretation(self.meant, self.model.sizes, random.Random(self.seed), max_work=10**9)
+        cluster.model = self.model
+        for kind in quorum_kinds(self.setting):
+            minimal_quorums(self.setting, kind)  # This rejects a quorum that the formulas cannot represent.
+        cluster.define(self.scripts.preamble)
+        return cluster
 
-    def evaluation(self, tables: Tables, beside: tuple[Tables, ...] = ()) -> Evaluation:
-        return Evaluation(self.setting, tables, beside, self.structure[0])
+    def is_true(self, term: Term, state: State, values: Mapping[str, object] | None = None) -> bool:
+        """Evaluate a formula in a state, with further or other `values` for some symbols."""
+        (formula,) = read_script(Printer(self.meant).render_assertion(term)).assertions
+        return evaluate_formula(formula, self.cluster.interpret(state, state) | dict(values or {}))
 
     def __repr__(self) -> str:
         return f"\n{self.setting.protocol.source.text}\n{self.setting.sizes} seed {self.seed}"
@@ -206,265 +165,24 @@ def _certain(found: Encoded | None) -> Encoded:
     return found
 
 
-def walked(model: Model, dice: random.Random, length: int) -> list[State]:
-    """The states of a walk of the reference semantics."""
-    state = take_initial_step(model).state
-    found = []
-    for _ in range(length):
-        if state is None:
-            break
-        found.append(state)
-        after = [s.state for s in list_successors(model, state) if s.state is not None and _is_small(s.state)]
-        state = dice.choice(after) if after else None
-    return found
-
-
-def _is_small(state: State) -> bool:
-    return all(len(link.queue) <= QUEUE for link in state.links) and len(state.packets) <= 12
-
-
-def perturbed(model: Model, state: State, dice: random.Random) -> State:
-    """A state with some of it changed, reachable or not; who leads in it is in its history."""
-    protocol = model.protocol
-    processes = tuple(
-        tuple(
-            ProcessState(
-                tuple(
-                    drawn_value(model, v.type, dice) if dice.random() < 0.4 else value
-                    for v, value in zip(kind.variables, process.values, strict=True)
-                ),
-                tuple(armed != (dice.random() < 0.4) for armed in process.armed),
-                process.up if not has(model, "crash") else process.up != (dice.random() < 0.3),
-            )
-            for process in group
-        )
-        for kind, group in zip(protocol.kinds, state.processes, strict=True)
-    )
-    state = state._replace(processes=processes)
-    if protocol.messages and dice.random() < 0.7:
-        state = _with_messages(model, state, dice)
-    if has(model, "partition") and dice.random() < 0.4:
-        state = state._replace(sides=dice.choice([(), *list_partitions(model)]))
-    spent = tuple(dice.randint(0, fault.up_to or 0) for fault in model.bounded_faults)
-    state = state._replace(spent=spent)
-    if protocol.leader is not None:
-        size = model.size(protocol.leader.kind)
-        led = {(dice.randrange(size), dice.randint(0, 3)) for _ in range(dice.randint(0, 2))}
-        led |= {(name.number, token) for name, token in iter_leaders(model, state)}
-        state = state._replace(led=frozenset(led | state.led))
-    return state
-
-
-def has(model: Model, fault: str) -> bool:
-    return any(one.kind.value == fault and one.up_to != 0 for one in model.faults)
-
-
-def _with_messages(model: Model, state: State, dice: random.Random) -> State:
-    packets = set(state.packets)
-    queues = {(link.sender, link.receiver): list(link.queue) for link in state.links}
-    for _ in range(dice.randint(1, 4)):
-        message = dice.choice(model.protocol.messages)
-        sender = Name(message.sender, dice.randrange(model.size(message.sender)))
-        receiver = Name(message.receiver, dice.randrange(model.size(message.receiver)))
-        arguments = tuple(drawn_value(model, of, dice) for _, of in message.parameters)
-        packet = Packet(message.name, sender, receiver, arguments)
-        if model.network.is_growing_set:
-            packets.add(packet)
-            continue
-        queue = queues.setdefault((sender, receiver), [])
-        if len(queue) < QUEUE:
-            queue.insert(dice.randint(0, len(queue)), packet)
-        if model.network.reordering:
-            queue.sort(key=packet_order)
-    links = frozenset(Link(*ends, tuple(queue)) for ends, queue in queues.items() if queue)
-    return state._replace(packets=frozenset(packets), links=links)
-
-
-def drawn_value(model: Model, of: Type, dice: random.Random) -> Value:
-    match of:
-        case EnumType(values):
-            return dice.choice(values)
-        case NatType() | NumberType():
-            return dice.randint(0, 3)
-        case IntType(low, high):
-            return dice.randint(low, high)
-        case ProcessType(kind):
-            return dice.randrange(model.size(kind))
-        case OptionType(inner):
-            return None if dice.random() < 0.4 else drawn_value(model, inner, dice)
-        case SetType(ProcessType(kind)):
-            return frozenset(p for p in range(model.size(kind)) if dice.random() < 0.5)
-        case MapType(ProcessType(kind), inner):
-            return tuple(drawn_value(model, inner, dice) for _ in range(model.size(kind)))
-        case _:
-            return dice.random() < 0.5
-
-
 def states_of(found: Encoded, count: int) -> list[State]:
-    dice = random.Random(found.seed)
-    walk = walked(found.model, dice, 12)
-    chosen = dice.sample(walk, min(count, len(walk)))
-    return chosen + [perturbed(found.model, state, dice) for state in chosen]
+    rng = random.Random(found.seed)
+    run = random_states.walk(found.model, rng, 12)
+    chosen = rng.sample(run, min(count, len(run)))
+    return chosen + [random_states.perturb(found.model, state, rng) for state in chosen]
 
 
-def spread(found: Encoded, tables: Tables, dice: random.Random) -> Tables:
-    """The same state with other positions: with gaps between them and, where no order is kept, in another order."""
-    setting = found.setting
-    places = sorted(dice.sample(range(9), 6))
-    if setting.network.reordering:
-        dice.shuffle(places)
-
-    def moved(name: str, place: Place) -> Place:
-        if not is_message_symbol(name):
-            return place
-        return (*place[:2], number(places[place[2].value], POSITION), *place[3:])
-
-    ends = {f"end/{sender}/{receiver}" for sender, receiver in setting.links}
-    return {
-        name: dict.fromkeys(table, number(9, POSITION))
-        if name in ends
-        else {moved(name, place): value for place, value in table.items()}
-        for name, table in tables.items()
+def compared(found: Encoded, state: State) -> set[steps.Transition]:
+    """Return all steps that the formulas allow in a state, which must be those of the reference semantics."""
+    model = found.model
+    inputs = {
+        handler.event: list(product(*(enumerate_values(model, item.type) for item in handler.event.parameters)))
+        for handler in model.protocol.handlers
+        if isinstance(handler.event, OnInput)
     }
-
-
-def tables_for(found: Encoded, state: State) -> Tables:
-    tables = tables_of(found.setting, state)
-    if found.setting.has_positions and found.seed % 2:
-        return spread(found, tables, random.Random(found.seed))
-    return tables
-
-
-Taken = tuple[StepKind, Name | None, str, tuple[Value, ...], State | None]
-"""A step as both sides tell it: its kind, who acts, which action or input with which arguments; the state after it,
-None where it fails."""
-
-
-def told(step: Step, after: State | None) -> Taken:
-    name = step.name if step.kind in (StepKind.ACTION, StepKind.INPUT) else ""
-    return step.kind, step.process, name, step.given, after
-
-
-def chosen_constants(found: Encoded, unit: Unit, tables: Tables) -> Iterator[dict[str, Term]]:
-    """Return the values to try for a unit's constants, which are those of a message in flight, or else all values."""
-    setting = found.setting
-    chosen = [one for one in unit.constants if one.name.startswith("chosen.")]
-    if chosen:
-        plain = replace(unit, constants=tuple(one for one in unit.constants if one not in chosen))
-        everyone = Evaluation(setting, {}).universe
-        for here in chosen_constants(found, plain, tables):
-            for picked in product(*(everyone[one.sort] for one in chosen)):
-                yield {**here, **dict(zip((one.name for one in chosen), picked, strict=True))}
-        return
-    names = [constant.name for constant in unit.constants]
-    if unit.step in (StepKind.DELIVER, StepKind.DELIVER_AND_KEEP, StepKind.LOSE):
-        for message in setting.protocol.messages:
-            for place in tables[f"sent/{message.name}"]:
-                sender, receiver, *rest = place
-                ends = [sender, receiver] if unit.step is StepKind.LOSE else [receiver, sender]
-                if setting.has_positions and unit.step is not StepKind.LOSE:
-                    rest = [*rest[1:], rest[0]]
-                here = [*ends, *rest]
-                if [v.sort for v in here] == [c.sort for c in unit.constants]:
-                    yield dict(zip(names, here, strict=True))
-        return
-    universe = Evaluation(setting, {}).universe
-    least = 0 if found.meant.any_number else -2  # a total order has nothing below its least element
-    ranges = [universe[c.sort] if c.sort != NUMBER else tuple(map(number, range(least, 4))) for c in unit.constants]
-    for values in product(*ranges):
-        yield dict(zip(names, values, strict=True))
-
-
-def chosen_functions(found: Encoded, unit: Unit) -> Iterator[dict[str, dict[Place, Term]]]:
-    places = [
-        (name, process)
-        for name, (sort,), _ in unit.functions
-        for process in Evaluation(found.setting, {}).universe[sort]
-    ]
-    for values in product((FALSE, TRUE), repeat=len(places)):
-        tables: dict[str, dict[Place, Term]] = {name: {} for name, _, _ in unit.functions}
-        for (name, process), value in zip(places, values, strict=True):
-            tables[name][process,] = value
-        yield tables
-
-
-def taken_by_formulas(found: Encoded, state: State) -> Iterator[tuple[Taken, Unit, State | None]]:
-    """The steps that the relation has from a state."""
-    setting = found.setting
-    tables = tables_for(found, state)
-    base = base_view(setting)
-    for unit in found.units:
-        for constants in chosen_constants(found, unit, tables):
-            for functions in chosen_functions(found, unit):
-                known: Tables = {
-                    **found.quorums,
-                    **tables,
-                    **{name: {(): value} for name, value in constants.items()},
-                    **functions,
-                }
-                evaluation = found.evaluation(known)
-                if not evaluation.is_true(unit.enabled):
-                    continue
-                after = None
-                if not evaluation.is_true(unit.fails):
-                    view = unit.after(base)
-                    changed = {symbol: evaluation.table(view, symbol) for symbol in unit.changes}
-                    after = _named_sides(state_of_tables(setting, {**tables, **changed}))
-                yield _told_by_unit(found, unit, constants, after), unit, after
-
-
-def _named_sides(state: State) -> State:
-    """Of the two sides of a split, the one without the first process is the one that is cut off."""
-    if state.sides and state.sides[0][0]:
-        return state._replace(sides=tuple(tuple(not cut for cut in group) for group in state.sides))
-    return state
-
-
-def _told_by_unit(found: Encoded, unit: Unit, constants: dict[str, Term], after: State | None) -> Taken:
-    if unit.step in (StepKind.PARTITION, StepKind.HEAL, StepKind.LOSE, StepKind.TICK):
-        return unit.step, None, "", (), after
-    everyone = found.setting.processes[unit.actor]
-    me = Name(unit.actor, everyone.index(constants["actor"]))
-    event_ = unit.handler.event if unit.handler is not None else None
-    if isinstance(event_, OnInput):
-        arguments = tuple(_argument(found.setting, constants, f"with/{p.name}", p.type) for p in event_.parameters)
-        return unit.step, me, event_.name, arguments, after
-    return unit.step, me, event_.name if isinstance(event_, OnAction) else "", (), after
-
-
-def _argument(setting: Setting, constants: dict[str, Term], name: str, of: Type) -> Value:
-    match of:
-        case OptionType(ProcessType() as inner):
-            return _argument(setting, constants, name, inner) if constants[f"{name}.given"] is TRUE else None
-        case OptionType(inner):
-            return _scalar(setting, constants[f"{name}.1"], inner) if constants[f"{name}.0"] is TRUE else None
-        case _:
-            return _scalar(setting, constants[name], of)
-
-
-def _scalar(setting: Setting, held: Term, of: Type) -> Value:
-    match of:
-        case ProcessType(kind):
-            return setting.processes[kind].index(held)
-        case EnumType():
-            return held.name.removeprefix("value/")
-        case _:
-            return held is TRUE if held.sort == BOOL else held.value
-
-
-def compared(found: Encoded, state: State) -> set[Taken]:
-    """The steps of the relation from a state, after making sure that they are those of the reference."""
-    tried = {told(s.step, s.state) for s in attempt_all_steps(found.model, state)}
-    taken = {told(s.step, s.state) for s in list_successors(found.model, state)}
-    made = set()
-    for one, unit, after in taken_by_formulas(found, state):
-        made.add(one)
-        # A fault that changes nothing but how often it happened is no step of the reference.
-        idle = after is not None and after._replace(spent=state.spent) == state
-        if not (idle and unit.step in (StepKind.RESTART, StepKind.DISK_LOSS)):
-            assert one in tried, (unit.name, state)
-    assert taken <= made, (taken - made, state)
-    return made
+    everyone = [name for names in model.names for name in names]
+    selection = random_states.Selection(set(StepKind), everyone, inputs, list_partitions(model))
+    return steps.compare_steps(found.scripts, found.cluster, state, selection)
 
 
 def reference_holds(model: Model, declared: Property, state: State) -> bool:
@@ -474,60 +192,19 @@ def reference_holds(model: Model, declared: Property, state: State) -> bool:
 
 def for_any_number(found: Encoded) -> Encoded:
     """Return the formulas for any number of processes, to be evaluated at the sizes of `found`."""
-    setting = found.setting
-    same = InFormOfAnyNumber(**{part.name: getattr(setting, part.name) for part in fields(setting)})
-    return replace(found, setting=same, meant=replace(setting, sizes=(None,) * len(setting.sizes)))
+    return replace(found, meant=replace(found.setting, sizes=(None,) * len(found.setting.sizes)))
 
 
-def compare_initial_state(taken: Encoded) -> None:
-    view, fails = initial_view(taken.meant)
-    start = take_initial_step(taken.model).state
-    evaluation = taken.evaluation(taken.quorums)
-    assert evaluation.is_true(fails) == (start is None)
-    if start is not None:
-        setting = taken.setting
-        assert state_of_tables(setting, {s: evaluation.table(view, s) for s in setting.symbols}) == start
+def compare_initial_state(found: Encoded) -> None:
+    steps.compare_initial_state(found.scripts, found.cluster, found.model)
 
 
-def compare_state_properties(taken: Encoded) -> None:
-    setting, meant, model = taken.setting, taken.meant, taken.model
-    base = base_view(meant)
-    declared = [p for p in model.protocol.properties if p.kind in IN_EVERY_STATE]
-    claims = []
-    for one in declared:
-        try:
-            claims.append((one, claim_from_expression(meant, one.name, one.expression, one.about).holds(base)))
-        except UnprovableError:
-            continue
-    general = {claim.name: claim.holds(base) for claim in list_standard_claims(meant)}
-    for state in states_of(taken, 4):
-        evaluation = taken.evaluation({**taken.quorums, **tables_for(taken, state)})
-        folded = taken.evaluation(taken.quorums, (tables_of(setting, state),))
-        for declared_, formula in claims:
-            expected = reference_holds(model, declared_, state)
-            assert evaluation.is_true(formula) == expected, (declared_.name, state)
-            there = claim_from_expression(meant, "", declared_.expression, declared_.about).holds(
-                view_of(setting, state)
-            )
-            assert folded.is_true(there) == expected, (declared_.name, state)
-        for item in list_checked_properties(model):
-            if item.declared is None and item.name in general:
-                expected = not is_hit_in_state(model, item, state)
-                assert evaluation.is_true(general[item.name]) == expected, (item.name, state)
+def compare_state_properties(found: Encoded) -> None:
+    for state in states_of(found, 4):
+        claims.compare_claims(found.scripts, found.cluster, found.scripts.claims, state)
 
 
-def compare_step_properties(taken: Encoded) -> None:
-    setting, model = taken.setting, taken.model
-    items = {item.name: item for item in list_checked_properties(model) if item.in_step and item.declared is not None}
-    states = states_of(taken, 3) if items else []
-    for claim in list_declared_step_claims(taken.meant) if items else ():
-        for before, after in product(states, repeat=2):
-            old, new = tables_for(taken, before), tables_for(taken, after)
-            evaluation = taken.evaluation(taken.quorums, (old, new))
-            views = [view_of(setting, before), view_of(setting, after)]
-            try:
-                formula = disjunction((claim.holds(*views), encode_unchanged(taken.meant, claim.reads, *views)))
-            except UnprovableError:
-                continue
-            violated = is_hit_in_step(model, items[claim.name], before, after)
-            assert evaluation.is_true(formula) != violated, (claim.name, before, after)
+def compare_step_properties(found: Encoded) -> None:
+    names = [name for name in found.scripts.claims if name in found.model.reads_of_steps]
+    for before, after in product(states_of(found, 3) if names else [], repeat=2):
+        claims.compare_claims(found.scripts, found.cluster, names, before, after)

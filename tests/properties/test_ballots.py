@@ -13,14 +13,15 @@ from hypothesis import strategies as st
 from oneleader.modelcheck.proof.trusted.encode.ballots import iter_ballot_axioms
 from oneleader.modelcheck.proof.trusted.encode.claims import claim_from_expression
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.trusted.encode.logic import NUMBER, TRUE, number
+from oneleader.modelcheck.proof.trusted.encode.logic import NUMBER
 from oneleader.modelcheck.proof.trusted.encode.setting import base_view
+from oneleader.modelcheck.proof.trusted.encoding_check.evaluation import DOMAINS
+from oneleader.modelcheck.proof.trusted.encoding_check.random_states import make_blank_state, perturb
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
-from tests.modelcheck.proof.trusted.encode.concrete_view import Evaluation, structure, tables_of
-from tests.properties.relation_support import drawn, perturbed, reference_holds
+from tests.properties.relation_support import Encoded, drawn, reference_holds
 
 RANKED = """protocol ranked
 
@@ -67,20 +68,19 @@ def test_ballot_comparison_encoding_matches_reference(left: str, comparison: str
         setting = make_untimed_setting(protocol, size)
         start = take_initial_step(setting.model).state
         assert start is not None
-        state = perturbed(setting.model, start, random.Random(seed))
-        sorts, tables = structure(setting)
-        evaluation = Evaluation(setting, {**tables, **tables_of(setting, state)}, (), sorts)
-        assert evaluation.is_true(formula) == reference_holds(setting.model, said, state), (size, state)
+        state = perturb(setting.model, start, random.Random(seed))
+        assert Encoded(setting, seed, anyone).is_true(formula, state) == reference_holds(setting.model, said, state), (
+            size,
+            state,
+        )
 
 
 @pytest.mark.parametrize("size", [1, 2, 3, 4])
 def test_ballot_axioms_hold_for_integers(size: int) -> None:
     protocol, _ = check(Source("ranked.elect", RANKED.format(said="a.rank() <= place(b)")))
-    sorts, tables = structure(make_untimed_setting(protocol, size))
-    counted = {"counted": {(number(value),): TRUE for value in range(7)}}
-    evaluation = Evaluation(make_untimed_setting(protocol, size), tables, (counted,), sorts)
-    assert len(evaluation.universe[NUMBER]) == 7
-    assert all(evaluation.is_true(axiom) for axiom in iter_ballot_axioms("node"))
+    found = Encoded(make_untimed_setting(protocol, size), 0, make_untimed_setting(protocol, None))
+    domains = {DOMAINS: lambda sort: range(7 if sort == NUMBER else size)}
+    assert all(found.is_true(axiom, make_blank_state(found.model), domains) for axiom in iter_ballot_axioms("node"))
 
 
 WRONG = [

@@ -20,12 +20,7 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import render_step
 from oneleader.modelcheck.proof.trusted.encode.setting import base_view
 from oneleader.modelcheck.proof.trusted.encode.smtlib import Printer
 from oneleader.modelcheck.proof.trusted.encode.transitions.initial import initial_view
-from tests.modelcheck.proof.trusted.encode.concrete_view import (
-    Evaluation,
-    state_of,
-    state_of_tables,
-    view_of,
-)
+from oneleader.modelcheck.proof.trusted.encoding_check.random_states import make_blank_state
 from tests.properties.relation_support import (
     Encoded,
     compare_initial_state,
@@ -36,7 +31,6 @@ from tests.properties.relation_support import (
     for_any_number,
     protocols,
     states_of,
-    tables_for,
 )
 from tests.support.profiles import examples
 
@@ -55,7 +49,7 @@ def formed(found: Encoded, form: str) -> Encoded | None:
     anyone = for_any_number(found)
     try:
         base = base_view(anyone.meant)
-        _ = anyone.units, anyone.quorums, initial_view(anyone.meant)
+        _ = anyone.units, anyone.cluster, initial_view(anyone.meant)
         _ = [
             claim.holds(base)
             for claim in (*list_well_formedness_claims(anyone.meant), *list_standard_claims(anyone.meant))
@@ -90,18 +84,14 @@ def test_transition_relation_matches_reference_on_many_specs(form: str, found: E
 @drawn
 @given(protocols())
 def test_state_round_trips_through_symbolic_view(found: Encoded) -> None:
-    setting = found.setting
+    setting, blank = found.setting, make_blank_state(found.model)
     for state in states_of(found, 2):
-        view = view_of(setting, state)
-        assert state_of(setting, view) == state
-        tables = tables_for(found, state)
-        assert state_of_tables(setting, tables) == state
-        evaluation = Evaluation(setting, {**found.quorums, **tables})
+        assert found.cluster.read_state(blank, found.cluster.interpret(state), setting.symbols) == state
         claims = [*list_well_formedness_claims(setting), make_history_claim(setting)]
         for claim in claims:
             if claim is None or (claim.name == "tokens_are_numbers" and any(token < 0 for _, token in state.led)):
                 continue
-            assert evaluation.is_true(claim.holds(base_view(setting))), claim.name
+            assert found.is_true(claim.holds(base_view(setting)), state), claim.name
 
 
 @in_every_form

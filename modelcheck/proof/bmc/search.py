@@ -41,6 +41,7 @@ from oneleader.modelcheck.proof.trusted.encode.grounding.concrete_states import 
 from oneleader.modelcheck.proof.trusted.encode.grounding.fixed_size import BEFORE, cell_name, insert_step_number
 from oneleader.modelcheck.proof.trusted.encode.logic import Term
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encoding_check.check import check_encoding
 from oneleader.modelcheck.proof.trusted.solvers import z3_version
 from oneleader.modelcheck.semantics.model import (
     Link,
@@ -133,9 +134,13 @@ def search(setting: Setting, limits: Limits, only: frozenset[str] | None = None)
         MissingSolverError: Z3 is not installed.
         UnprovableError: The encoding does not support the spec.
         ReplayMismatchError: The reference semantics cannot replay the solver's run.
+        SourceMismatchError: The formulas differ from the reference semantics.
         ValueError: Initialization fails with a runtime error.
     """
-    return _Search(setting, limits, only).run()
+    result = _Search(setting, limits, only).run()
+    if result.trace is None and result.steps >= 0:  # A counterexample has been replayed instead.
+        check_encoding(replace(setting, quantified=True, founders=None))
+    return result
 
 
 class _UnrolledSolver:

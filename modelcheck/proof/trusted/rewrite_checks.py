@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial, reduce
 
 from oneleader.modelcheck.proof.trusted.encode import logic
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.expressions import add_by_cases, encode_by_cases
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encoding_check.check import BRIEF, THOROUGH, check_encoding
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrites.counter_sets import Rewriting, rewrite_counters
 from oneleader.modelcheck.proof.trusted.rewrites.lockstep import compare_counter_rewriting
@@ -25,11 +29,48 @@ REWRITTEN_FORM = "the prover's rewriting"
 
 
 def check_proof_against_text(proof: Proof) -> SourceCheck:
-    """Check a proof's spec, and those of the proofs that it includes. Raises SourceMismatchError."""
+    """Check a proof's spec and its encoding, and those of the proofs that it includes. Raises SourceMismatchError."""
     counters = proof.counters
     for part in filter(None, [proof.reduced, counters.lemma if counters else None]):
         check_proof_against_text(part)
-    return check_rewrites(proof.original, proof.protocol, counters.rewriting if counters else None)
+    rewriting = counters.rewriting if counters else None
+    result = check_rewrites(proof.original, proof.protocol, rewriting)
+    base = rebuild_base(proof.original, rewriting)
+    for part in proof.parts:
+        sizes = [size.size for size in part.sizes if size.proved]
+        for size in sizes:
+            check_size_encoding(part.setting(size), base, part.protocol, is_main=size == choose_main_size(sizes))
+    return result
+
+
+def rebuild_base(original: Protocol, rewriting: Rewriting | None) -> Protocol:
+    """Return the spec to which a proof has added its invariants."""
+    return (rewriting and rewrite_counters(original, rewriting)) or original
+
+
+def choose_main_size(sizes: Sequence[int | None]) -> int | None:
+    """Return the size whose encoding is checked thoroughly."""
+    return None if None in sizes else sizes[0]
+
+
+def check_size_encoding(setting: Setting, base: Protocol, extended: Protocol, *, is_main: bool) -> None:
+    """Run the encoding check on a proved size of `extended`, without the invariants that it adds to `base`.
+
+    An invariant needs no particular meaning, so this check can start before one has been found.
+    """
+    protocol, names = setting.protocol, {claim.name for claim in base.properties}
+    added = {item.name for item in extended.definitions} - {item.name for item in _list_used(extended, base)}
+    written = replace(
+        protocol,
+        source=base.source,
+        properties=tuple(claim for claim in protocol.properties if claim.name in names),
+        definitions=tuple(item for item in protocol.definitions if item.name not in added),
+    )
+    check_encoding(replace(setting, protocol=written, quantified=True), THOROUGH if is_main else BRIEF)
+    if not setting.any_number:
+        # A hard goal is retried with its quantifiers expanded. Those formulas are small only for few processes.
+        with suppress(UnprovableError):
+            check_encoding(replace(setting, protocol=written, sizes=tuple(min(size or 2, 2) for size in setting.sizes)))
 
 
 def check_rewrites(original: Protocol, extended: Protocol, rewriting: Rewriting | None = None) -> SourceCheck:
@@ -44,9 +85,8 @@ def check_rewrites(original: Protocol, extended: Protocol, rewriting: Rewriting 
         SourceMismatchError: One of the forms means something else.
     """
     result = check_source(original)
-    base, rewrites = original, []
-    if rewriting is not None and (with_sets := rewrite_counters(original, rewriting)) is not None:
-        base = with_sets
+    base, rewrites = rebuild_base(original, rewriting), []
+    if rewriting is not None and base is not original:
         check_source(base)
         compare_counter_rewriting(original, rewriting)
         rewrites.append("vote counters")

@@ -19,6 +19,7 @@ from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate, cla
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encoding_check.check import check_encoding
 from oneleader.modelcheck.proof.trusted.recovery.confirmation import QUERY_SECONDS
 from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unschedulable
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
@@ -139,6 +140,8 @@ def _encode_verified(setting: Setting, verified: tuple[str, ...]) -> tuple[State
 def _encode_lemmas(setting: Setting, verified: tuple[str, ...], run: RunContext) -> tuple[StatePredicate, ...]:
     quantified = replace(setting, quantified=True)
     lemmas = derive_lemmas(quantified, build_invariant(quantified, verified), about_tokens=False, run=run)
+    if lemmas:
+        check_encoding(quantified)
     return tuple(to_claim(setting, lemma) for lemma in lemmas)
 
 

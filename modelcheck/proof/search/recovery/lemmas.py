@@ -22,6 +22,7 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import (
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.trusted.encode.values import make_founders_set
+from oneleader.modelcheck.proof.trusted.encoding_check.check import check_encoding
 from oneleader.modelcheck.proof.trusted.recovery.confirmation import confirm_lemmas, find_unproved
 from oneleader.modelcheck.proof.trusted.solvers import Z3Pool, open_z3_pool
 from oneleader.modelcheck.semantics.properties import quorum_definitions
@@ -65,6 +66,7 @@ def select_inductive(
     """
     kinds = dict.fromkeys(kind_of(variable.type) for variable in find_founder_variables(setting.protocol))
     founded = conjunction(disjunction(map(make_founders_set(kind).has, setting.processes[kind])) for kind in kinds)
+    check_encoding(setting)
     with open_z3_pool() as pool:
         return confirm_lemmas(pool, setting, invariant, list(candidates), (Goal("has-founder", "", founded),))
 

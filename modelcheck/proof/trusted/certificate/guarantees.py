@@ -17,6 +17,7 @@ from oneleader.modelcheck.proof.trusted.certificate.verify_size import (
     check_scripts,
     read_or_empty,
 )
+from oneleader.modelcheck.proof.trusted.runtime_models.confirmation import check_guarantee_encoding
 from oneleader.modelcheck.proof.trusted.runtime_models.gaps import UnmetError
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import (
     Guarantee,
@@ -41,6 +42,8 @@ def check_guarantees(folder: Path, manifest: Manifest, spec: Protocol, solving: 
             continue
         rebuilt |= {f"{directory}/{script.name}.smt2": script.text for script in scripts}
         results.append(check_scripts(directory, scripts, solving))
+        if not results[-1].wrong and not results[-1].open:
+            check_guarantee_encoding(spec, claimed.largest_size)
     bases = {claimed.name: claimed.basis for claimed in manifest.guarantees}
     if len(bases) == len(Guarantee) and not is_compatible(bases[Guarantee.EXCLUSIVE], bases[Guarantee.REJOIN]):
         mismatch = f"{GUARANTEES}: the proof of one leader at a time does not cover nodes that rejoin"

@@ -41,11 +41,11 @@ from oneleader.modelcheck.proof.trusted.certificate.manifest import FIELDS_ADDED
 from oneleader.modelcheck.proof.trusted.certificate.recovery import check_recovery
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult, check_size
 from oneleader.modelcheck.proof.trusted.networks import covers_unlisted_partitions
-from oneleader.modelcheck.proof.trusted.rewrite_checks import check_rewrites
+from oneleader.modelcheck.proof.trusted.rewrite_checks import check_rewrites, check_size_encoding, rebuild_base
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import changes_members
-from oneleader.modelcheck.proof.trusted.scope import format_size
+from oneleader.modelcheck.proof.trusted.scope import ANY, format_size
 from oneleader.modelcheck.proof.trusted.solvers import cvc5_version
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names
 from oneleader.modelcheck.render.report import describe_faults, describe_network
@@ -153,7 +153,7 @@ def recheck(folder: Path, spec: Protocol | None, solving: Cvc5Options, notify: T
     Raises:
         InvalidCertificateError: The manifest is missing or malformed.
         MissingSolverError: A solver is not installed.
-        SourceMismatchError: This build's typed form of the spec differs from the text.
+        SourceMismatchError: This build's typed form or encoding of the spec differs from the text.
         FileExistsError: The directory for cvc5's proofs is inside `folder` or contains other files.
         OSError: A file cannot be read or written.
     """
@@ -188,6 +188,11 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
                 notify(result)
         for group, size in claimed.sizes if is_about(specs.original, spec) else ():
             checked.append(check_size(folder, group, size, specs.with_invariant, claimed.manifest, solving))
+            if not wrong and size.size in group.told.proved and not checked[-1].wrong and not checked[-1].open:
+                base = rebuild_base(specs.original, read_rewriting(claimed, specs.original))
+                setting = group.setting(specs.with_invariant, size.size)
+                is_main = size.size == (ANY if ANY in group.told.proved else group.told.proved[0])
+                check_size_encoding(setting, base, specs.with_invariant, is_main=is_main)
             notify(checked[-1])
         has_recovery = claimed.manifest.recovery or any(path.startswith(RECOVERY) for path in claimed.manifest.files)
         if has_recovery and is_about(specs.original, spec):

@@ -18,10 +18,12 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import (
     render_obligation,
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encoding_check.check import identify_setting
 from oneleader.modelcheck.proof.trusted.recovery.obligation import RecoveryObligation, list_sides
 from oneleader.modelcheck.proof.trusted.recovery.queries import write_query
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, Strategy
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, Z3Pool, z3_answers, z3_values
+from oneleader.modelcheck.source_check.background import run_check_once
 
 QUERY_SECONDS = 5.0
 
@@ -61,13 +63,29 @@ def confirm_recovery(
 
     Raises:
         UnprovableError: Recovery proofs do not support the spec or the goal.
+        SourceMismatchError: The formulas of a schedule differ from the reference semantics.
     """
     required = [(setting, tuple(invariant), goal, side) for side in list_sides(setting, goal)]
     if [(item.setting, item.invariant, item.goal, item.side) for item, _ in proposals] != required:
         return None
     if not all(is_proved(obligation, strategy, seconds, run) for obligation, strategy in proposals):
         return None
+    for obligation, strategy in proposals:
+        check_rounds(obligation, strategy)
     return RecoveryProof(goal, setting.sizes[0], tuple(strategy for _, strategy in proposals))
+
+
+def check_rounds(obligation: RecoveryObligation, strategy: Strategy) -> None:
+    """Call `compare_rounds`, unless this build has done that before. Raises SourceMismatchError."""
+
+    def compare() -> None:
+        from oneleader.modelcheck.proof.trusted.recovery.rounds_check import compare_rounds
+
+        compare_rounds(obligation, strategy)
+
+    run_check_once(
+        f"rounds {identify_setting(obligation.setting)} {obligation.goal} {obligation.side} {strategy}", compare
+    )
 
 
 def confirm_lemmas(

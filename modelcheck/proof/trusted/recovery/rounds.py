@@ -57,6 +57,7 @@ class SymbolicRounds:
     Attributes:
         before: The arbitrary state, before the crashes.
         definitions: Constraints that define the constants which the rounds introduce. Every real run satisfies them.
+        reply_numbers: The index in `definitions` for the state after each round that collects replies.
     """
 
     def __init__(self, setting: Setting, survives: Predicate) -> None:
@@ -66,6 +67,7 @@ class SymbolicRounds:
         self.sort = process_sort(self.kind)
         self.before = base_view(self.setting)
         self.definitions: list[Term] = []
+        self.reply_numbers: dict[View, int] = {}
         self.process_symbols = [name for name in self.setting.symbols if name != "led" and not name.startswith("sent/")]
         self.start: View = cache(self._read_start)
         self._units: dict[Event, list[Unit]] = {event: [] for event in list_events(setting.protocol)}
@@ -264,6 +266,7 @@ class SymbolicRounds:
         is_final = self.all_survivors(lambda p: implication(is_waiting(p), is_delivered(p)))
         stops = conjunction((is_waiting(last), negation(is_earlier(last)), disjunction((does_more, is_final))))
         self.definitions.append(disjunction((self.all_survivors(lambda p: negation(is_waiting(p))), stops)))
+        self.reply_numbers[after] = number
         return after
 
     def _find_counter(self, message: str) -> str | None:

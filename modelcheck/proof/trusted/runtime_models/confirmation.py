@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.proof.trusted.encoding_check.check import check_encoding
 from oneleader.modelcheck.proof.trusted.runtime_models.gaps import Gap, Query, UnmetError
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import (
     Guarantee,
@@ -13,6 +14,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import (
     build_spec_queries,
     is_compatible,
 )
+from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import list_fixed_sizes, make_setting
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, Z3Pool, open_z3_pool, z3_answers
 from oneleader.spec.protocol import Protocol
 
@@ -43,7 +45,17 @@ def _confirm(pool: Z3Pool, protocol: Protocol, result: GuaranteeResult) -> Guara
         gap = next(iter_gaps(pool, queries, SECONDS), None)
     except UnmetError as problem:
         gap = problem.gap
-    return result if gap is None else replace(result, unmet=gap.text, line=gap.line, remedy=gap.remedy)
+    if gap is not None:
+        return replace(result, unmet=gap.text, line=gap.line, remedy=gap.remedy)
+    check_guarantee_encoding(protocol, result.largest)
+    return result
+
+
+def check_guarantee_encoding(protocol: Protocol, largest: int | None) -> None:
+    """Run the encoding check on the steps that a proved guarantee is about. Raises SourceMismatchError."""
+    steps = replace(protocol, properties=())  # Expanding a property for a larger size can take a minute.
+    for size in (None,) if largest is None else list_fixed_sizes(protocol):
+        check_encoding(replace(make_setting(protocol, size), protocol=protocol if size in (None, 2) else steps))
 
 
 def iter_gaps(pool: Z3Pool, queries: Sequence[Query], seconds: float) -> Iterator[Gap]:

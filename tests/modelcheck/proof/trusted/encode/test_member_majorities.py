@@ -4,12 +4,13 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.proof.trusted.encode.member_majorities import build_near_axiom
+from oneleader.modelcheck.proof.trusted.encoding_check.random_states import make_blank_state
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
-from tests.modelcheck.proof.trusted.encode.concrete_view import Evaluation, structure
+from tests.properties.relation_support import Encoded, for_any_number
 
 
 @pytest.mark.parametrize("size", [1, 2, 3, 4])
 def test_near_majorities_intersect(size):
     setting = make_untimed_setting(api.load("raft"), size)
-    sorts, tables = structure(setting)
-    assert Evaluation(setting, tables, (), sorts).is_true(build_near_axiom("node"))
+    found = for_any_number(Encoded(setting, 0, setting))
+    assert found.is_true(build_near_axiom("node"), make_blank_state(found.model))

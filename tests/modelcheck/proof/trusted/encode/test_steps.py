@@ -1,6 +1,7 @@
 """The formulas of states and steps, on small protocols with features that random protocols seldom have."""
 
 import random
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -14,37 +15,26 @@ from oneleader.modelcheck.proof.trusted.encode.claims import (
     list_well_formedness_claims,
 )
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.trusted.encode.logic import FALSE, NUMERIC, Term, number, subterms
+from oneleader.modelcheck.proof.trusted.encode.logic import NUMERIC, Term, subterms
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
-from oneleader.modelcheck.proof.trusted.encode.transitions.initial import initial_view
 from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
+from oneleader.modelcheck.proof.trusted.encoding_check.random_states import walk
 from oneleader.modelcheck.semantics.model import Link, Name, Packet, StepKind
 from oneleader.modelcheck.semantics.properties import is_hit_in_state, list_checked_properties
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.protocol import PropertyKind
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
-from tests.modelcheck.proof.trusted.encode.concrete_view import (
-    Evaluation,
-    free_variables,
-    quorum_tables,
-    state_of_tables,
-    tables_of,
-    view_of_tables,
-)
 from tests.modelcheck.proof.trusted.encode.steps_support import encoded
-from tests.properties.relation_support import Encoded, compared, states_of, walked
+from tests.properties.relation_support import Encoded, compare_initial_state, compared, states_of
 from tests.properties.specs import SHIPPED
 
 
 def agrees(found: Encoded, walks: int = 8) -> None:
     """The initial state and the steps along some walks are those of the reference."""
-    setting, model = found.setting, found.model
-    view, _ = initial_view(setting)
-    evaluation = Evaluation(setting, {})
-    start = {symbol: evaluation.table(view, symbol) for symbol in setting.symbols}
-    assert state_of_tables(setting, start) == take_initial_step(model).state
-    states = {state for seed in range(walks) for state in walked(model, random.Random(seed), 8)}
+    model = found.model
+    compare_initial_state(found)
+    states = {state for seed in range(walks) for state in walk(model, random.Random(seed), 8)}
     for state in states:
         compared(found, state)
 
@@ -58,7 +48,7 @@ def holds_initially(found: Encoded) -> bool:
     )
     start = take_initial_step(setting.model).state
     assert start is not None
-    return Evaluation(setting, {**quorum_tables(setting), **tables_of(setting, start)}).is_true(formula)
+    return found.is_true(formula, start)
 
 
 MAPS = """
@@ -165,28 +155,21 @@ def test_none_option_has_canonical_encoding() -> None:
     for network in ("reliable", "duplication, reordering"):
         found = encoded(OPTIONS.format(network=network), 2)
         agrees(found, walks=1)
-        setting = found.setting
-        (start,) = walked(found.model, random.Random(0), 1)
-        tables = tables_of(setting, start)
+        (start,) = walk(found.model, random.Random(0), 1)
         (unit,) = (unit for unit in found.units if unit.step is StepKind.INPUT)
-        me = setting.processes["node"][0]
-        low = setting.enumerations["type/role_type"][0]
-        held = {"actor": me, "with/to.0": FALSE, "with/as.0": FALSE, "with/as.1": low}
+        held = {"actor": 0, "with/to.0": False, "with/as.0": False, "with/as.1": "low"}
         for beside in (0, 1, 2):
-            held["with/to.1"] = number(beside)
-            evaluation = Evaluation(setting, {**tables, **{name: {(): value} for name, value in held.items()}})
-            assert evaluation.is_true(unit.enabled) == (beside == 0)
+            assert found.is_true(unit.enabled, start, {**held, "with/to.1": beside}) == (beside == 0)
 
 
 def test_option_staying_none_counts_as_unchanged() -> None:
     found = encoded(OPTIONS.format(network="reliable"), 2)
     setting = found.setting
-    (start,) = walked(found.model, random.Random(0), 1)
-    tables = tables_of(setting, start)
-    leftover = {**tables, "node.level": dict.fromkeys(tables["node.level"], number(2))}
+    (start,) = walk(found.model, random.Random(0), 1)
     (claim,) = list_declared_step_claims(setting)
-    before, after = view_of_tables(setting, leftover), view_of_tables(setting, tables)
-    assert Evaluation(setting, {}).is_true(encode_unchanged(setting, claim.reads, before, after))
+    unit = next(unit for unit in found.units if "node.level" in unit.changes)
+    is_unchanged = encode_unchanged(setting, claim.reads, base_view(setting), unit.after_named(setting))
+    assert found.is_true(is_unchanged, start, {"node.level": lambda _: 2, "next/node.level": lambda _: 0})
 
 
 def test_quantifiers_range_only_over_numbers() -> None:
@@ -301,18 +284,17 @@ def test_encoding_of_sets_maps_rings_and_queues_matches_reference(network: str) 
     items = {item.name: item for item in list_checked_properties(found.model)}
     for state in states:
         compared(found, state)
-        evaluation = Evaluation(setting, {**quorum_tables(setting), **tables_of(setting, state)})
         for claim in claims:
             if claim.name in items:
                 violated = is_hit_in_state(found.model, items[claim.name], state)
-                assert evaluation.is_true(claim.holds(base)) != violated, (claim.name, state)
+                assert found.is_true(claim.holds(base), state) != violated, (claim.name, state)
 
 
 def test_messages_are_queued_in_send_order() -> None:
     """Several sends to one receiver, of two messages, some within an `if`."""
     found = encoded(CROWDED.format(network="reliable"), 2, 1)
     node, server = Name("node", 0), Name("server", 0)
-    (start,) = walked(found.model, random.Random(0), 1)
+    (start,) = walk(found.model, random.Random(0), 1)
     ask = Packet("ask", node, server, (frozenset({0}), None, 1))
     made = compared(found, start._replace(links=frozenset({Link(node, server, (ask, ask))})))
     (after,) = (after for kind, me, _, _, after in made if kind is StepKind.DELIVER and me == server)
@@ -326,6 +308,12 @@ def test_builtin_spec_steps_match_reference(path: Path) -> None:
     found = encoded(path.read_text(encoding="utf-8"))
     for state in states_of(found, 1):
         compared(found, state)
+
+
+@cache
+def free_variables(term: Term) -> frozenset[Term]:
+    inside = frozenset([term] if term.operator == "variable" else ()).union(*map(free_variables, term.arguments))
+    return inside - set(term.arguments[:-1]) if term.operator in ("forall", "exists") else inside
 
 
 def twice_bound(term: Term, bound: frozenset[Term] = frozenset()) -> bool:

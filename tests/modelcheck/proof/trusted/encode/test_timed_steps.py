@@ -8,14 +8,14 @@ import pytest
 from oneleader.modelcheck.proof.trusted.encode.claims import claim_from_expression, list_well_formedness_claims
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import base_view
-from oneleader.modelcheck.proof.trusted.encode.transitions.initial import initial_view
+from oneleader.modelcheck.proof.trusted.encoding_check.random_states import walk
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import State, StepKind
-from oneleader.modelcheck.semantics.reference import attempt_all_steps, take_initial_step
+from oneleader.modelcheck.semantics.reference import attempt_all_steps
+from oneleader.modelcheck.source_check.result import SourceMismatchError
 from tests.modelcheck.proof.timed_specs import SPECS
-from tests.modelcheck.proof.trusted.encode.concrete_view import Evaluation, state_of_tables
 from tests.modelcheck.proof.trusted.encode.steps_support import encoded
-from tests.properties.relation_support import Encoded, compared, states_of, tables_for, walked
+from tests.properties.relation_support import Encoded, compare_initial_state, compared, states_of
 
 TIME = {StepKind.TICK, StepKind.PAUSE, StepKind.RESUME}
 FORMS = ("fixed", "quantified", "any number")
@@ -35,7 +35,7 @@ def formed(name: str, form: str) -> Encoded:
 
 
 def passed_through(found: Encoded) -> set[State]:
-    return {state for seed in range(6) for state in walked(found.model, random.Random(seed), 12)}
+    return {state for seed in range(6) for state in walk(found.model, random.Random(seed), 12)}
 
 
 def any_states(found: Encoded) -> set[State]:
@@ -68,7 +68,7 @@ def test_comparison_detects_wrong_clock_encoding() -> None:
     ):
         protocol = replace(found.setting.protocol, clocks=replace(clocks, timers=wrong))
         other = replace(found, meant=replace(found.setting, protocol=protocol))
-        with pytest.raises(AssertionError):
+        with pytest.raises(SourceMismatchError):
             agree(other, any_states(found))
 
 
@@ -82,19 +82,15 @@ def agree(found: Encoded, states: set[State]) -> None:
 def test_initial_state_and_assumptions_match_reference(name: str, form: str) -> None:
     found = formed(name, form)
     setting = found.setting
-    view, _ = initial_view(found.meant)
-    evaluation = found.evaluation(found.quorums)
-    start = {symbol: evaluation.table(view, symbol) for symbol in setting.symbols}
-    assert state_of_tables(setting, start) == take_initial_step(found.model).state
+    compare_initial_state(found)
     claims = list_well_formedness_claims(found.meant)
     clocks = setting.protocol.clocks
     assert clocks is not None
     names = {claim.name for claim in claims}
     assert {f"clock_of_{clock.kind}_{clock.timer}" for clock in clocks.timers} <= names
     for state in passed_through(found):
-        evaluation = found.evaluation({**found.quorums, **tables_for(found, state)})
         for claim in claims:
-            assert evaluation.is_true(claim.holds(base_view(found.meant))), (claim.name, state)
+            assert found.is_true(claim.holds(base_view(found.meant)), state), (claim.name, state)
 
 
 @every_spec
@@ -103,13 +99,12 @@ def test_encoded_property_matches_reference(name: str, form: str) -> None:
     found = formed(name, form)
     answers = set()
     for state in any_states(found):
-        evaluation = found.evaluation({**found.quorums, **tables_for(found, state)})
         for claim in found.setting.protocol.properties:
             formula = claim_from_expression(found.meant, claim.name, claim.expression, claim.about).holds(
                 base_view(found.meant)
             )
             expected = bool(evaluate(claim.expression, build_property_scope(found.model, state, None)))
-            assert evaluation.is_true(formula) == expected, (claim.name, state)
+            assert found.is_true(formula, state) == expected, (claim.name, state)
             answers.add(expected)
     assert True in answers
 
@@ -139,10 +134,9 @@ def test_signed_numbers_are_encoded_as_integers_for_any_size() -> None:
     found = replace(found, meant=replace(found.setting, sizes=(None,)))
     for state in any_states(found):
         compared(found, state)
-        evaluation = Evaluation(found.setting, {**found.quorums, **tables_for(found, state)}, (), found.structure[0])
         (claim,) = found.setting.protocol.properties
         formula = claim_from_expression(found.meant, claim.name, claim.expression, None).holds(base_view(found.meant))
-        assert evaluation.is_true(formula) == bool(
+        assert found.is_true(formula, state) == bool(
             evaluate(claim.expression, build_property_scope(found.model, state, None))
         )
 

@@ -18,6 +18,7 @@ from oneleader.modelcheck.proof.search.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.search.inference.templates.shapes import Candidate, Shape, build_shapes
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, append_clauses
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encoding_check.random_states import perturb, walk
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds, make_untimed_setting
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, State
@@ -28,7 +29,12 @@ from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import ProcessType, is_number
 from tests.golden import assert_golden
 from tests.paths import ROOT
-from tests.properties.relation_support import Encoded, drawn, perturbed, protocols, states_of, walked
+from tests.properties.relation_support import (
+    Encoded,
+    drawn,
+    protocols,
+    states_of,
+)
 from tests.support.profiles import examples
 
 HERE = Path(__file__).parent
@@ -203,8 +209,8 @@ def drawn_clauses(all_shapes: tuple[Shape, ...], dice: random.Random, count: int
 
 
 def states_for(setting: Setting, dice: random.Random, count: int) -> list[State]:
-    walk = walked(setting.model, dice, 12)
-    return [perturbed(setting.model, dice.choice(walk), dice) for _ in range(count)]
+    run = walk(setting.model, dice, 12)
+    return [perturb(setting.model, dice.choice(run), dice) for _ in range(count)]
 
 
 @pytest.mark.parametrize("size", [1, 2, 3])

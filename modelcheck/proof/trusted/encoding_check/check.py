@@ -1,0 +1,38 @@
+"""Run the encoding check of a setting once."""
+
+from __future__ import annotations
+
+from dataclasses import fields
+
+from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.source_check.background import fingerprint, run_check_once
+
+THOROUGH, BRIEF = 3, 1
+"""The number of states for each outcome of a condition. A proof's settings have similar formulas, so only one of them
+is compared thoroughly."""
+
+
+def check_encoding(setting: Setting, repeats: int = BRIEF) -> None:
+    """Compare the formulas of a setting with the reference semantics, unless this build has done that before.
+
+    For any number of processes, the encoding of quorums is exact only if the obligations about them are true. Call this
+    once they are proved.
+
+    Raises:
+        SourceMismatchError: A formula means something else.
+        UnprovableError: The encoder does not support the spec.
+    """
+
+    def compare() -> None:
+        from oneleader.modelcheck.proof.trusted.encoding_check.compare import compare_with_reference
+
+        compare_with_reference(setting, repeats)
+
+    run_check_once(f"encoding {identify_setting(setting)} {repeats}", compare)
+
+
+def identify_setting(setting: Setting) -> str:
+    """Return a hash of everything on which the formulas of a setting depend."""
+    others = tuple(getattr(setting, item.name) for item in fields(setting) if item.name not in ("protocol", "goals"))
+    return digest((fingerprint(setting.protocol), others))
