@@ -2,6 +2,9 @@
 
 Only a `with` statement ties a hold to its thread or task. After a direct call of `__enter__`, as by an `ExitStack` or
 an executor, any thread may end the hold, so waiting for it can be correct.
+
+Python has no public way to tell these apart, least of all through `contextmanager`, so this module reads the caller's
+bytecode. That changes between versions, so the module tests itself on first use.
 """
 
 from __future__ import annotations
@@ -10,11 +13,13 @@ import asyncio
 import contextlib
 import dis
 import inspect
+import logging
 import os
 import sys
 import threading
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Generator, Hashable, Iterator
 from dataclasses import dataclass
+from functools import cache
 from types import FrameType
 
 from oneleader.locks.forks import ProcessLocal
@@ -22,9 +27,20 @@ from oneleader.runtime.coordination.urls import POSTGRESQL, LockUrl
 
 POSTGRESQL_LOCATION = ("host", "hostaddr", "port", "dbname", "service", "user", "options")
 """The parameters that can lead to another table. The user and the options select the schema."""
-AWAIT_INSTRUCTIONS = ("SEND", "YIELD_VALUE", "RESUME", "CACHE", "LOAD_CONST", "EXTENDED_ARG")
+AWAIT_INSTRUCTIONS = (
+    "SEND",
+    "YIELD_VALUE",
+    "RESUME",
+    "CACHE",
+    "LOAD_CONST",
+    "LOAD_COMMON_CONSTANT",
+    "PUSH_NULL",
+    "EXTENDED_ARG",
+)
 """The instructions that follow `GET_AWAITABLE` to wait for its result."""
 ASYNC_FLAGS = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+
+log = logging.getLogger("oneleader")
 
 
 @dataclass(eq=False)
@@ -51,6 +67,7 @@ def identify_store(url: LockUrl) -> Hashable:
 
 def record_hold(key: Hashable, is_valid: Callable[[], bool]) -> contextlib.AbstractContextManager[None]:
     """Record that the caller holds `key`, during the block and while `is_valid` returns True."""
+    _test_detection()
     return _register(key, _Hold(threading.current_thread(), find_current_task(), is_valid, _list_with_frames()))
 
 
@@ -116,6 +133,48 @@ def _is_entering_with(frame: FrameType) -> bool:
             return dis.opname[code[offset - 2]] == "LOAD_SPECIAL"
         case name:
             return name == "BEFORE_WITH"
+
+
+class _Probe:
+    """A context manager that records whether each entry looks like the start of a `with` statement."""
+
+    def __init__(self) -> None:
+        self.results: list[bool] = []
+
+    def __enter__(self) -> None:
+        self.results.append(_is_entering_with(sys._getframe(1)))
+
+    def __exit__(self, *_: object) -> None:
+        pass
+
+    async def __aenter__(self) -> None:
+        await self  # A real hold is recorded after its task has been suspended.
+        self.results.append(_is_entering_with(sys._getframe(1)))
+
+    async def __aexit__(self, *_: object) -> None:
+        pass
+
+    def __await__(self) -> Generator[None]:
+        yield
+
+    async def enter_in_each_way(self) -> None:
+        with self:
+            self.__enter__()
+        async with self:
+            await self.__aenter__()
+
+
+@cache
+def _test_detection() -> None:
+    """Warn once if `_is_entering_with` misreads this interpreter's bytecode."""
+    probe = _Probe()
+    list(probe.enter_in_each_way().__await__())
+    if probe.results != [True, False, True, False]:
+        log.warning(
+            "cannot detect nested locks on Python %d.%d, so a block that requests its own lock or job may wait "
+            "forever; upgrade Oneleader, or set a timeout",
+            *sys.version_info[:2],
+        )
 
 
 def find_current_task() -> asyncio.Task[object] | None:
