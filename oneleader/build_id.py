@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+from collections.abc import Mapping
 from functools import cache
 from importlib.resources import files
 from pathlib import Path
@@ -17,8 +18,8 @@ SOURCE_SUFFIXES = (".py", ".c", ".h", ".lark", ".j2", ".css", ".js")
 
 
 @cache
-def build_id() -> str:
-    """Return a short hash of Oneleader's source files."""
+def list_sources() -> Mapping[str, Path]:
+    """Return Oneleader's source files, by their paths in a wheel's package."""
     sources: dict[str, Path] = {}
     for package in (None, *CORE_PACKAGES):
         root = Path(__file__).parent if package is None else Path(str(files(f"oneleader.{package}")))
@@ -28,8 +29,14 @@ def build_id() -> str:
             for name in names:
                 if name.endswith(SOURCE_SUFFIXES):
                     sources[(relative / name).as_posix()] = absolute / name
+    return sources
+
+
+@cache
+def build_id() -> str:
+    """Return a short hash of Oneleader's source files."""
     digest = hashlib.sha256()
-    for name, path in sorted(sources.items()):
+    for name, path in sorted(list_sources().items()):
         digest.update(name.encode() + b"\0" + path.read_bytes() + b"\0")
     return digest.hexdigest()[:12]
 

@@ -5,16 +5,14 @@ Violations and unknown results are never stored, so they always come from a new 
 
 from __future__ import annotations
 
-import hashlib
 import json
-import os
 import sys
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache
-from pathlib import Path
 
-from oneleader import IMPORT_TIME, __version__, modelcheck, spec
+from oneleader import IMPORT_TIME, __version__
+from oneleader.build_id import build_id, list_sources
 from oneleader.modelcheck.base.earlier_runs import RESULTS, REUSE_VARIABLE
 from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
 from oneleader.modelcheck.native.compilation.build import identify_compilers
@@ -23,7 +21,6 @@ from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.model import Model
 
 REUSE_REMARK = f"reusing the results of an identical earlier check; to search again, set {REUSE_VARIABLE}=0"
-SOURCE_SUFFIXES = (".py", ".c", ".h", ".lark")
 TRUSTED_PACKAGES = ("networkx", "numpy", "z3-solver")
 """The dependencies that take part in deciding a property, so that fixing a bug in one could change a verdict."""
 
@@ -73,8 +70,8 @@ class EarlierRun:
 def _identify_installation() -> str | None:
     """Return a digest of the code and its dependencies, or None if the code has changed since it was imported."""
     with suppress(OSError):
-        installation = digest((_digest_code(), _list_versions()))
-        if _list_sources() and all(path.stat().st_ctime < IMPORT_TIME for path in _list_sources()):
+        installation = digest((build_id(), _list_versions()))
+        if list_sources() and all(path.stat().st_ctime < IMPORT_TIME for path in list_sources().values()):
             return installation
     return None
 
@@ -88,15 +85,3 @@ def _list_versions() -> tuple[str, ...]:
         with suppress(metadata.PackageNotFoundError):
             versions.append(f"{package} {metadata.version(package)}")
     return tuple(versions)
-
-
-@cache
-def _digest_code() -> str:
-    return hashlib.sha256(b"\0".join(path.read_bytes() for path in _list_sources())).hexdigest()
-
-
-@cache
-def _list_sources() -> list[Path]:
-    roots = (Path(package.__path__[0]) for package in (spec, modelcheck))
-    files = ((directory, name) for root in roots for directory, _, names in os.walk(root) for name in names)
-    return [Path(*file) for file in sorted(files) if file[1].endswith(SOURCE_SUFFIXES)]

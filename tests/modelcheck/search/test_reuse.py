@@ -150,14 +150,14 @@ def test_other_version_of_a_dependency_does_not_reuse_a_result(searches, monkeyp
 
 def test_other_code_does_not_reuse_a_result(searches, monkeypatch):
     check()
-    monkeypatch.setattr(reuse, "_digest_code", lambda: "another version")
+    monkeypatch.setattr(reuse, "build_id", lambda: "another version")
     check()
     assert len(searches) == 2
 
 
 def test_code_digest_covers_the_parser_and_the_engines():
     assert {"grammar.lark", "typecheck.py", "search.c", "model.h", "rounds.py"} <= {
-        path.name for path in reuse._list_sources()
+        path.name for path in reuse.list_sources().values()
     }
 
 
@@ -175,7 +175,7 @@ def test_stored_result_is_not_reused_if_the_code_changed_after_its_import(search
 
 
 def test_violation_does_not_read_the_source_files(searches, monkeypatch):
-    monkeypatch.setattr(reuse, "_list_sources", lambda: pytest.fail("the source files were listed"))
+    monkeypatch.setattr(reuse, "list_sources", lambda: pytest.fail("the source files were listed"))
     assert check(COUNTER, within="1 node, count <= 3").answer == "violated"
 
 
