@@ -231,6 +231,18 @@ def transform_tree(node: Any, change: Callable[[Any], Any]) -> Any:
     return change(replace(node, **updates) if updates else node)
 
 
+def renumber_locals(root: Any) -> Any:
+    """Return a copy with locals numbered in order of appearance, because an added definition shifts their numbers."""
+    numbers: dict[int, int] = {}
+
+    def renumber(node: object) -> object:
+        if isinstance(node, ir.Local):
+            return replace(node, identity=numbers.setdefault(node.identity, len(numbers)))
+        return node
+
+    return transform_tree(root, renumber)
+
+
 def substitute_self(node: Any, process: ir.Expression) -> Any:
     """Substitute `process` for `Self` in an expression."""
     if isinstance(node, ir.Self):

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 import os
-import re
 import select
 import signal
 import sys
@@ -20,8 +18,10 @@ from oneleader.build_id import build_id
 from oneleader.modelcheck.base.earlier_runs import RESULTS, Store, is_reuse_enabled
 from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext, is_only_thread
 from oneleader.modelcheck.base.signals import defer_interrupts, ignore_ctrl_c
+from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.source_check.result import TYPED_FORM, SourceCheck
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import renumber_locals
 
 MIN_FORKED_CHARACTERS = 1_500
 """The length of a spec from which its check takes longer than starting a process."""
@@ -36,11 +36,7 @@ _passed_keys: set[str] = set()
 
 def fingerprint(protocol: Protocol) -> str:
     """Return a hash of a typed form and its text. It ignores the name of the file, and the numbering of locals."""
-    numbers: dict[str, int] = {}
-    text = repr(protocol).replace(repr(protocol.source), protocol.source.sha256, 1)
-    text = re.sub(r"identity=(-?\d+)", lambda match: str(numbers.setdefault(match[1], len(numbers))), text)
-    text = re.sub(r"frozenset\(\{(.*?)\}\)", lambda match: str(sorted(match[1].split(", "))), text)
-    return hashlib.sha256(text.encode(errors="replace")).hexdigest()
+    return digest(renumber_locals(replace(protocol, source=replace(protocol.source, name=""))))
 
 
 def check_source(protocol: Protocol, form_name: str = TYPED_FORM, lines: frozenset[int] | None = None) -> SourceCheck:

@@ -17,7 +17,9 @@ from oneleader.modelcheck.proof.trusted.rewrites import counter_sets, lockstep, 
 from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import find_counters
 from oneleader.modelcheck.source_check import background, compare
 from oneleader.modelcheck.source_check.result import SourceMismatchError
-from oneleader.spec.protocol import Comparison
+from oneleader.spec.protocol import Comparison, Local, Variable
+from oneleader.spec.source import Source
+from oneleader.spec.traversal import transform_tree
 from oneleader.spec.typechecking import expressions
 from tests.modelcheck.proof.search.counters import specs
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
@@ -108,6 +110,22 @@ def test_cached_result_applies_only_to_the_same_typed_form(spec, monkeypatch):
     break_type_checker(monkeypatch)
     with pytest.raises(SourceMismatchError):
         background.check_source(api.load(spec))
+
+
+def test_fingerprint_ignores_only_the_file_name_and_the_numbers_of_locals():
+    protocol = api.load("production")
+
+    def change_all(node_type, change):
+        return background.fingerprint(
+            transform_tree(protocol, lambda node: replace(node, **change(node)) if type(node) is node_type else node)
+        )
+
+    original = background.fingerprint(protocol)
+    assert change_all(Source, lambda _: {"name": "other"}) == original
+    assert change_all(Local, lambda local: {"identity": local.identity + 7}) == original
+    assert change_all(Local, lambda _: {"identity": 0}) != original
+    assert change_all(Source, lambda _: {"text": ""}) != original
+    assert change_all(Variable, lambda _: {"whole": "a field that repr omits"}) != original
 
 
 @pytest.fixture

@@ -35,10 +35,10 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
 from oneleader.spec.parsing.parser import parse
-from oneleader.spec.protocol import NO_ERRORS_SUFFIX, Local, PropertyKind, Protocol
+from oneleader.spec.protocol import NO_ERRORS_SUFFIX, PropertyKind, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError, read_text
-from oneleader.spec.traversal import map_children
+from oneleader.spec.traversal import renumber_locals
 from oneleader.spec.typechecking.typecheck import check
 
 TOTAL_SECONDS = re.compile(r"(?<=\| )[0-9]{1,9}\.[0-9]{2}(?= \|$)", re.MULTILINE)
@@ -255,8 +255,8 @@ def verify_only_invariants_added(original: str, with_invariant: Protocol) -> Ite
         definition.name.partition(":")[0] == QUORUM and definition.span.line > lines
         for definition in with_invariant.definitions
     )
-    keeps_definitions = set(map(_renumber_locals, before.definitions)) <= set(
-        map(_renumber_locals, with_invariant.definitions)
+    keeps_definitions = set(map(renumber_locals, before.definitions)) <= set(
+        map(renumber_locals, with_invariant.definitions)
     )
     if defines_quorum or not keeps_definitions or _comparison_key(before) != _comparison_key(stripped):
         yield "proof.elect is not spec.elect with invariants added"
@@ -265,18 +265,6 @@ def verify_only_invariants_added(original: str, with_invariant: Protocol) -> Ite
 def _is_invariant_or_definition(item: syntax.Item) -> bool:
     is_invariant = isinstance(item, syntax.PropertyItem) and item.keyword == PropertyKind.INVARIANT.value
     return is_invariant or isinstance(item, syntax.DefinitionItem)
-
-
-def _renumber_locals(declaration: object) -> object:
-    """Return a copy with locals numbered in order of appearance, because an added definition shifts their numbers."""
-    numbers: dict[int, int] = {}
-
-    def renumber(part: object) -> object:
-        if isinstance(part, Local):
-            return replace(part, identity=numbers.setdefault(part.identity, len(numbers)))
-        return map_children(part, renumber)
-
-    return renumber(declaration)
 
 
 def _comparison_key(protocol: Protocol) -> tuple[object, ...]:
@@ -295,7 +283,7 @@ def _comparison_key(protocol: Protocol) -> tuple[object, ...]:
     ]
     parts = (protocol.name, protocol.description, protocol.types, protocol.kinds, protocol.messages)
     steps = (protocol.handlers, protocol.procedures, protocol.leader, protocol.timing)
-    return (*parts, _renumber_locals(steps), protocol.network, protocol.faults, protocol.checks, properties)
+    return (*parts, renumber_locals(steps), protocol.network, protocol.faults, protocol.checks, properties)
 
 
 def verify_size_descriptions(claimed: CertificateContents, whole: Protocol) -> Iterator[str]:
