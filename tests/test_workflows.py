@@ -3,12 +3,12 @@
 import os
 import re
 import subprocess
-import tomllib
 
 import pytest
 import yaml
 
 from tests.paths import ROOT
+from tests.support.tools import PYTHON_VERSIONS
 
 WORKFLOWS = ROOT / ".github" / "workflows"
 
@@ -18,9 +18,7 @@ def read_job(name):
 
 
 def test_every_supported_python_is_tested():
-    classifiers = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]["classifiers"]
-    supported = [line.split()[-1] for line in classifiers if line.startswith("Programming Language :: Python :: 3.")]
-    assert read_job("test")["strategy"]["matrix"]["python"] == supported
+    assert read_job("test")["strategy"]["matrix"]["python"] == PYTHON_VERSIONS
 
 
 def test_macos_job_runs_the_fast_tests():

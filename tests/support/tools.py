@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import tomllib
 from collections.abc import Callable
 from functools import cache
 from importlib.util import find_spec
@@ -19,6 +20,10 @@ PSYCOPG_C = ROOT / "build" / "tools" / "psycopg-c"
 """The C extension of psycopg, which would replace the binary one if it were installed."""
 UWSGI_PACKAGES = ROOT / "build" / "tools" / "uwsgi-packages"
 """The dependencies of a lock, for the Python that uWSGI embeds."""
+
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+PYTHON_VERSIONS = [line.split()[-1] for line in PROJECT["classifiers"] if ":: Python :: 3." in line]
+OLDEST_PYTHON, NEWEST_PYTHON = (ROOT / f"build/tools/python-{PYTHON_VERSIONS[end]}/bin/python" for end in (0, -1))
 
 UNPACKAGED = frozenset({"mypyvy"})
 """No package registry has these tools, so their tests are skipped even with `--require-tools`."""
@@ -71,6 +76,8 @@ FINDERS: dict[str, Callable[[], object]] = {
     "kubernetes": _programs("kube-apiserver", "kube-controller-manager", "kube-scheduler", "etcd"),
     "mypyvy": lambda: os.environ.get("MYPYVY"),
     "network-tools": _programs("ip", "nft", "nsenter", "ss", "tc", "unshare"),
+    "newest-python": NEWEST_PYTHON.exists,
+    "oldest-python": OLDEST_PYTHON.exists,
     "old-sqlite": lambda: os.environ.get("ONELEADER_TEST_SQLITE"),
     "package-index": lambda: True,  # the test installs packages with pip, which reports a missing index itself
     "pgbouncer": _programs("pgbouncer"),
