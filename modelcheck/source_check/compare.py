@@ -9,7 +9,9 @@ from random import Random
 
 from oneleader.modelcheck.source_check import subjects
 from oneleader.modelcheck.source_check.declarations import check_inferred_kinds, compare_declarations, find_kind
+from oneleader.modelcheck.source_check.derived import compare_facts, iter_derived_facts
 from oneleader.modelcheck.source_check.forms import Form
+from oneleader.modelcheck.source_check.lowerings import iter_clock_facts, iter_founder_facts, iter_pair_facts
 from oneleader.modelcheck.source_check.result import TYPED_FORM, SourceCheck, report_mismatch
 from oneleader.modelcheck.source_check.sampling import Sample, Sampler
 from oneleader.modelcheck.source_check.search import Decision, Search, explore_paths
@@ -57,6 +59,8 @@ def compare_with_text(
     if form_name == TYPED_FORM:
         check_inferred_kinds(spec, protocol)
         check_type_claims(protocol)
+        compare_facts(protocol.source, iter_derived_facts(spec, protocol))
+        compare_facts(protocol.source, iter_founder_facts(protocol))
     rng, leader_kind = Random(0), protocol.leader.kind if protocol.leader else None
     clusters = list(_make_clusters(spec, protocol))
     large = Cluster(spec, [QUORUM_SIZE] * len(spec.kinds), {}, None)
@@ -64,7 +68,11 @@ def compare_with_text(
     for without, group in _group_subjects(spec, protocol).items():
         faults = [fault for fault in settings.read_faults(spec) if fault.name not in without]
         samplers = [Sampler(cluster, faults, leader_kind, rng) for cluster in clusters]
-        timed = with_clocks(protocol, tuple(fault for fault in protocol.faults if fault.kind.value not in without))
+        typed_faults = tuple(fault for fault in protocol.faults if fault.kind.value not in without)
+        timed = with_clocks(protocol, typed_faults)
+        if form_name == TYPED_FORM:
+            compare_facts(protocol.source, iter_clock_facts(spec, protocol, typed_faults, timed))
+            compare_facts(protocol.source, iter_pair_facts(Form(timed, large).model))
         forms = {cluster: (Form(timed, cluster), Form(protocol, cluster)) for cluster in clusters}
         for subject in (subject for subject in group if lines is None or subject.is_on(lines)):
             # Generated nodes come from the form without clocks, in which a property about time has no value.
