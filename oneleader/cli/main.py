@@ -110,9 +110,23 @@ def _make_runner(name: str) -> Callable[[Any], None]:
             nullcontext() if name in INTERACTIVE_COMMANDS else _unwind_on_sigterm(),
             nullcontext() if is_silent else show_status_when_slow(ACTIVITIES[name]),
         ):
-            import_module(f"oneleader.cli.{COMMANDS[name].module}").run(options)
+            try:
+                import_module(f"oneleader.cli.{COMMANDS[name].module}").run(options)
+            except Exception as error:
+                _exit_if_mistranslated(error)
+                raise
 
     return run
+
+
+def _exit_if_mistranslated(error: Exception) -> None:
+    """Report a failed source check or encoding check, which any command that reaches the prover can run."""
+    results = sys.modules.get("oneleader.modelcheck.source_check.result")  # `run` must not import the checker.
+    if results is not None and isinstance(error, results.SourceMismatchError):
+        from oneleader.cli.output.console import exit_on_error
+
+        with exit_on_error():
+            raise error
 
 
 def _unwind_on_sigterm() -> AbstractContextManager[None]:
