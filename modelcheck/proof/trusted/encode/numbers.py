@@ -65,6 +65,8 @@ def replace_differences(term: Term) -> Term:
         return choice(condition, *map(replace_differences, cases))
     offset = 0
     while has_difference(term) and term.operator != "ite":
+        if term.operator == "number":
+            return number(max(term.value + offset, 0))
         base, constant = term.arguments
         if constant.operator != "number":
             raise UnprovableError("subtracting a variable, for any number of processes")
@@ -86,8 +88,8 @@ def list_number_symbols(terms: Iterable[Term]) -> tuple[str, ...]:
 
 
 def has_difference(term: Term) -> bool:
-    """Return whether a number may be the result of a subtraction."""
-    return any(part.operator == "-" for part in _iter_cases(term, set()))
+    """Return whether a number may be the result of a subtraction, as a negative literal is."""
+    return any(part.operator == "-" or part.value < 0 for part in _iter_cases(term, set()))
 
 
 def _iter_cases(term: Term, seen: set[Term]) -> Iterator[Term]:
@@ -142,6 +144,8 @@ def compare_without_differences(
         condition, *cases = left.arguments
         yes, no = (compare_without_differences(compare, case, right, offset) for case in cases)
         return choice(condition, yes, no)
+    if left.operator == "number":
+        return compare_without_differences(compare, number(0, left.sort), right, offset + left.value)
     base, constant = left.arguments
     if constant.operator != "number":
         raise UnprovableError("subtracting a variable, for any number of processes")

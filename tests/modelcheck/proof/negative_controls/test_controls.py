@@ -124,14 +124,21 @@ safety s: x >= 3
 def test_counting_down_is_not_proved_for_any_number(expression: str) -> None:
     for size in proof_of(COUNTDOWN.format(expression), 2, None).sizes:
         assert not size.proved
-        assert ("not covered" in size.refused) == (size.size is None and expression != "x - 1")
+        assert ("not covered" in size.refused) == (size.size is None and expression == "x * 0")
 
 
-@pytest.mark.parametrize("claim", ["x >= -1", "x + 1 > -3"])
-def test_negative_numbers_are_named_in_rejection(claim: str) -> None:
+@pytest.mark.parametrize(("claim", "is_true"), [("x >= -1", True), ("x + 1 > -3", True), ("x - 9 >= -1", False)])
+def test_comparison_with_a_negative_number_is_decided_for_any_number(claim: str, is_true: bool) -> None:
     text = COUNTDOWN.format("x + 1").replace("x >= 3", claim)
     (any_number,) = proof_of(text, None).sizes
-    assert "negative number" in any_number.refused
+    assert (any_number.refused, any_number.proved) == ("", is_true)
+
+
+@pytest.mark.parametrize(("guard", "is_true"), [("skips > 0", True), ("skips < 3", False)])
+def test_countdown_on_a_small_range_is_proved_for_any_number_only_with_its_guard(guard: str, is_true: bool) -> None:
+    text = f"protocol p\nprocess node:\n    skips: int 0..3 = 2\naction skip if {guard}: skips := skips - 1\n"
+    (any_number,) = proof_of(text + "safety falls: skips <= 2\n", None).sizes
+    assert (any_number.refused, any_number.proved) == ("", is_true)
 
 
 BELOW = """protocol below

@@ -25,7 +25,7 @@ from oneleader.modelcheck.proof.trusted.encode.values import (
 )
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.types import MapType, Type
+from oneleader.spec.types import IntType, MapType, OptionType, Type
 
 
 @immutable
@@ -139,7 +139,9 @@ def _assign(statement: ir.Assign, run: HandlerState) -> HandlerState:
     if isinstance(type_, MapType) and not isinstance(statement.value.type, MapType):
         stored = type_.value
     run = run.with_failure(logic.negation(encode_in_range(run.setting, coerce_to_type(value, stored), stored)))
-    if run.setting.any_number and isinstance(value, logic.Term) and value.sort == logic.NUMBER:
+    scalar = stored.of if isinstance(stored, OptionType) else stored
+    is_signed = isinstance(scalar, IntType) and scalar.low < 0
+    if run.setting.any_number and not is_signed and isinstance(value, logic.Term) and value.sort == logic.NUMBER:
         value = replace_differences(value) if has_difference(value) else value
     value = convert_for_storage(run.setting, coerce_to_type(value, stored), stored)
     if isinstance(type_, MapType) and stored is not type_:
