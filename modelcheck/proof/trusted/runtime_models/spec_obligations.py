@@ -102,9 +102,14 @@ def require_token_order(step: SpecStep, *, has_refusals: bool = False) -> Obliga
         keeps_token = logic.implication(before.is_leader, logic.equal(before.term, after.term))
         yield Requirement(
             f"`{message}` carries its sender's token",
-            step.sends_only(message, lambda to, arguments: conjoin(carries_token(to, arguments), keeps_token)),  # noqa: B023
+            step.sends_only(message, carries_token),
             f"send `{message}` with the current value of `{term}`",
             (message,),
+        )
+        yield Requirement(
+            f"a leader keeps its token in a step that sends `{message}`",
+            step.sends_only(message, lambda *_: keeps_token),  # noqa: B023
+            f"exclude a leader in the handler's guard, or let it step down in an earlier step before `{term}` changes",
         )
         if step.received == message:
             is_justified = step.receives(message, carries_token)
