@@ -9,6 +9,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.constants import find_constant_quorum, list_constants_read
 from oneleader.spec.analysis.events import get_event_key
 from oneleader.spec.diagnostics import Diagnostic
+from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.linting.timers import check_timers
 from oneleader.spec.linting.writes import find_unfenced_writes
 from oneleader.spec.protocol import Protocol
@@ -111,12 +112,15 @@ def _check_unread_variables(protocol: Protocol) -> Iterator[Diagnostic]:
     elsewhere: tuple[object, ...] = (*protocol.properties, *((protocol.leader,) if protocol.leader else ()))
     by_handlers.update(list_constants_read(protocol, (protocol.assumptions, find_constant_quorum(protocol) or ())))
     anywhere = by_handlers | find_reads(protocol, elsewhere)
+    by_leader = find_reads(protocol, protocol.leader or ())
     for kind in protocol.kinds:
+        # A property sees whether a variable survives a restart, so removing `durable` could make it false.
+        may_restart = StateLoss.MEMORY in find_state_losses(protocol.faults, kind.name)
         for variable in kind.variables:
             place = (kind.name, variable.name)
             if place not in anywhere:
                 yield Diagnostic("W0604", f"`{variable.name}` is never read", variable.span, "unused variable")
-            elif variable.durable and place not in by_handlers:
+            elif variable.durable and not may_restart and place not in by_handlers | by_leader:
                 yield Diagnostic(
                     "W0605",
                     f"`{variable.name}` is durable, but no handler reads it",

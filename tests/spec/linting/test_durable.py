@@ -1,0 +1,23 @@
+"""The advice to remove `durable` must not change what a property means."""
+
+import pytest
+
+from oneleader.spec.source import Source
+from oneleader.spec.typechecking.typecheck import check
+
+SPEC = """
+protocol p
+process node:
+    durable sealed: bool = false
+    durable was_asked: bool = false
+action seal if not sealed:
+    sealed := true
+    was_asked := true
+safety has_reason: sealed implies was_asked
+"""
+
+
+@pytest.mark.parametrize(("faults", "codes"), [("partition", ["W0605"]), ("restart", []), ("crash", [])])
+def test_unread_durable_variable_is_reported_only_without_restarts(faults, codes):
+    _, warnings = check(Source("p.elect", f"{SPEC}faults: {faults}\n"))
+    assert [warning.code for warning in warnings] == codes
