@@ -1,13 +1,14 @@
 """What `prove` tries, in what order, and why it stops.
 
-`prove_or_refute` follows `STRATEGIES`. It looks for a counterexample, proves safety, explains a failed proof, proves
-recovery and saves the invariant. A strategy either ends the work with a conclusion, or records in the task what it has
-found. The safety proof and the explanation have their own tables, in `induction` and `explanations`.
+`prove_or_refute` follows `STRATEGIES`. It looks briefly for a counterexample, proves safety, explains a failed proof,
+proves recovery, saves the invariant, and only then runs the spec's larger checks. A strategy either ends the work with
+a conclusion, or records in the task what it has found.
+
+The safety proof and the explanation have their own tables, in `induction` and `explanations`.
 """
 
 from __future__ import annotations
 
-import math
 import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing, suppress
@@ -52,6 +53,8 @@ Conclusion = tuple[Proof, ProofFailure | None]
 
 SEARCH_SECONDS_AFTER_VIOLATION = 30.0
 """The time for finding an invariant once a liveness violation has decided the answer."""
+PREFLIGHT_TIME_SHARE = 0.25
+"""The most of the search time that all searches for a counterexample together may take before the proof starts."""
 
 
 @dataclass
@@ -67,6 +70,7 @@ class ProofTask:
             unfinished proof is not examined.
         verdicts: The verdicts of the spec's checks.
         liveness_failure: A violation of a liveness property, after which only safety is still proved.
+        finished_checks: How many of the spec's checks have run.
         stored_proof: The proof from a stored invariant, while the spec's other checks still have to run.
         stored: The attempt with the stored invariants, if the options allow one.
         handover: The schedule on which an unfinished proof is examined and shown.
@@ -84,6 +88,7 @@ class ProofTask:
     show_interim: Callable[[], None] | None = None
     verdicts: list[Verdict] = field(default_factory=list)
     liveness_failure: ProofFailure | None = None
+    finished_checks: int = 0
     stored_proof: Proof | None = None
     stored: StoredAttempt | None = None
     handover: Handover | None = None
@@ -108,7 +113,9 @@ class ProofTask:
 
 def _run_first_check(task: ProofTask, run: RunContext) -> Conclusion | Reason:
     """Most wrong specs fail within the bounds of their own checks, which is much cheaper than a failed proof."""
-    return _refute(task, task.protocol, task.protocol.checks[:1], run)
+    conclusion = _refute(task, task.protocol, task.protocol.checks[:1], run)
+    task.finished_checks = 1
+    return conclusion
 
 
 def _try_stored_invariants(task: ProofTask, run: RunContext) -> Conclusion | Reason:
@@ -121,24 +128,32 @@ def _try_stored_invariants(task: ProofTask, run: RunContext) -> Conclusion | Rea
             return Reason.INCONCLUSIVE
         task.stored_proof = task.stored.prove_recovery(run) or proof
     # The answer must not depend on an earlier run, so its invariant replaces only the search.
-    if proof.inferred == task.stored.previous or _needs_more_checks(task.stored_proof, task.verdicts):
+    is_reused = proof.inferred == task.stored.previous
+    if is_reused or not task.finished_checks or _needs_more_checks(task.stored_proof, task.verdicts):
         return Reason.INCONCLUSIVE
     return task.stored_proof, None
 
 
 def _run_other_checks(task: ProofTask, run: RunContext) -> Conclusion | Reason:
     """Clauses about messages disable reductions, so these larger checks run without the user's clauses."""
-    return _refute(task, task.original, task.original.checks[1:], run)
+    proof = task.stored_proof or task.proof
+    assert proof is not None
+    with suppress(OutOfTimeError):
+        conclusion = _refute(task, task.original, task.original.checks[task.finished_checks :], run)
+        if not isinstance(conclusion, Reason):
+            return conclusion
+        task.finished_checks = len(task.original.checks)
+    return proof, task.liveness_failure or task.failure
 
 
 def _search_for_shallow_bug(task: ProofTask, run: RunContext) -> Conclusion | Reason:
-    """Look for a bug that the spec's checks, if any, are too small for. Inference fails on it only after minutes."""
+    """Look for a bug that the first check, if any, is too small for. Inference fails on it only after minutes."""
     checks = _list_shallow_checks(task)
     return _refute(replace(task, verdicts=[]), task.original, checks, run, counterexamples.SHALLOW_SEARCH_STATES)
 
 
 def _list_shallow_checks(task: ProofTask) -> list[Check]:
-    return counterexamples.list_shallow_checks(task.original, task.options.sizes)
+    return [*task.original.checks[1:], *counterexamples.list_shallow_checks(task.original, task.options.sizes)]
 
 
 def _prove_only_safety(task: ProofTask, run: RunContext) -> Conclusion:
@@ -157,8 +172,6 @@ def _prove_only_safety(task: ProofTask, run: RunContext) -> Conclusion:
 
 def _prove_safety(task: ProofTask, run: RunContext) -> Conclusion | Reason:
     """Prove the safety properties by induction, unless a check with more processes refutes them on the way."""
-    if task.stored_proof is not None:
-        return task.stored_proof, None
     require_solvers()
     violations: list[ProofFailure] = []
     options = replace(task.options, reuses_invariant=task.use_stored and may_reuse(run))
@@ -178,10 +191,13 @@ def _prove_safety(task: ProofTask, run: RunContext) -> Conclusion | Reason:
 
 
 def _refute_with_more_processes(task: ProofTask, violations: list[ProofFailure], run: RunContext) -> bool:
-    """Add a violation of the spec's enlarged checks to `violations`, and return whether any is known."""
+    """Add a violation of the spec's later or enlarged checks to `violations`, and return whether any is known."""
     unattempted = make_unattempted_proof(task.protocol, task.options)
     seconds = counterexamples.PREFLIGHT_CHECK_SECONDS
-    if violation := counterexamples.explore_larger_checks(unattempted, task.options, seconds, run):
+    checks = task.original.checks[task.finished_checks :]
+    original = make_unattempted_proof(task.original, task.options)
+    violation = counterexamples.explore_requested_sizes(original, task.options.sizes, seconds, run, checks)
+    if violation := violation or counterexamples.explore_larger_checks(unattempted, task.options, seconds, run):
         violations.append(violation)
     return bool(violations)
 
@@ -223,7 +239,7 @@ def _has_proved_size(task: ProofTask) -> bool:
     return task.proof is not None and count_proved_sizes(task.proof) > 0
 
 
-def _save_invariant(task: ProofTask, _: RunContext) -> Conclusion:
+def _save_invariant(task: ProofTask, _: RunContext) -> Reason:
     """Store the invariant, and the hypotheses that each goal has used, for the next run."""
     proof = task.proof
     assert proof is not None
@@ -231,7 +247,7 @@ def _save_invariant(task: ProofTask, _: RunContext) -> Conclusion:
     save_invariant(task.protocol, "" if proof.uses_membership_theorem else format_clauses(proof.inferred))
     uses = next((size.uses for size in proof.sizes if size.size is None), {})
     save_hints(task.protocol, SolverHints(proof.clauses, uses, proof.network == WEAKEST_NETWORK))
-    return proof, None
+    return Reason.INCONCLUSIVE
 
 
 def _add_found_clauses(task: ProofTask, proof: Proof, run: RunContext) -> Proof:
@@ -258,10 +274,15 @@ def _after_half_the_search_time(task: ProofTask) -> float:
     return time.monotonic() + task.options.search_seconds / 2
 
 
-def _after_the_shallow_search(task: ProofTask) -> float:
-    # Nobody has chosen the bounds of a derived check, which may have hundreds of values of `given` constants.
-    limit = math.inf if task.original.checks else time.monotonic() + counterexamples.DERIVED_CHECK_SECONDS
-    return min(limit, _after_half_the_search_time(task))
+def _after_a_brief_search(task: ProofTask) -> float:
+    options = task.options
+    shared_deadline = options.search_deadline - (1 - PREFLIGHT_TIME_SHARE) * options.search_seconds
+    return min(shared_deadline, time.monotonic() + counterexamples.BRIEF_SEARCH_SECONDS)
+
+
+def _has_other_checks(task: ProofTask) -> bool:
+    is_proved = task.stored_proof is not None or _has_proved_size(task)  # Any other proof has been explained by them.
+    return task.options.search and is_proved and task.finished_checks < len(task.original.checks)
 
 
 STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
@@ -269,18 +290,12 @@ STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
         "model-checking the spec first",
         _run_first_check,
         applies=lambda task: task.options.search,
-        deadline=_after_half_the_search_time,
+        deadline=_after_a_brief_search,
     ),
     Strategy(
         "looking for a stored invariant",
         _try_stored_invariants,
         applies=lambda task: task.stored is not None and not task.liveness_failure,
-    ),
-    Strategy(
-        "running the spec's other checks",
-        _run_other_checks,
-        applies=lambda task: task.options.search and not task.liveness_failure and len(task.original.checks) > 1,
-        deadline=_after_half_the_search_time,
     ),
     Strategy(
         "a liveness property is violated; proving the safety properties anyway",
@@ -291,15 +306,16 @@ STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
         "looking for a shallow bug",
         _search_for_shallow_bug,
         applies=lambda task: task.options.search and task.stored_proof is None and bool(_list_shallow_checks(task)),
-        deadline=_after_the_shallow_search,
+        deadline=_after_a_brief_search,
     ),
-    Strategy("proving the safety properties", _prove_safety),
+    Strategy("proving the safety properties", _prove_safety, applies=lambda task: task.stored_proof is None),
     Strategy("finding out why the proof is incomplete", _explain_failure, applies=lambda task: task.has_failed),
     Strategy(
         "looking for properties that can be proved", _prove_other_properties, applies=lambda task: task.has_failed
     ),
     Strategy("looking for a proof of recovery", _prove_recovery, applies=_has_proved_size),
     Strategy("saving the invariant", _save_invariant, applies=lambda task: task.should_save),
+    Strategy("running the spec's other checks", _run_other_checks, _has_other_checks, _after_half_the_search_time),
 )
 
 
@@ -318,9 +334,10 @@ def prove_or_refute(task: ProofTask, run: RunContext) -> Conclusion:
         conclusion = run_strategies(STRATEGIES, task, run)
     if not isinstance(conclusion, Reason):
         return conclusion
-    if conclusion is Reason.OUT_OF_TIME or task.proof is None:
+    proof = task.stored_proof or task.proof
+    if conclusion is Reason.OUT_OF_TIME or proof is None:
         raise OutOfTimeError
-    return task.proof, task.failure
+    return proof, task.failure
 
 
 def _refute(

@@ -391,7 +391,8 @@ def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofL
     task = session.task
     check_proof_against_text(session.restore_original(proof))
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
-    warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved else ()
+    is_fully_checked = task.finished_checks >= len(protocol.checks)
+    warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved and is_fully_checked else ()
     if failure is None or not failure.is_real:
         warnings += counterexamples.warn_about_other_sizes(task.verdicts)
         warnings += () if proof.proved else counterexamples.warn_about_compiler()

@@ -41,10 +41,10 @@ SHALLOW_SEARCH_STATES = 100_000
 """The limit of the search with one more process before inference. It takes less time than its compilation."""
 DEEPER_SEARCH_STATES = 1_000_000
 """The limit of the search with larger bounds after a failed proof."""
-DERIVED_CHECK_SIZE, DERIVED_CHECK_HEADROOM, DERIVED_CHECK_SECONDS = 3, 2, 10.0
-"""The number of processes in the check for a spec that has none, how far its numbers may rise, and its time limit."""
-UNSUPPORTED_SECONDS = 10.0
-"""The time spent looking for a counterexample when the only obstacle is something that the prover does not support."""
+DERIVED_CHECK_SIZE, DERIVED_CHECK_HEADROOM = 3, 2
+"""The number of processes in the check for a spec that has none, and how far its numbers may rise."""
+BRIEF_SEARCH_SECONDS = 10.0
+"""The time limit of a search for a counterexample while nothing suggests that the spec is wrong."""
 MIN_CTI_SECONDS = 3.0
 """The time for drawing a counterexample to induction, even if the searches have used up theirs."""
 CTI_SIZE = 3
@@ -118,7 +118,7 @@ class FailedProof:
         self.deadline = options.start_clock().search_deadline if options.search else now + options.search_seconds
         if not proof.is_searchable or all(size.proved or size.is_unsupported for size in sizes):
             # No inferred invariant failed, so nothing suggests that the spec is wrong.
-            self.deadline = min(self.deadline, now + UNSUPPORTED_SECONDS)
+            self.deadline = min(self.deadline, now + BRIEF_SEARCH_SECONDS)
 
     def extend_deadline(self) -> float:
         """Return the deadline for drawing a counterexample to induction."""

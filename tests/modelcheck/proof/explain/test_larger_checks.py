@@ -40,7 +40,7 @@ def test_spec_without_checks_gets_a_small_one(requested: tuple[int | None, ...],
 
 
 def test_bug_in_a_spec_without_checks_is_found_before_any_proof(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(counterexamples, "DERIVED_CHECK_SECONDS", 600.0)
+    monkeypatch.setattr(counterexamples, "BRIEF_SEARCH_SECONDS", 600.0)
     monkeypatch.setattr(counterexamples, "PREFLIGHT_CHECK_SECONDS", 600.0)
     monkeypatch.setattr(prove, "prove", lambda *_: pytest.fail("a proof was attempted"))
     result = api.prove(api.parse(UNCHECKED), use_stored=False)

@@ -153,7 +153,7 @@ def test_a_partial_proof_of_the_rewritten_spec_is_not_claimed_for_the_original()
 
 @pytest.mark.parametrize("name", ["COUNTED_TWICE", "DUPLICATED"])
 def test_a_vote_that_counts_twice_is_a_violation(name, monkeypatch):
-    monkeypatch.setattr(counterexamples, "DERIVED_CHECK_SECONDS", 600.0)
+    monkeypatch.setattr(counterexamples, "BRIEF_SEARCH_SECONDS", 600.0)
     monkeypatch.setattr(counterexamples, "PREFLIGHT_CHECK_SECONDS", 600.0)
     assert prove(getattr(specs, name)).answer == "violated"
 
