@@ -128,6 +128,15 @@ class FailedProof:
         violation = explore_requested_sizes(self._requested, self._options.sizes, self._check_seconds, run)
         return violation or Reason.INCONCLUSIVE
 
+    def run_shallow_checks(self, run: RunContext) -> ProofFailure | Reason:
+        """Look for a safety violation among the first states of the first check, and of one with more processes."""
+        spec, sizes = self._proof.original, self._options.sizes
+        checks = [*spec.checks[:1], *list_shallow_checks(spec, sizes)]
+        violation = explore_requested_sizes(
+            self._requested, sizes, self._check_seconds, run, checks, max_states=SHALLOW_SEARCH_STATES
+        )
+        return violation or Reason.INCONCLUSIVE
+
     def run_deeper_check(self, run: RunContext) -> ProofFailure | Reason:
         """Run the first check with each bound raised by one. A stale reply, for example, needs a second round."""
         checks = [raise_every_bound(check) for check in self._proof.original.checks[:1]]

@@ -56,12 +56,27 @@ LEASE_EXPLANATIONS = (
 counterexample to induction.
 """
 
+CLAUSE_EXPLANATIONS = (
+    Strategy(
+        "the proof is incomplete; looking for a shallow bug",
+        FailedProof.run_shallow_checks,
+        deadline=lambda failed: min(failed.deadline, time.monotonic() + counterexamples.BRIEF_SEARCH_SECONDS),
+    ),
+    EXPLANATIONS[-1],
+)
+"""For a proof without a search. Its clauses are usually just incomplete, and the user is waiting to add the next."""
+
 
 def explain_failed_proof(proof: Proof, options: ProofOptions, run: RunContext = DEFAULT_RUN) -> ProofFailure | None:
     """Return the best explanation for a failed proof that is found within the time limit."""
     is_bare = all(claim.kind is not PropertyKind.INVARIANT for claim in proof.protocol.properties)
-    has_templates = options.search and is_bare and any(describe_lease_templates(proof))
-    # The remedy for an unsupported counter is to rewrite it, which a counterexample to induction does not show.
-    explanations = EXPLANATIONS[:-1] if options.search and find_obstacle(proof.original) else EXPLANATIONS
-    failure = run_strategies(LEASE_EXPLANATIONS if has_templates else explanations, FailedProof(proof, options), run)
+    explanations = EXPLANATIONS
+    if not options.search:
+        explanations = CLAUSE_EXPLANATIONS
+    elif is_bare and any(describe_lease_templates(proof)):
+        explanations = LEASE_EXPLANATIONS
+    elif find_obstacle(proof.original):
+        # The remedy for an unsupported counter is to rewrite it, which a counterexample to induction does not show.
+        explanations = EXPLANATIONS[:-1]
+    failure = run_strategies(explanations, FailedProof(proof, options), run)
     return None if isinstance(failure, Reason) else failure
