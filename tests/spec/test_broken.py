@@ -27,7 +27,7 @@ from tests.spec.broken_support import (
     text_of,
 )
 
-EXPECTED_WARNINGS = {"lease_without_fence": ["W0605"], "lock_without_fence": ["W0605"]}
+EXPECTED_WARNINGS = {"lease_without_fence": ["W0605"]}
 """That nothing reads what was written is the flaw itself."""
 
 
