@@ -72,6 +72,7 @@ class ProofTask:
         liveness_failure: A violation of a liveness property, after which only safety is still proved.
         finished_checks: How many of the spec's checks have run.
         stored_proof: The proof from a stored invariant, while the spec's other checks still have to run.
+        is_reused: Whether that invariant comes from an earlier run, and not from a built-in spec.
         stored: The attempt with the stored invariants, if the options allow one.
         handover: The schedule on which an unfinished proof is examined and shown.
         proof: The result of the proof by induction, to which the later strategies add.
@@ -90,6 +91,7 @@ class ProofTask:
     liveness_failure: ProofFailure | None = None
     finished_checks: int = 0
     stored_proof: Proof | None = None
+    is_reused: bool = False
     stored: StoredAttempt | None = None
     handover: Handover | None = None
     proof: Proof | None = None
@@ -118,7 +120,7 @@ def _run_first_check(task: ProofTask, run: RunContext) -> Conclusion | Reason:
     return conclusion
 
 
-def _try_stored_invariants(task: ProofTask, run: RunContext) -> Conclusion | Reason:
+def _try_stored_invariants(task: ProofTask, run: RunContext) -> Reason:
     assert task.stored is not None
     with closing(task.stored):
         proof, partial_proofs = task.stored.prove_safety(run)
@@ -127,11 +129,8 @@ def _try_stored_invariants(task: ProofTask, run: RunContext) -> Conclusion | Rea
         if proof is None:
             return Reason.INCONCLUSIVE
         task.stored_proof = task.stored.prove_recovery(run) or proof
-    # The answer must not depend on an earlier run, so its invariant replaces only the search.
-    is_reused = proof.inferred == task.stored.previous
-    if is_reused or not task.finished_checks or _needs_more_checks(task.stored_proof, task.verdicts):
-        return Reason.INCONCLUSIVE
-    return task.stored_proof, None
+    task.is_reused = proof.inferred == task.stored.previous
+    return Reason.INCONCLUSIVE
 
 
 def _run_other_checks(task: ProofTask, run: RunContext) -> Conclusion | Reason:
@@ -139,10 +138,11 @@ def _run_other_checks(task: ProofTask, run: RunContext) -> Conclusion | Reason:
     proof = task.stored_proof or task.proof
     assert proof is not None
     with suppress(OutOfTimeError):
-        conclusion = _refute(task, task.original, task.original.checks[task.finished_checks :], run)
-        if not isinstance(conclusion, Reason):
-            return conclusion
-        task.finished_checks = len(task.original.checks)
+        while _has_other_checks(task) and task.liveness_failure is None:
+            conclusion = _refute(task, task.original, [task.original.checks[task.finished_checks]], run)
+            if not isinstance(conclusion, Reason):
+                return conclusion
+            task.finished_checks += 1
     return proof, task.liveness_failure or task.failure
 
 
@@ -281,7 +281,11 @@ def _after_a_brief_search(task: ProofTask) -> float:
 
 
 def _has_other_checks(task: ProofTask) -> bool:
-    is_proved = task.stored_proof is not None or _has_proved_size(task)  # Any other proof has been explained by them.
+    proof = task.stored_proof
+    # The answer must not depend on an earlier run, so its invariant replaces only the search.
+    if proof and not task.is_reused and task.finished_checks and not _needs_more_checks(proof, task.verdicts):
+        return False
+    is_proved = proof is not None or _has_proved_size(task)  # They have already run to explain any other proof.
     return task.options.search and is_proved and task.finished_checks < len(task.original.checks)
 
 

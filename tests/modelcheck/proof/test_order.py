@@ -3,6 +3,9 @@
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base.run import OutOfTimeError
+from oneleader.modelcheck.proof import prove
+from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.search import searches
 from oneleader.modelcheck.proof.trusted.result import RecoveryGap
 from tests.support.commands import HOLDS, run_cli
@@ -89,3 +92,36 @@ def test_safety_is_announced_before_recovery_starts(tmp_path):
     result = run_cli("prove", tmp_path / "election.elect", "--sizes", "3", "--progress", "--jobs", "1")
     assert result.returncode == HOLDS
     assert result.stderr.index("proved the safety") < result.stderr.index("can recover")
+
+
+def test_later_check_runs_after_the_proof_and_still_decides_the_verdict():
+    text = (
+        FLAGS.replace("< 3", ">= 0") + "recovers few_raised: size({n in node if n.raised}) < 3\ncheck large: 3 nodes\n"
+    )
+    lines = []
+    result = api.prove(api.parse(text), sizes=[2, 3], progress=lines.append)
+    assert (result.exit_status, result.counterexample.violated_property) == (1, "few_raised")
+    assert [size["proved"] for size in result.to_json()["sizes"]] == [True, True]
+    assert lines.index("proving the safety properties") < lines.index(prove.STRATEGIES[-1].name)
+
+
+def test_checks_that_never_finish_leave_time_for_the_proof(monkeypatch):
+    limits = []
+
+    def run_out_of_time(task, protocol, checks, run, max_states=0):
+        limits.append(task.options.search_deadline - run.deadline)
+        raise OutOfTimeError
+
+    monkeypatch.setattr(prove, "_refute", run_out_of_time)
+    monkeypatch.setattr(counterexamples, "BRIEF_SEARCH_SECONDS", 1e9)
+    assert api.prove(api.parse(FLAGS.replace("< 3", ">= 0")), sizes=[3], search_seconds=4000).answer == "proved"
+    assert limits[:2] == [pytest.approx(3000)] * 2
+
+
+def test_incomplete_clauses_do_not_wait_for_the_large_checks(monkeypatch):
+    explored = []
+    monkeypatch.setattr(
+        counterexamples, "explore_requested_sizes", lambda *_, max_states=0: explored.append(max_states)
+    )
+    result = api.prove(api.parse(ELECTION + "check large: 5 nodes\n"), sizes=[3], search=False)
+    assert (result.exit_status, explored) == (3, [counterexamples.SHALLOW_SEARCH_STATES])
