@@ -88,6 +88,9 @@ class _ModularAnalysis:
         self.sent: dict[Name, set[Packet]] = defaultdict(set)
         self.waiting: list[tuple[Name, AbstractState, Packet | None]] = []
         self.found = 0
+        self.clocks: dict[str, set[int]] = defaultdict(set)  # They advance without any handler, so they are unknown.
+        for clock in () if model.protocol.clocks is None else model.protocol.clocks.timers:
+            self.clocks[clock.kind].add(model.variable_index[clock.kind, clock.variable])
 
     def explore(self, state: State, until: Callable[[Name, AbstractState], bool]) -> bool:
         """Compute the fixpoint and return True, or return False as soon as a local state satisfies `until`."""
@@ -116,6 +119,9 @@ class _ModularAnalysis:
         return True
 
     def _add_local_state(self, name: Name, local: AbstractState) -> None:
+        if clocks := self.clocks[name.kind]:
+            values = (UNKNOWN if position in clocks else value for position, value in enumerate(local.values))
+            local = replace(local, values=tuple(values))
         if local not in self.held[name]:
             self._count_item()
             self.held[name].add(local)

@@ -44,6 +44,7 @@ class Limits:
     """The limits of a search. 0 or None means no limit.
 
     Once there are more than `max_states` states, the search starts no further level and ends with `Status.DEPTH`.
+    A state graph ends with the same status once it has stored or expanded more than `max_graph_states` states.
     The search also ends when the `run` that it belongs to has to stop.
     """
 
@@ -53,6 +54,7 @@ class Limits:
     max_depth: int | None = None
     stop_at_violation: bool = True
     max_states: int = 0
+    max_graph_states: int = 0
     run: RunContext = field(default=DEFAULT_RUN, compare=False, repr=False, metadata=TRANSIENT)
 
 

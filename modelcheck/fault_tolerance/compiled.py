@@ -10,6 +10,7 @@ import time
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from functools import partial
+from operator import le
 from typing import NamedTuple
 
 import numpy as np
@@ -18,12 +19,15 @@ from numpy.typing import NDArray
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import (
+    MAX_SUSPECTS,
     Answer,
     Scenario,
     ScenarioResult,
+    Suspect,
     check_with_needs,
     permute_sides,
 )
+from oneleader.modelcheck.liveness.counterexamples.dead_ends import sample_evenly
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids
 from oneleader.modelcheck.liveness.searches.elections import CUT, ELECTS, IN_OFFICE, Elections, explore_elections
@@ -39,7 +43,7 @@ from oneleader.spec.protocol import Protocol, Row
 
 Side = frozenset[Name]
 Bits = NDArray[np.uint8]
-NATIVE_SPEEDUP = 10
+NATIVE_SPEEDUP = 100
 """The compiled model explores about this many states in the time that the reference semantics takes for one step."""
 
 
@@ -53,6 +57,7 @@ class _ScenarioResult(NamedTuple):
     answer: Answer
     winning_sides: tuple[int, ...]
     reason: str
+    suspects: tuple[Suspect, ...] = ()
 
 
 @dataclass
@@ -65,7 +70,7 @@ class NativeEngine:
 
     `states` and `seconds` are budgets shared by all scenarios of one size, and 0 means no limit. No new search
     starts once a budget is spent. Unlike the time budget, the state budget does not depend on the machine or its
-    load.
+    load. `graph_states` limits each single search. Once a size has exceeded that, no larger one is searched.
     """
 
     protocol: Protocol
@@ -75,6 +80,7 @@ class NativeEngine:
     seconds: float = 0.0
     memory_bytes: int = 0
     given: Beginning = ()
+    graph_states: int = 0
     plain: ReferenceEngine = field(init=False)
     _stack: ExitStack = field(default_factory=ExitStack)
     _known: dict[tuple[int, ...], Elections | None] = field(default_factory=dict)
@@ -96,7 +102,7 @@ class NativeEngine:
     def __call__(self, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
         """Check one scenario; see `modelcheck.fault_tolerance.scenarios.Survives`."""
         crashes = may_be_down(protocol.faults)
-        if crashes or protocol.leader is None or not scenario.sides:
+        if (crashes and not self._is_too_large(sizes)) or protocol.leader is None or not scenario.sides:
             return self.plain(protocol, sizes, scenario)
         return check_with_needs(protocol, partial(self._check, sizes, scenario))
 
@@ -108,6 +114,8 @@ class NativeEngine:
         states = 0
         # A search without inputs that reaches a limit must not cost the other scenarios their answers.
         key = sizes, bool(withheld)
+        if self._is_too_large(sizes):
+            self._stopped.setdefault(key, Status.DEPTH)
         if key not in self._stopped:
             try:
                 space = self._explore(sizes)
@@ -121,16 +129,28 @@ class NativeEngine:
                 self._stopped[key] = None
         if self._stopped.get(key) is Status.CANCELLED:
             self._stopped[sizes, False] = Status.CANCELLED
-        answer, winners, reason = result or (Answer.UNKNOWN, (), self._describe_stop(self._stopped[key]))
+        answer, winners, reason, suspects = result or (Answer.UNKNOWN, (), self._describe_stop(self._stopped[key]), ())
         elapsed = time.monotonic() - began
         self._spent[sizes] = self._spent.get(sizes, 0.0) + elapsed
         is_interrupted = self._stopped.get(key) is Status.CANCELLED
-        return ScenarioResult(scenario, answer, winners, states, elapsed, reason, is_interrupted=is_interrupted)
+        return ScenarioResult(
+            scenario, answer, winners, states, elapsed, reason, is_interrupted=is_interrupted, suspects=suspects
+        )
+
+    def rule_out(self, sizes: tuple[int, ...]) -> None:
+        """Record that another search has found more than `graph_states` states for this size."""
+        self._stopped.setdefault((sizes, False), Status.DEPTH)
+
+    def _is_too_large(self, sizes: tuple[int, ...]) -> bool:
+        return any(
+            status is Status.DEPTH and not withholds and all(map(le, other, sizes))
+            for (other, withholds), status in self._stopped.items()
+        )
 
     def _describe_stop(self, status: Status | None) -> str:
         """Describe why a search stopped. None stands for the limit on states."""
-        if status is None:
-            return f"the limit of {self.states:,} states was reached"
+        if status in (None, Status.DEPTH):
+            return f"the limit of {self.states if status is None else self.graph_states:,} states was reached"
         memory = (
             f"the memory limit of {self.memory_bytes / 2**20:,.0f} MiB was reached"
             if self.memory_bytes
@@ -146,7 +166,7 @@ class NativeEngine:
         """
         if sizes not in self._known:
             model = self.plain.build_model(sizes)
-            limits = Limits(memory_bytes=self.memory_bytes, seconds=self.seconds)
+            limits = Limits(memory_bytes=self.memory_bytes, seconds=self.seconds, max_graph_states=self.graph_states)
             try:
                 self._known[sizes] = self._stack.enter_context(explore_elections(model, self.further, limits))
             except (CompilerNotFoundError, CompilationError, UnsupportedModelError, NumberOverflowError):
@@ -183,6 +203,7 @@ class NativeEngine:
         winning = set(range(len(scenario.sides)))
         states = space.states
         kept_at, stuck_at = np.zeros(states, np.bool_), np.zeros(states, np.bool_)
+        open_cases: list[tuple[int, tuple[Side, ...]]] = []
         for sides in permute_sides(space.model.protocol, space.model.names, scenario.sides):
             bits = [self._compute_side_flags(space, sizes, side, withheld) for side in sides]
             electing = [(flags & ELECTS) > 0 for flags in bits]
@@ -194,6 +215,7 @@ class NativeEngine:
             cut = ~can_elect & ~in_office & np.logical_or.reduce([(flags & CUT) > 0 for flags in bits])
             kept_at |= in_office
             stuck_at |= cut
+            open_cases += [(number, sides) for number in sample_evenly(np.flatnonzero(cut).tolist(), MAX_SUSPECTS)]
             if not bool((can_elect | in_office | cut).all()):
                 return _ScenarioResult(
                     Answer.DOES_NOT, (), "there is a reachable state from which no leader can be elected"
@@ -203,7 +225,9 @@ class NativeEngine:
         winners = tuple(sorted(winning))
         if stuck:
             reason = f"from {stuck:,} {of_all} no election was found within {self.plain.describe_bounds(sizes)}"
-            return _ScenarioResult(Answer.UNKNOWN, (), reason)
+            decode = space.compiled.explorer.decode
+            suspects = tuple((decode(space.reached.words(number)), sides) for number, sides in open_cases)
+            return _ScenarioResult(Answer.UNKNOWN, (), reason, suspects)
         if kept:
             reason = f"from {kept:,} {of_all} no new election was found, but those states already have a leader"
             return _ScenarioResult(Answer.KEEPS, winners, reason)

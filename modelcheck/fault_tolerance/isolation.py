@@ -13,11 +13,11 @@ from oneleader.modelcheck.analysis.possible_effects import AbstractPath, Analysi
 from oneleader.modelcheck.semantics.model import Model, Name, State
 
 
-def never_elects(model: Model, side: frozenset[Name], state: State) -> bool:
+def never_elects(model: Model, side: frozenset[Name], state: State, exact_up_to: int = -1) -> bool:
     """Return True if no process in `side` can ever lead from `state`, with all others down or cut off.
 
     `state` must contain only the in-flight messages that can still reach the side. False means that this was not
-    proved, for example because a process already leads.
+    proved, for example because a process already leads. Numbers above `exact_up_to` are treated as unknown.
     """
 
     def leads(name: Name, held: AbstractState) -> bool:
@@ -27,6 +27,6 @@ def never_elects(model: Model, side: frozenset[Name], state: State) -> bool:
         return evaluate_if_known(model, leader.condition, AbstractPath(name, held.values, held.armed, {})) is not False
 
     try:
-        return may_hold(model, side, state, leads) is not None
+        return may_hold(model, side, state, leads, exact_up_to) is not None
     except AnalysisLimitError:
         return False

@@ -19,15 +19,19 @@ from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.fault_tolerance.isolation import never_elects
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.scenarios import (
+    MAX_SUSPECTS,
     Answer,
     Scenario,
     ScenarioResult,
+    Suspect,
     check_with_needs,
     describe_group,
     permute_sides,
 )
+from oneleader.modelcheck.liveness.counterexamples.dead_ends import sample_evenly
 from oneleader.modelcheck.liveness.models.model_preparation import remove_inputs
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids
+from oneleader.modelcheck.liveness.reference.recovers import are_survivors_running
 from oneleader.modelcheck.semantics.explore import list_valid_targets, pause_garbage_collector
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, State, Step, StepKind
@@ -43,7 +47,7 @@ from oneleader.modelcheck.semantics.reference import (
 from oneleader.modelcheck.semantics.renaming import are_all_founders
 from oneleader.spec.protocol import Protocol, Row
 
-GOING_ON = {StepKind.DELIVER, StepKind.TIMEOUT, StepKind.ACTION, StepKind.INPUT, StepKind.RECOVER}
+GOING_ON = {StepKind.DELIVER, StepKind.TIMEOUT, StepKind.ACTION, StepKind.INPUT, StepKind.RECOVER, StepKind.RESUME}
 """The kinds of steps that can occur within a side. All others are faults, or would heal a permanent fault."""
 
 WORST_FIRST = (Answer.DOES_NOT, Answer.UNKNOWN, Answer.KEEPS, Answer.SURVIVES)
@@ -74,6 +78,7 @@ class _ScenarioResult(NamedTuple):
     winning_sides: tuple[int, ...]
     state_count: int
     reason: str
+    suspects: tuple[Suspect, ...] = ()
 
 
 @dataclass
@@ -127,8 +132,8 @@ class ReferenceEngine:
             )
         elapsed = self.clock() - began
         self._spent[sizes] = self._spent.get(sizes, 0.0) + elapsed
-        answer, winners, looked_at, reason = result
-        return ScenarioResult(scenario, answer, winners, looked_at, elapsed, reason)
+        answer, winners, looked_at, reason, suspects = result
+        return ScenarioResult(scenario, answer, winners, looked_at, elapsed, reason, suspects=suspects)
 
     def build_model(self, sizes: tuple[int, ...]) -> Model:
         """Return the model of one size."""
@@ -141,7 +146,7 @@ class ReferenceEngine:
     ) -> _ScenarioResult:
         """Return the worst result of the scenarios that `scenario` stands for. Raises BudgetExceededError."""
         model = self.build_model(sizes)
-        if not _has_joining_processes(model):
+        if not has_joining_processes(model):
             return self._check_scenario(sizes, scenario, expired, withheld)
         everyone = frozenset(name for names in model.names for name in names)
         results = []
@@ -178,7 +183,8 @@ class ReferenceEngine:
         ]
         states = self._explore(model, expired)
         winning = set(range(len(searches)))
-        keeping_count = stuck = 0
+        keeping_count = 0
+        stuck: list[State] = []
         for number, state in enumerate(states, 1):
             views = [impose_scenario(model, state, search.side) for search in searches]
             outcomes = [search.find_election(view) for search, view in zip(searches, views, strict=True)]
@@ -192,7 +198,7 @@ class ReferenceEngine:
             if any(in_office):
                 keeping_count += 1
             elif ElectionOutcome.BOUND in outcomes:
-                stuck += 1
+                stuck.append(state)
             else:
                 return _ScenarioResult(
                     Answer.DOES_NOT, (), number, "there is a reachable state from which no leader can be elected"
@@ -200,8 +206,10 @@ class ReferenceEngine:
         winners = tuple(sorted(winning))
         of_all = f"of {len(states)} reachable states"
         if stuck:
-            reason = f"from {stuck} {of_all} no election was found within {self.describe_bounds(sizes)}"
-            return _ScenarioResult(Answer.UNKNOWN, (), len(states), reason)
+            reason = f"from {len(stuck)} {of_all} no election was found within {self.describe_bounds(sizes)}"
+            running = [state for state in stuck if are_survivors_running(model, state)]
+            suspects = tuple((state, scenario.sides) for state in sample_evenly(running, MAX_SUSPECTS))
+            return _ScenarioResult(Answer.UNKNOWN, (), len(states), reason, suspects)
         if keeping_count:
             reason = f"from {keeping_count} {of_all} no new election was found, but those states already have a leader"
             return _ScenarioResult(Answer.KEEPS, winners, len(states), reason)
@@ -223,7 +231,7 @@ class ReferenceEngine:
         """Call `never_elects` on the initial state. It is slow for large clusters, so symmetric sides share a
         result.
         """
-        group = side if _has_joining_processes(model) else describe_group(self.protocol, side)
+        group = side if has_joining_processes(model) else describe_group(self.protocol, side)
         key = (model.sizes, group, withheld)
         if key not in self._never_electing:
             self._never_electing[key] = never_elects(remove_inputs(model, withheld), side, first.state)
@@ -262,7 +270,7 @@ class ReferenceEngine:
         return ", ".join(named if model.network.is_growing_set else [*named, f"channel <= {model.channel}"])
 
 
-def _has_joining_processes(model: Model) -> bool:
+def has_joining_processes(model: Model) -> bool:
     """Return whether some processes are not founders, so that it matters which processes of a type fail."""
     return not all(are_all_founders(model, kind) for kind in model.kinds)
 
@@ -373,9 +381,9 @@ class ElectionSearch:
             yield ElectionOutcome.YES if token is not None and token > before.floor else after
 
     def _is_allowed(self, step: Step) -> bool:
-        """Return whether a step is a non-fault step of a process on this side, other than a withheld input."""
+        """Return whether a step is a tick or a non-fault step on this side, other than a withheld input."""
         is_withheld = step.kind is StepKind.INPUT and step.name in self.withheld
-        return step.kind in GOING_ON and step.process in self.side and not is_withheld
+        return step.kind is StepKind.TICK or (step.kind in GOING_ON and step.process in self.side and not is_withheld)
 
     def _restrict(self, state: State, floor: int) -> RestrictedState:
         """Drop the messages addressed outside the side, and the leadership history, which `floor` summarizes."""

@@ -8,7 +8,7 @@ cannot communicate. It is imposed on a state as follows:
     - Messages between sides or to crashed processes are lost, whether they are in flight or sent later.
     - No further faults occur and the partition never heals. There are no crashes, restarts or disk losses, and within a
         side no loss or duplication, except as implied by a monotonic message set. All other steps remain possible:
-        deliveries in any order that the network allows, timeouts, actions and inputs.
+        deliveries in any order that the network allows, timeouts, actions, inputs and the passing of time.
 
 A side *can elect* from such a state if some sequence of its own steps makes one of its processes lead **with a
 fencing token greater than every token used before** the scenario was imposed. A stale leader that is isolated and
@@ -45,7 +45,7 @@ from enum import Enum
 from itertools import combinations, product
 
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids, Attempt, Need, find_needs, list_inputs
-from oneleader.modelcheck.semantics.model import Name
+from oneleader.modelcheck.semantics.model import Name, State
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import ProcessKind, Protocol
 
@@ -59,6 +59,12 @@ class Scenario:
 
     down: frozenset[Name]
     sides: tuple[frozenset[Name], ...]
+
+
+Suspect = tuple[State, tuple[frozenset[Name], ...]]
+"""A reachable state, and the sides that were not found to elect from it."""
+MAX_SUSPECTS = 50
+"""The number of suspects that a search reports for each renaming of a scenario."""
 
 
 class Answer(Enum):
@@ -98,6 +104,12 @@ class ScenarioResult:
     """Whether the answer is unknown because of Ctrl-C."""
     needs: tuple[Need, ...] = ()
     """The inputs on which a positive answer relies."""
+    is_tested: bool = False
+    """Whether a positive answer is known only for a random sample of `states` reachable states."""
+    run: tuple[str, ...] = ()
+    """The steps to a state from which no leader can be elected, if the engine provides them."""
+    suspects: tuple[Suspect, ...] = ()
+    """Some of the states for which the bounds have left the answer unknown."""
 
 
 SURVIVED = (Answer.SURVIVES, Answer.KEEPS)

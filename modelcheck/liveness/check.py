@@ -17,7 +17,6 @@ from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
     LeadsToResult,
     LivenessResult,
-    Reason,
     RecoversResult,
     StaysResult,
 )
@@ -49,6 +48,7 @@ def check_liveness(
     is_large: bool = False,
     has_short_searches: bool = False,
     may_reduce: bool = False,
+    recovery_budget: int = 0,
 ) -> Iterator[LivenessResult]:
     """Check each selected liveness property in spec order, and yield its result.
 
@@ -67,6 +67,7 @@ def check_liveness(
         has_short_searches: Whether a search probably takes a few seconds at most. One `leads_to` may then be checked
             out of order, during the proofs.
         may_reduce: Whether partial-order reduction has worked for the safety properties.
+        recovery_budget: Unless this is 0, a `recovers` that needs a larger graph is tested on random states instead.
     """
     known: dict[str, LivenessResult] = {}
     claims = liveness_properties(model)
@@ -98,7 +99,14 @@ def check_liveness(
             with checkpoint_graphs(tape, limits, failures.append) as taped_limits:
                 is_reduced = may_reduce and tape is None
                 search = partial(
-                    _check_property, model, claim, taped_limits, reductions, native=native, may_reduce=is_reduced
+                    _check_property,
+                    model,
+                    claim,
+                    taped_limits,
+                    reductions,
+                    native=native,
+                    may_reduce=is_reduced,
+                    budget=recovery_budget,
                 )
                 outcome = known.get(claim.name) or limits.run.cache.compute(cache_key, search, _is_decided)
             if (
@@ -109,8 +117,8 @@ def check_liveness(
             ):
                 outcome = try_proof(model, claim, prover) or outcome
         except STOP_ERRORS as error:  # wherever it occurs, the earlier results are still reported
-            outcome = _make_stopped_result(claim, Status.from_error(error))
-        if tape is not None and _is_decided(outcome):
+            outcome = make_stopped_result(claim, Status.from_error(error))
+        if tape is not None and (_is_decided(outcome) or outcome.is_tested):
             tape.unlink(missing_ok=True)
         elif tape is not None and checkpoints is not None and (remark := _describe_checkpoint(tape, failures)):
             checkpoints.on_remark(f"{claim.name}: {remark}")
@@ -137,7 +145,7 @@ def can_use_second_process(limits: Limits) -> bool:
 
 
 def _has_open_question(result: RecoversResult) -> bool:
-    return result.reason is Reason.NO_PATH_WITHIN_BOUNDS or summarize_certainty(result.needs) is None
+    return (result.holds is None and result.stopped is None) or summarize_certainty(result.needs) is None
 
 
 def _is_plain_recovers(claim: Property) -> bool:
@@ -155,7 +163,14 @@ def _is_decided(result: LivenessResult) -> bool:
 
 
 def _check_property(
-    model: Model, claim: Property, limits: Limits, reductions: frozenset[str], *, native: bool, may_reduce: bool = False
+    model: Model,
+    claim: Property,
+    limits: Limits,
+    reductions: frozenset[str],
+    *,
+    native: bool,
+    may_reduce: bool = False,
+    budget: int = 0,
 ) -> LivenessResult:
     limits = replace(limits, run=limits.run.labelled(claim.name))
     # These modules are imported late because NumPy is slow to import.
@@ -172,13 +187,19 @@ def _check_property(
 
         return check_stays(model, claim, limits, reductions, native=native)
     if claim.kind is PropertyKind.RECOVERS:
-        return check_recovers(model, claim, limits, reductions, native=native, may_reduce=may_reduce)
+        search = partial(check_recovers, model, claim, reductions=reductions, native=native, may_reduce=may_reduce)
+        result = search(replace(limits, max_graph_states=budget))
+        if result.stopped is not Status.DEPTH:
+            return result
+        from oneleader.modelcheck.liveness.searches.sampled_recovers import sample_recovers
+
+        return sample_recovers(model, claim, limits.run) or search(limits)
     from oneleader.modelcheck.liveness.searches.leads_to import check_leads_to
 
     return check_leads_to(model, claim, limits, select_leads_to_reductions(reductions), native=native)
 
 
-def _make_stopped_result(claim: Property, status: Status) -> LivenessResult:
+def make_stopped_result(claim: Property, status: Status) -> LivenessResult:
     if claim.kind is PropertyKind.RECOVERS:
         return (RecoversResult if claim.within is None else BoundedResponseResult)(claim, stopped=status)
     return (StaysResult if claim.kind is PropertyKind.STAYS else LeadsToResult)(claim, stopped=status)

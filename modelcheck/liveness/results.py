@@ -24,6 +24,8 @@ class Reason(Enum):
     RECOVERABLE = True, "the goal is always reachable"
     DEAD_END = False, "the goal becomes unreachable"
     NO_PATH_WITHIN_BOUNDS = None, "no path to the goal was found"
+    TESTED = None, "the goal is reachable from each of the random states that were tested"
+    NO_PATH_FROM_SAMPLE = None, "no path to the goal was found from a random state"
 
     IN_TIME = True, "the goal is reached within {latest}"
     TOO_LATE = False, "reaching the goal can take {latest}, but the limit is {limit}"
@@ -91,6 +93,11 @@ class BaseResult:
         return self.holds is False
 
     @property
+    def is_tested(self) -> bool:
+        """Whether the property has passed a test on random states. It is then not known to hold."""
+        return self.reason is Reason.TESTED
+
+    @property
     def reached_limit(self) -> Status | None:
         """The limit that ended the search, or a later search with higher bounds."""
         return self.stopped or self.stopped_later
@@ -140,12 +147,14 @@ class RecoversResult(GoalResult):
         extra_capacity: How many more messages a channel can hold after stabilization.
         is_partial: Whether the search stopped at a dead end before it had found all start states.
         ignores_messages: Whether the start states were only the combinations of local states.
+        is_sampled: Whether the start states were a random sample. A counterexample need not be the shortest then.
     """
 
     is_proved: bool = False
     extra_capacity: int = 0
     is_partial: bool = False
     ignores_messages: bool = False
+    is_sampled: bool = False
 
     def describe(self) -> str:
         if self.reason is not Reason.NO_PATH_WITHIN_BOUNDS:

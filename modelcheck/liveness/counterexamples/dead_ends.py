@@ -66,12 +66,7 @@ class TraceBuilder:
     def describe_run(self, number: int) -> tuple[str, ...]:
         """Return the steps to a seed, followed by the aids that are withheld from then on."""
         taken, _, gone = self.follow_to_seed(number)
-        start = get_initial_state(self.compiled.model)
-        steps = [*describe_steps(self.compiled.model, start, taken), *(f"{name} crashes permanently" for name in gone)]
-        if OLD_MESSAGES in self.withheld:
-            steps.append("every message sent so far is lost")
-        steps += [f"from now on, nobody calls `{name}`" for name in sorted(self.withheld - {OLD_MESSAGES})]
-        return tuple(steps)
+        return describe_unaided_run(self.compiled.model, taken, gone, self.withheld)
 
     def find_proved_dead_end(self, asked: int, limits: Limits) -> int | None:
         """Return a seed from which the goal is provably unreachable beyond the bounds too, or None if none is found."""
@@ -127,6 +122,17 @@ class TraceBuilder:
             if seed is not None and is_seed(seed):
                 return taken, seed, gone
         raise AssertionError("a seed state has no reachable predecessor")
+
+
+def describe_unaided_run(
+    model: Model, taken: Sequence[Successor], gone: Sequence[Name], withheld: Aids
+) -> tuple[str, ...]:
+    """Return the steps of a run, followed by the permanent crashes and the aids that are withheld from then on."""
+    steps = [*describe_steps(model, get_initial_state(model), taken), *(f"{name} crashes permanently" for name in gone)]
+    if OLD_MESSAGES in withheld:
+        steps.append("every message sent so far is lost")
+    steps += [f"from now on, nobody calls `{name}`" for name in sorted(withheld - {OLD_MESSAGES})]
+    return tuple(steps)
 
 
 def explain_blocked_run(

@@ -373,7 +373,9 @@ def open_graph(
     Raises:
         MemoryError: The graph cannot be allocated.
     """
-    options = SearchOptions(memory_bytes=limits.memory_bytes, seconds=limits.seconds, threads=1)
+    options = SearchOptions(
+        memory_bytes=limits.memory_bytes, seconds=limits.seconds, threads=1, max_states=limits.max_graph_states
+    )
     mode = REBASE_DROPPING_STALE if drop_stale else int(rebasing)
     handle = c_void_p(compiled.core.graph_new(byref(options), int(symmetric), mode))
     if handle.value is None:

@@ -16,7 +16,16 @@ from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.instance import Caps
-from oneleader.spec.protocol import Bound, Fault, FaultKind, LeaderQuantification, OnInput, Property, Protocol
+from oneleader.spec.protocol import (
+    Bound,
+    Fault,
+    FaultKind,
+    LeaderQuantification,
+    MessageQuantification,
+    OnInput,
+    Property,
+    Protocol,
+)
 from oneleader.spec.traversal import walk_with_callees
 
 EXTRA_LINK_CAPACITY = 1
@@ -83,6 +92,10 @@ def remove_inputs(model: Model, names: Collection[str]) -> Model:
 
 def reads_leader_history(protocol: Protocol, claim: Property) -> bool:
     return any(isinstance(part, LeaderQuantification) for part in walk_with_callees(protocol, claim))
+
+
+def reads_messages(protocol: Protocol, claim: Property) -> bool:
+    return any(isinstance(part, MessageQuantification) for part in walk_with_callees(protocol, claim))
 
 
 def raise_caps(model: Model, amount: int, protocol: Protocol | None = None) -> Caps:

@@ -43,7 +43,7 @@ from oneleader.modelcheck.liveness.graphs.packed_graph import (
     open_graph,
 )
 from oneleader.modelcheck.liveness.models.crashed_counters import find_always_down
-from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
+from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound, reads_messages
 from oneleader.modelcheck.liveness.models.needs import (
     NO_AIDS,
     OLD_MESSAGES,
@@ -69,8 +69,7 @@ from oneleader.modelcheck.native.compilation.build import CompilationError
 from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
 from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
 from oneleader.spec.environment import LOSSES
-from oneleader.spec.protocol import MessageQuantification, Property
-from oneleader.spec.traversal import walk_with_callees
+from oneleader.spec.protocol import Property
 
 FIRST_STAGE_STATES, STAGE_GROWTH = 25_000, 4
 """The number of expanded states at which a dead end is first looked for, and the factor between the stages."""
@@ -102,6 +101,7 @@ def check_recovers(
 ) -> RecoversResult:
     """Check a `recovers`, raising the bounds while the result is inconclusive.
 
+    A search that exceeds `limits.max_graph_states` is stopped with `Status.DEPTH`.
     With `may_reduce`, the combinations of local states are tried first. See `LivenessTask` for the other arguments.
     """
     blank = RecoversResult(claim, max_down=count_max_down(model, claim))
@@ -123,7 +123,7 @@ def check_recovers(
         prepared = build_recovers_model(model, claim, raised_by)
         return task.search(prepared, _check_local_states, lambda task, *_: task.blank, raised_by=raised_by)
 
-    if may_reduce and steps_commute(model) and not _reads_messages(model, claim):
+    if may_reduce and steps_commute(model) and not reads_messages(model.protocol, claim):
         increments = list_bound_increments(model)
         for raised_by in increments:
             outcome = search_local_states(raised_by)
@@ -140,6 +140,8 @@ def check_recovers(
         if is_inconclusive(outcome) and not (
             outcome.engine == "native" and _is_last_search(model, outcome.raised_by, outcome.bounds)
         ):
+            # Sampling could miss the states that are in doubt, so they get a larger budget.
+            task = replace(task, limits=replace(limits, max_graph_states=STAGE_GROWTH * limits.max_graph_states))
             outcome = search(more)
         elif has_uncertain_need(outcome):
             retry = search(more)
@@ -186,7 +188,7 @@ def may_lose_old_messages(model: Model) -> bool:
     return model.network.is_growing_set and is_lossy
 
 
-def _list_aids(model: Model) -> Aids:
+def list_aids(model: Model) -> Aids:
     return list_inputs(model.protocol) | ({OLD_MESSAGES} if may_lose_old_messages(model) else NO_AIDS)
 
 
@@ -200,10 +202,6 @@ def _classify(failing_states: int, blocked_states: int) -> Reason:
     if failing_states:
         return Reason.DEAD_END
     return Reason.NO_PATH_WITHIN_BOUNDS if blocked_states else Reason.RECOVERABLE
-
-
-def _reads_messages(model: Model, claim: Property) -> bool:
-    return any(isinstance(part, MessageQuantification) for part in walk_with_callees(model.protocol, claim))
 
 
 def _check_local_states(task: LivenessTask[RecoversResult], compiled: CompiledModel, limits: Limits) -> RecoversResult:
@@ -294,7 +292,7 @@ def _check_reached(
         )
     if not result.holds:
         return result
-    return replace(result, needs=_find_needs_natively(task, reached, _list_aids(task.model), has_runs=True))
+    return replace(result, needs=_find_needs_natively(task, reached, list_aids(task.model), has_runs=True))
 
 
 def _find_needs_natively(
@@ -326,7 +324,7 @@ def _find_needs_natively(
         try:
             return Attempt(None) if is_out_of_time else search(withheld, task.remaining_limits())
         except SearchStoppedError as stop:
-            if stop.status is Status.CANCELLED:
+            if stop.status in (Status.CANCELLED, Status.DEPTH):  # Beyond the budget, a test can still name the needs.
                 raise
             is_out_of_time = stop.status is Status.TIME
             return Attempt(None)
@@ -345,7 +343,7 @@ def _check_with_reference(
     count = len(recoverable) + len(failing) + len(blocked)
     result = replace(task.blank, start_states=count, states=count)
     if not failing and not blocked:
-        needs = find_needs(_list_aids(prepared), partial(_try_with_reference, prepared, recoverable, phase, on_visit))
+        needs = find_needs(list_aids(prepared), partial(_try_with_reference, prepared, recoverable, phase, on_visit))
         return replace(result, reason=Reason.RECOVERABLE, needs=needs)
     parents = reference.find_reachable_states(prepared)
     seeds = [

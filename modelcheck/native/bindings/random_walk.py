@@ -54,7 +54,9 @@ def compile_walker(model: Model, reductions: Reductions, run: RunContext = DEFAU
     Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
     """
     emitted = emit(model, reductions)
-    extended = emitted.extend(emit_features(emitted.layout), read_c_source("swarm_weights.c"), read_c_source("walk.c"))
+    extended = emitted.extend(
+        emit_features(emitted.layout), *map(read_c_source, ("random.c", "swarm_weights.c", "walk.c"))
+    )
     explorer = compile_model(extended, QUICKLY_COMPILED, run)
     declare_functions(explorer.core, "walk.c")
     return explorer

@@ -107,6 +107,8 @@ static int keep_going(struct graph *g)
 {
     if (atomic_load_explicit(&g->cancel, memory_order_relaxed))
         return graph_stop(g, CANCELLED);
+    if (g->options.max_states && (g->count > g->options.max_states || g->expanded > g->options.max_states))
+        return graph_stop(g, DEPTH_REACHED);
     const struct tape *t = g->tape;
     if (t && t->is_read)
         return g->status == 0;
@@ -510,6 +512,25 @@ API int graph_reach(struct graph *g, uint64_t pause)
     return keep_going(g) ? EXHAUSTED : g->status;
 }
 
+/* Write the seed that state `i` of `from` becomes when the processes in `mask` are down. Returns 0 if it is exempt. */
+API int graph_seed_of(struct graph *g, const struct graph *from, uint32_t i, uint64_t mask, int phase, uint64_t *out)
+{
+    uint64_t emptied[MODEL_WORDS];
+    const uint64_t *source = state_at(from, i);
+    modes_of(g);
+    if (phase >= LEFT && model_is_not_asked(source, mask))
+        return 0;
+    if (g->loses_messages) {
+        model_without_messages(source, emptied);
+        source = emptied;
+    }
+    if (phase >= LEFT)
+        model_silenced(source, mask, phase, out);
+    else
+        model_canonical(source, out);
+    return 1;
+}
+
 /* Seed the graph with each state of `from`, once for each mask of permanently crashed processes (an empty mask
  * leaves the state as it is). Exempt states are skipped. A seed's parent is the first state of `from` that yields
  * it. */
@@ -517,20 +538,11 @@ API int graph_seed(struct graph *g, const struct graph *from, const uint64_t *ma
 {
     for (uint64_t number = 0; number < from->count; number++)
         for (uint32_t i = 0; i < mask_count; i++) {
-            uint64_t state[MODEL_WORDS], emptied[MODEL_WORDS];
-            const uint64_t *source = state_at(from, number);
-            modes_of(g);
-            if (phase >= LEFT && model_is_not_asked(source, masks[i]))
-                continue;
-            if (g->loses_messages) {
-                model_without_messages(source, emptied);
-                source = emptied;
-            }
-            if (phase >= LEFT)
-                model_silenced(source, masks[i], phase, state);
-            else
-                model_canonical(source, state);
-            if (state_add(g, state, (uint32_t)number) == NOBODY)
+            uint64_t state[MODEL_WORDS];
+            if (!(number & 1023) && !keep_going(g))
+                return g->status;
+            if (graph_seed_of(g, from, (uint32_t)number, masks[i], phase, state) &&
+                state_add(g, state, (uint32_t)number) == NOBODY)
                 return g->status;
         }
     return keep_going(g) ? EXHAUSTED : g->status;
@@ -625,15 +637,15 @@ static int dive_enter(struct graph *g, struct dive *d, uint32_t number, int phas
 }
 
 /* Search depth-first for a goal, trying deliveries before timeouts. Mark all states on the path to the goal as GOOD,
- * and return whether a goal was reached from `root`. */
-static int dive_from(struct graph *g, struct dive *d, uint32_t root, int phase)
+ * and return whether a goal was reached from `root` within `limit` states. */
+static int dive_from(struct graph *g, struct dive *d, uint32_t root, int phase, uint64_t limit)
 {
     d->turn++;
     d->depth = d->arena_count = d->visited = 0;
     d->is_cut = 0;
     dive_mark(g, d, root);
     int found = dive_enter(g, d, root, phase);
-    while (!found && d->depth && !g->status && d->visited < DIVE) {
+    while (!found && d->depth && !g->status && d->visited < limit) {
         const struct frame *top = &d->frames[d->depth - 1];
         if (d->arena_count == top->begin) {
             d->depth--;
@@ -763,7 +775,7 @@ API int graph_recover(struct graph *g, int phase, int one_is_enough, struct reco
             g->flags[i] |= GOOD;
     uint32_t dead_end = NOBODY;
     for (uint64_t i = 0; i < seeds && !g->status && vain < DIVES && dead_end == NOBODY; i++)
-        if (!(g->flags[i] & GOOD) && !dive_from(g, &d, (uint32_t)i, phase)) {
+        if (!(g->flags[i] & GOOD) && !dive_from(g, &d, (uint32_t)i, phase, DIVE)) {
             vain += d.visited;
             if (one_is_enough && !g->status && !d.depth && !d.is_cut)
                 dead_end = (uint32_t)i;

@@ -1,5 +1,5 @@
 /* Step probabilities for random walks, as in swarm testing. Each walk draws its own bias ("taste"): one lets time
- * pass and delays messages, while another crashes many processes. This file is compiled between search.c and walk.c.
+ * pass and delays messages, while another crashes many processes. This file is compiled between random.c and walk.c.
  *
  * The model must also define:
  *   MODEL_AMOUNTS               number of quantities that can rise or fall: variables, clocks, messages
@@ -16,19 +16,6 @@ struct offer {
 struct taste {
     int8_t of[ARRAY(MODEL_AMOUNTS)][2];
 };
-
-static inline uint64_t chance(uint64_t *seed)
-{
-    uint64_t z = *seed += UINT64_C(0x9e3779b97f4a7c15);
-    z = (z ^ z >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-    z = (z ^ z >> 27) * UINT64_C(0x94d049bb133111eb);
-    return z ^ z >> 31;
-}
-
-static inline uint64_t below(uint64_t *seed, uint64_t count)
-{
-    return (uint64_t)(((unsigned __int128)chance(seed) * count) >> 64);
-}
 
 /* Draw a bias. Negative biases dominate, because a uniform walk rarely leaves something unchanged for long. */
 static struct taste taste_drawn(uint64_t *seed)

@@ -84,7 +84,11 @@ def take_prepared(key: object, compute: Callable[[], T], run: RunContext) -> T:
 def find_reductions(
     model: Model, names: frozenset[str], seconds: float, run: RunContext, *, covers: bool = True, is_early: bool = False
 ) -> Reductions:
-    """Call `compute_reductions`, unless an equal call with `is_early` has saved its result. Raises like `run.check`."""
+    """Call `compute_reductions`, unless an equal call with `is_early` has saved its result. Raises like `run.check`.
+
+    The analyses cover all values of the constants, so the models of all assignments share one result.
+    """
+    is_kept, model = is_early or bool(model.given), replace(model, given=())
 
     def compute() -> Reductions:
         reductions = compute_reductions(model, names, seconds, covers=covers, deadline=run.deadline)
@@ -92,4 +96,4 @@ def find_reductions(
         return reductions
 
     run.check()
-    return (prepare if is_early else take_prepared)((model, names, seconds, covers), compute, run)
+    return (prepare if is_kept else take_prepared)((model, names, seconds, covers), compute, run)

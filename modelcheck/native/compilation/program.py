@@ -13,6 +13,7 @@ from functools import cached_property
 from oneleader.modelcheck.native.compilation.parameters import (
     ParameterizedCode,
     emit_number,
+    emit_table,
     parameterize,
     round_up_capacity,
     specialize,
@@ -23,6 +24,8 @@ from oneleader.spec.immutable import immutable
 
 MIN_STATE_CAPACITY, MIN_PROPERTY_CAPACITY, MIN_COVER_CAPACITY = 16, 32, 4
 """Array lengths in the separately compiled engine. A model that needs more gets an engine with the next power of 2."""
+LOADED_START = """static const uint64_t *model_start;
+__attribute__((visibility("default"))) void model_configure(const uint64_t *start) { model_start = start; }"""
 
 
 @immutable
@@ -45,7 +48,10 @@ class Program:
     Attributes:
         macros: Definitions that describe the model.
         model: The functions that were emitted for the model. Like `macros` and `extensions`, this is a template.
+        start: The packed initial state, which contains the values of the constants.
         is_shared: Whether the template can be parameterized.
+        has_constants: Whether other models probably differ only in the values of their constants.
+        loads_start: Whether `start` is passed to `model_configure` at run time, instead of being part of the code.
         engine_macros: Definitions that select a variant of the engine, such as hash compaction.
         extensions: Code that follows the engine and uses its internals.
     """
@@ -53,11 +59,14 @@ class Program:
     dimensions: Dimensions
     macros: str
     model: str
+    start: tuple[int, ...]
     has_liveness: bool = False
     is_shared: bool = False
     engine_macros: tuple[str, ...] = ()
     extensions: tuple[str, ...] = ()
     has_partial_order: bool = False
+    has_constants: bool = False
+    loads_start: bool = False
 
     def specialize(self, macros: str) -> Program:
         return replace(self, engine_macros=(*self.engine_macros, macros))
@@ -113,7 +122,8 @@ class Program:
             f"#define MODEL_COVERS {sizes.covers}\n#define MODEL_BOUNDS {sizes.bounds}"
         )
         macros = dimensions, self.macros, *self.engine_macros
-        return _join(*macros, read_c_source("search.h"), read_c_source("model.h"), self.model)
+        start = LOADED_START if self.loads_start else f"#define model_start {emit_table(self.start)}"
+        return _join(*macros, read_c_source("search.h"), read_c_source("model.h"), start, self.model)
 
 
 def emit_engine_unit(dimensions: Dimensions = SMALL_MODEL) -> str:
@@ -137,8 +147,8 @@ def _exports() -> str:
 
 
 def _engine(*, has_liveness: bool) -> str:
-    liveness = ("liveness_checkpoint.c", "liveness.c", "bounded_response.c") if has_liveness else ()
-    return _join(*map(read_c_source, ("search.c", *liveness)))
+    liveness = ("liveness_checkpoint.c", "liveness.c", "bounded_response.c", "random.c", "samples.c")
+    return _join(*map(read_c_source, ("search.c", *(liveness if has_liveness else ()))))
 
 
 def _liveness_macros() -> str:

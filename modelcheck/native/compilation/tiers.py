@@ -7,6 +7,7 @@ not affect its result; see `model_code.h`."""
 from __future__ import annotations
 
 import ctypes
+from array import array
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
@@ -44,6 +45,8 @@ class Tier:
     after_cpu_seconds: float
     parameters: bytes = b""
     """The run-time parameters, if the build is parameterized."""
+    start: bytes = b""
+    """The initial state, if the build is specialized in everything else, so that all assignments share it."""
 
 
 def plan_tiers(program: Program, max_level: str = OPTIMISED) -> list[Tier]:
@@ -51,9 +54,15 @@ def plan_tiers(program: Program, max_level: str = OPTIMISED) -> list[Tier]:
     max_level = clamp_level(max_level)
     if not program.is_separable:
         return [Tier(Target(program.text, max_level), 0.0)]
-    model, engine = program.model_unit, program.engine_unit
+    specialized = replace(program, loads_start=True) if program.has_constants else program
+    start = array("Q", program.start).tobytes() if program.has_constants else b""
+    model, engine = specialized.model_unit, program.engine_unit
     tiers = [
-        Tier(Target(program.combined_unit, level) if level == OPTIMISED else Target(model, level, engine), seconds)
+        Tier(
+            Target(specialized.combined_unit, level) if level == OPTIMISED else Target(model, level, engine),
+            seconds,
+            start=start,
+        )
         for level, seconds in OPTIMIZE_AFTER_CPU_SECONDS.items()
         if level <= max_level
     ]
@@ -85,7 +94,7 @@ def load_tiered(
     tiers = plan_tiers(program, run.max_optimization)
     index = _first_tier(tiers, run, expect_long_search=expect_long_search)
     first = tiers[index]
-    library = load(precompile.finish_build(first.target, run), first.parameters)
+    library = load(precompile.finish_build(first.target, run), first.parameters or first.start)
     if hasattr(library, "model_code_init"):
         library.model_code_init()
     delay = SPECIALIZE_AFTER_CPU_SECONDS if first.target.level == PRECOMPILED_LEVEL else 0.0
@@ -143,9 +152,9 @@ class Optimizer:
         if not self._build.poll():
             return
         build, self._build = self._build, None
-        del self._tiers[0]
+        tier = self._tiers.pop(0)
         try:
-            faster = load(build.wait())
+            faster = load(build.wait(), tier.start)
         except (CompilerNotFoundError, CompilationError):
             return  # the current build gives the same result
         faster.model_code_init.restype = ctypes.c_void_p

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.native.compilation.parameters import emit_capacity, emit_number, emit_table
+from oneleader.modelcheck.native.compilation.parameters import emit_capacity, emit_number
 from oneleader.modelcheck.native.compilation.program import Dimensions, Program
 from oneleader.modelcheck.native.generation import partial_order
 from oneleader.modelcheck.native.generation.canonical import emit_canonical
@@ -118,7 +118,6 @@ def assemble_program(
         *emit_erase_functions(emission),
         *(events or _emit_event_functions)(emission),
         *emit_partition_functions(emission),
-        f"#define model_start {emit_table(pack(layout, start))}",
         steps(emission),
         check(emission),
         "" if reductions.partial_order else _INITIAL,
@@ -137,9 +136,11 @@ def assemble_program(
         dimensions,
         macros,
         "\n\n".join(model),
+        start=tuple(pack(layout, start)),
         has_liveness=goals is not None,
         is_shared=emission.spec is not None,
         has_partial_order=reductions.partial_order,
+        has_constants=bool(emission.model.given),
     )
     if reductions.fingerprints is not None:
         program = program.specialize(fingerprints.emit_definitions(layout.words, reductions.fingerprints))

@@ -10,11 +10,12 @@ from __future__ import annotations
 import sys
 from array import array
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from ctypes import c_uint64
 from dataclasses import replace
-from itertools import product
-from math import prod
+from functools import cache
+from itertools import chain, islice, product
+from math import ceil
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Status
@@ -25,10 +26,13 @@ from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.semantics.model import Model
 
 MAX_STORED_STATES = 400_000
-MAX_COMBINATIONS = 100_000_000
-"""The limit on combinations including repeated ones. Enumerating them takes a few seconds."""
+COST_OF_STORED_STATE = 100
+"""A state of the reduced search takes about as long as this many states of a graph."""
+MAX_COMBINATIONS = 30_000_000
+RENAMINGS_PER_STATE = 4
+"""About this many combinations become one state of a graph, which reduces them by symmetry."""
 BYTES_PER_COMBINATION = 128
-"""The memory for a distinct combination in a Python set, apart from its words."""
+"""The memory for a combination in Python, apart from its words."""
 
 Choices = tuple[frozenset[int], ...]
 """The local states of each process, as the bits that they set in a packed state."""
@@ -40,7 +44,8 @@ def list_states_without_messages(model: Model, reductions: Reductions, limits: L
     Raises like `limits.run.check`, and like `build_explorer`.
     """
     explorer = compile_tiered(emit(model, replace(reductions, partial_order=True)), limits.run)
-    with NativeSearch(explorer, replace(limits, max_states=MAX_STORED_STATES)) as search:
+    max_states = ceil(limits.max_graph_states / COST_OF_STORED_STATE) or MAX_STORED_STATES
+    with NativeSearch(explorer, replace(limits, max_states=max_states)) as search:
         status = search.run().status
         if status is Status.CANCELLED:
             raise KeyboardInterrupt
@@ -48,17 +53,48 @@ def list_states_without_messages(model: Model, reductions: Reductions, limits: L
             return None
         stored = search.states()
     choices = _collect_choices(explorer, stored, limits.run)
-    if choices is None or sum(prod(map(len, sets)) for sets in choices) > MAX_COMBINATIONS:
+    if choices is None:
         return None
     width = explorer.emitted.layout.words * 8
-    combinations: set[int] = set()
-    for sets in choices:
-        limits.run.check()
-        needed_bytes = (len(combinations) + prod(map(len, sets))) * (BYTES_PER_COMBINATION + 2 * width)
-        if 0 < limits.memory_bytes < needed_bytes:
-            return None
-        combinations.update(map(sum, product(*sets)))  # The rows occupy disjoint bits.
+    affordable = limits.memory_bytes // (BYTES_PER_COMBINATION + 2 * width) if limits.memory_bytes else MAX_COMBINATIONS
+    limit = min(MAX_COMBINATIONS, affordable, RENAMINGS_PER_STATE * limits.max_graph_states or MAX_COMBINATIONS)
+    combinations = list(islice(iter_combinations(choices, limits.run), limit + 1))
+    if len(combinations) > limit:
+        return None
     return array("Q", b"".join(bits.to_bytes(width, sys.byteorder) for bits in sorted(combinations)))
+
+
+def iter_combinations(choices: Iterable[Choices], run: RunContext) -> Iterator[int]:
+    """Yield each sum of one local state per process that some element of `choices` allows, without repetitions.
+
+    The choices overlap heavily, so they are first split into disjoint ones, as in a decision diagram.
+    """
+
+    @cache
+    def split(overlapping: frozenset[Choices]) -> list[tuple[list[int], frozenset[Choices]]]:
+        """Group the local states of the first process by what they allow for the others."""
+        run.check()
+        rests_by_set: dict[frozenset[int], set[Choices]] = defaultdict(set)
+        for sets in overlapping:
+            rests_by_set[sets[0]].add(sets[1:])
+        rests_by_state: dict[int, set[Choices]] = defaultdict(set)
+        for first, rests in rests_by_set.items():
+            for bits in first:
+                rests_by_state[bits] |= rests
+        groups: dict[frozenset[Choices], list[int]] = defaultdict(list)
+        for bits, rests in rests_by_state.items():
+            groups[frozenset(rests)].append(bits)
+        return [(states, rests) for rests, states in groups.items()]
+
+    def iter_disjoint(chosen: tuple[list[int], ...], rest: frozenset[Choices]) -> Iterator[tuple[list[int], ...]]:
+        if () in rest:
+            yield chosen
+            return
+        for states, later in split(rest):
+            yield from iter_disjoint((*chosen, states), later)
+
+    # The rows occupy disjoint bits.
+    return chain.from_iterable(map(sum, product(*sets)) for sets in iter_disjoint((), frozenset(choices)))
 
 
 def _collect_choices(explorer: Explorer, stored: Iterable[Words], run: RunContext) -> set[Choices] | None:
@@ -80,7 +116,7 @@ def _collect_choices(explorer: Explorer, stored: Iterable[Words], run: RunContex
             for start in range(0, count * record_bytes, record_bytes):
                 bits = int.from_bytes(view[start + 8 : start + record_bytes], sys.byteorder)
                 by_owner[records[start // 8]].append(bits ^ occupied)
-            choices.add(tuple(map(frozenset, by_owner.values())))
+            choices.add(tuple(frozenset(by_owner[owner]) for owner in sorted(by_owner)))
         return choices
     finally:
         library.search_scratch_free(scratch)

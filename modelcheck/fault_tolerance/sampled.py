@@ -1,0 +1,221 @@
+"""Test fault tolerance on random reachable states, where a search of all states has no answer.
+
+The walks go well beyond the bounds of the check. A positive answer is only a test, but a negative one is certain and
+comes with a run. See `modelcheck.liveness.graphs.samples`.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
+from dataclasses import replace
+from functools import cache, partial
+
+from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.fault_tolerance.isolation import never_elects
+from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine, has_joining_processes, impose_scenario
+from oneleader.modelcheck.fault_tolerance.scenarios import (
+    SURVIVED,
+    Answer,
+    Scenario,
+    ScenarioResult,
+    Survives,
+    Suspect,
+    check_with_needs,
+    permute_sides,
+)
+from oneleader.modelcheck.liveness.counterexamples.blocked_run import describe_steps
+from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
+from oneleader.modelcheck.liveness.graphs.samples import (
+    MAX_OPEN_SAMPLES,
+    THOROUGH_RUNS,
+    Gone,
+    Reach,
+    Samples,
+    choose_headroom,
+    open_samples,
+)
+from oneleader.modelcheck.liveness.models.model_preparation import (
+    get_initial_state,
+    prepare_election_model,
+    raise_caps,
+    remove_inputs,
+)
+from oneleader.modelcheck.liveness.models.needs import Aids, list_inputs
+from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.native.bindings.engine import NumberOverflowError
+from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.generation.emit_context import Goals
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
+from oneleader.modelcheck.semantics.model import Model, Name, State
+from oneleader.spec.protocol import Protocol
+
+Side = frozenset[Name]
+INITIAL = 0
+"""The index of the initial state."""
+IN_OFFICE = 1
+"""The index of the goal that a process leads with the greatest token so far."""
+EXTRA_CAPACITY = 2
+"""How many more messages a channel holds after faults stop."""
+
+
+class SampledTolerance:
+    """A `Survives` engine that tests the scenarios that `search` leaves unknown. Use it as a context manager.
+
+    It takes its models from `reference`, so it has the same founders, constants, network and faults.
+    """
+
+    def __init__(self, reference: ReferenceEngine, search: Survives, run: RunContext) -> None:
+        self._reference, self._search, self._run = reference, search, run
+        self._cleanup = ExitStack()
+        self._tests: dict[tuple[int, ...], _ElectionTest | None] = {}
+
+    def __enter__(self) -> SampledTolerance:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._cleanup.close()
+
+    def __call__(self, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
+        searched = self._search(protocol, sizes, scenario)
+        suspects, searched = searched.suspects, replace(searched, suspects=())
+        if searched.answer is not Answer.UNKNOWN or searched.is_interrupted:
+            return searched
+        try:
+            if (test := self._prepare_test(sizes)) is not None:
+                return check_with_needs(protocol, partial(test.check, scenario, suspects))
+        except SearchStoppedError as stop:
+            return replace(searched, is_interrupted=stop.status is Status.CANCELLED)
+        except (CompilerNotFoundError, CompilationError, UnsupportedModelError, NumberOverflowError, MemoryError):
+            self._tests[sizes] = None
+        return searched
+
+    def _prepare_test(self, sizes: tuple[int, ...]) -> _ElectionTest | None:
+        if sizes not in self._tests:
+            self._cleanup.close()  # The sizes are analyzed one after the other.
+            self._tests = {sizes: None}
+            prepare = partial(_prepare_model, self._reference.build_model(sizes))
+            samples = open_samples(prepare(choose_headroom(prepare)), Goals(elects=True), Phase.CUT_OFF, self._run)
+            self._tests[sizes] = _ElectionTest(self._cleanup.enter_context(samples), self._reference)
+        return self._tests[sizes]
+
+
+def _prepare_model(model: Model, headroom: int) -> Model:
+    """Raise the bounds on numbers by `headroom` for the walks, and by as much again for the elections."""
+    prepared = prepare_election_model(replace(model, caps=raise_caps(model, headroom)), headroom)
+    return replace(prepared, channel=model.channel + EXTRA_CAPACITY)
+
+
+class _ElectionTest:
+    """The test of one size. Its scenarios share the samples, and what is known about each side."""
+
+    def __init__(self, samples: Samples, reference: ReferenceEngine) -> None:
+        self._samples, self._reference, self._model = samples, reference, samples.model
+        self._inputs = list_inputs(self._model.protocol)
+        self._keeping: set[tuple[Side, Aids]] = set()
+        self._list_gone = cache(self._list_gone_uncached)
+        self._find_core = cache(self._find_core_uncached)
+        self._elects_quickly = cache(self._elects_quickly_uncached)
+        self._judge = cache(self._judge_uncached)
+
+    def check(self, scenario: Scenario, suspects: Sequence[Suspect], withheld: Aids) -> ScenarioResult:
+        """Test a scenario without some inputs, on the samples and on the states that a search has left open."""
+        began = time.monotonic()
+        result = self._check(scenario, suspects, withheld)
+        return replace(result, seconds=time.monotonic() - began)
+
+    def _check(self, scenario: Scenario, suspects: Sequence[Suspect], withheld: Aids) -> ScenarioResult:
+        winners = indices = tuple(range(len(scenario.sides)))
+        count, open_count, keeps = len(self._samples.numbers), 0, False
+        for number, sides in self._list_cases(scenario, suspects):
+            winners = tuple(index for index in winners if self._judge(number, sides[index], withheld) in SURVIVED)
+            answers = self._judge_sides(number, [sides[index] for index in winners or indices], withheld)
+            if answers <= {Answer.DOES_NOT}:
+                reason = "there is a reachable state from which no leader can be elected"
+                run = () if withheld or number == INITIAL else self._describe_run(number, sides)
+                return ScenarioResult(scenario, Answer.DOES_NOT, (), count, 0.0, reason, run=run)
+            keeps = keeps or Answer.SURVIVES not in answers
+            open_count += answers.isdisjoint(SURVIVED)
+            if open_count == MAX_OPEN_SAMPLES:
+                break
+        if open_count:
+            reason = "from some reachable states, no election was found, and none could be ruled out"
+            return ScenarioResult(scenario, Answer.UNKNOWN, (), count, 0.0, reason)
+        bounds = ", ".join(f"{name} <= {limit}" for (_, name), limit in self._model.faulty_caps.declared.items())
+        outcome = "has a leader or can elect one" if keeps else "can elect a leader"
+        reason = f"tested in {count:,} random states{bounds and f' with {bounds}'}, each of which {outcome}"
+        answer = Answer.KEEPS if keeps else Answer.SURVIVES
+        return ScenarioResult(scenario, answer, winners, count, 0.0, reason, is_tested=True)
+
+    def _list_cases(self, scenario: Scenario, suspects: Sequence[Suspect]) -> Iterator[tuple[int, tuple[Side, ...]]]:
+        """Yield each state with its sides. The walks treat interchangeable processes alike, so none is renamed."""
+        model, renamings = self._model, [scenario.sides]
+        if has_joining_processes(model):
+            renamings = list(permute_sides(model.protocol, model.names, scenario.sides))
+        yield from ((number, sides) for number in self._samples.numbers for sides in renamings)
+        yield from ((self._samples.add(state), sides) for state, sides in suspects)
+
+    def _judge_sides(self, number: int, sides: Sequence[Side], withheld: Aids) -> set[Answer]:
+        """Return the answers of some sides. If one elects at once, the slow searches of the others are spared."""
+        if len(sides) > 1 and any(self._elects_quickly(number, side, withheld) for side in sides):
+            return {Answer.SURVIVES}
+        return {self._judge(number, side, withheld) for side in sides}
+
+    def _judge_uncached(self, number: int, side: Side, withheld: Aids) -> Answer:
+        """Return the answer for one side in one state."""
+        samples, gone = self._samples, self._list_gone(side)
+        is_doubtful = number == INITIAL and not self._elects_quickly(number, side, withheld)
+        if is_doubtful and self._reference.never_elects(
+            self._model.sizes, Scenario(frozenset(gone), (side,)), withheld
+        ):
+            return Answer.DOES_NOT
+        # Failing to replace a leader is slow, and once is enough to weaken the answer.
+        if (side, withheld) in self._keeping and samples.satisfies(number, gone, withheld, IN_OFFICE):
+            return Answer.KEEPS
+        if (core := self._find_core(side)) is not None and self._elects_quickly(number, core, self._inputs):
+            return Answer.SURVIVES
+        reach = samples.search(number, gone, withheld, partial(self._never_elects, side, withheld))
+        if reach is Reach.GOAL:
+            return Answer.SURVIVES
+        if number != INITIAL and samples.satisfies(number, gone, withheld, IN_OFFICE):
+            # A leader in office counts only on a side that can elect from the initial state.
+            if (initially := self._judge(INITIAL, side, withheld)) is Answer.SURVIVES:
+                self._keeping.add((side, withheld))
+                return Answer.KEEPS
+            if initially is Answer.UNKNOWN:
+                return Answer.UNKNOWN
+        return Answer.DOES_NOT if reach is Reach.DEAD_END else Answer.UNKNOWN
+
+    def _elects_quickly_uncached(self, number: int, side: Side, withheld: Aids) -> bool:
+        return self._samples.try_runs(number, self._list_gone(side), withheld)
+
+    def _find_core_uncached(self, side: Side) -> Side | None:
+        """Return a minimal part of a side that elects from the initial state without inputs, if one is found.
+
+        Its elections are also those of the side, whose other members may stay idle unless the spec is timed. Many
+        sides have the same core, and its runs are shorter.
+        """
+        if not self._samples.try_runs(INITIAL, self._list_gone(side), self._inputs, THOROUGH_RUNS):
+            return None
+        parts = () if self._model.protocol.timed else (side - {name} for name in sorted(side, reverse=True))
+        return next(filter(None, map(self._find_core, parts)), side)
+
+    def _list_gone_uncached(self, side: Side) -> Gone:
+        return tuple(name for names in self._model.names for name in names if name not in side)
+
+    def _never_elects(self, side: Side, withheld: Aids, start: State) -> bool:
+        model, state = remove_inputs(self._model, withheld), impose_scenario(self._model, start, side).state
+        largest = max(model.caps.variables.values(), default=-1)
+        return any(never_elects(model, side, state, exact_up_to) for exact_up_to in sorted({-1, largest}))
+
+    def _describe_run(self, number: int, sides: Sequence[Side]) -> tuple[str, ...]:
+        """Return the steps to a dead end, which the reference semantics replays, followed by the scenario's faults."""
+        walks = self._samples.walks
+        if walks.path(number)[0] != INITIAL:
+            return ()
+        steps = [*describe_steps(self._model, get_initial_state(self._model), walks.reconstruct_run(number)[0])]
+        steps += [f"{name} crashes permanently" for name in self._list_gone(frozenset().union(*sides))]
+        groups = " | ".join(", ".join(map(str, sorted(side))) for side in sides)
+        return (*steps, f"the network splits permanently into {groups}") if len(sides) > 1 else tuple(steps)

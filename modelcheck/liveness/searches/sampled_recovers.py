@@ -1,0 +1,122 @@
+"""Test a `recovers` on random states within the bounds, if its state graph is too large to search.
+
+A property that passes is *tested*, and is not known to hold. A dead end is a violation like any other.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cache, partial
+
+from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.liveness.counterexamples.dead_ends import describe_unaided_run, replay_in_checked_model
+from oneleader.modelcheck.liveness.counterexamples.violations import describe_dead_end
+from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
+from oneleader.modelcheck.liveness.graphs.samples import (
+    MAX_OPEN_SAMPLES,
+    Gone,
+    Reach,
+    Samples,
+    choose_headroom,
+    open_samples,
+)
+from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids, Attempt, find_needs
+from oneleader.modelcheck.liveness.models.recovers_model import MAX_EXTRA_CAPACITY, build_recovers_model
+from oneleader.modelcheck.liveness.models.survivors import count_max_down, list_crash_groups
+from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
+from oneleader.modelcheck.liveness.results import Reason, RecoversResult
+from oneleader.modelcheck.liveness.searches.recovers import list_aids
+from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.generation.emit_context import goals_of
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
+from oneleader.modelcheck.semantics.model import Model, State
+from oneleader.spec.protocol import Property
+
+Case = tuple[int, Gone]
+"""The index of a sample, and the processes that are permanently down from then on."""
+
+
+def sample_recovers(model: Model, claim: Property, run: RunContext) -> RecoversResult | None:
+    """Test a property, or return None if the model cannot be compiled. Raises like `run.check`."""
+    start_time = time.monotonic()
+    extra_capacity = 0 if model.network.is_growing_set else MAX_EXTRA_CAPACITY
+    prepare = partial(build_recovers_model, model, claim, extra_capacity=extra_capacity)
+    raised_by = choose_headroom(prepare) if model.caps.declared else 0
+    blank = RecoversResult(
+        claim,
+        raised_by=raised_by,
+        extra_capacity=extra_capacity,
+        max_down=count_max_down(model, claim),
+        is_sampled=True,
+    )
+    try:
+        phase = list_crash_groups(model, claim)[1]
+        with open_samples(prepare(raised_by), goals_of(claim), phase, run, model.protocol) as samples:
+            result = _RecoveryTest(model, claim, samples).decide(blank)
+    except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
+        return None
+    except SearchStoppedError as stop:
+        return replace(blank, stopped=stop.status)
+    except MemoryError:
+        return replace(blank, stopped=Status.MEMORY)
+    return replace(result, seconds=time.monotonic() - start_time)
+
+
+class _RecoveryTest:
+    """The test of one property. Most samples recover without any aid, so only the others are searched repeatedly."""
+
+    def __init__(self, model: Model, claim: Property, samples: Samples) -> None:
+        self._model, self._claim, self._samples = model, claim, samples
+        self._aids = list_aids(model)
+        self._cases = list(self._choose_cases())
+        self._is_easy = cache(partial(samples.try_runs, withheld=self._aids))
+        self._get_analysis = cache(partial(UnreachabilityAnalysis, samples.model, claim))
+
+    def decide(self, blank: RecoversResult) -> RecoversResult:
+        result = replace(blank, start_states=len({number for number, _ in self._cases}))
+        match self._find_failure(NO_AIDS):
+            case None:
+                return replace(result, reason=Reason.TESTED, needs=find_needs(self._aids, self._try_without))
+            case Reach.DEAD_END, (number, gone):
+                trace = replay_in_checked_model(self._model, self._samples.walks.reconstruct_run(number)[0])
+                trace = replace(trace, violation=describe_dead_end(self._claim, gone, 0, True, ()))
+                return replace(result, reason=Reason.DEAD_END, failing_states=1, trace=trace)
+        return replace(result, reason=Reason.NO_PATH_FROM_SAMPLE, blocked_states=1)
+
+    def _choose_cases(self) -> Iterator[Case]:
+        """Yield the initial state with every group of crashed processes, and the other samples with each in turn."""
+        groups = list(list_crash_groups(self._model, self._claim)[0])
+        for position, number in enumerate(self._samples.numbers):
+            first = position % len(groups)
+            for gone in groups[first:] + groups[:first]:
+                if self._samples.is_covered(number, gone, NO_AIDS):
+                    yield number, gone
+                    if position:
+                        break
+
+    def _find_failure(self, withheld: Aids) -> tuple[Reach, Case] | None:
+        """Return a dead end, or else a case without an answer, or None if every case reaches the goal."""
+        open_cases: list[Case] = []
+        for case in (case for case in self._cases if not self._is_easy(*case)):
+            reach = self._samples.search(*case, withheld, partial(self._is_hopeless, withheld, case[1]))
+            if reach is Reach.DEAD_END:
+                return reach, case
+            open_cases += [case] if reach is Reach.OPEN else []
+            if len(open_cases) == MAX_OPEN_SAMPLES:
+                break
+        return (Reach.OPEN, open_cases[0]) if open_cases else None
+
+    def _is_hopeless(self, withheld: Aids, gone: Gone, start: State) -> bool:
+        return self._get_analysis(withheld).is_unreachable(start, gone)
+
+    def _try_without(self, withheld: Aids) -> Attempt:
+        match self._find_failure(withheld):
+            case None:
+                return Attempt(True)
+            case Reach.DEAD_END, (number, gone):
+                taken = self._samples.walks.reconstruct_run(number)[0]
+                return Attempt(False, describe_unaided_run(self._samples.model, taken, gone, withheld))
+        return Attempt(None)
