@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from oneleader.modelcheck.analysis.compared_constants import find_thresholds
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.liveness.models import bounded_response_model
@@ -80,16 +81,17 @@ def instantiate(
         faults,
         channel or DEFAULT_CHANNEL,
         only=only,
-        given=enumerate_given_values(protocol, sizes, model_caps, constants)[0],
+        given=enumerate_given_values(protocol, sizes, model_caps, constants, find_thresholds(protocol, model_caps))[0],
         fixed=tuple(dict.fromkeys(name for (_, name), _ in constants)),
     )
 
 
-def build_models(protocol: Protocol, check: Check, options: Options) -> list[Model]:
+def build_models(protocol: Protocol, check: Check, options: Options, *, merges_orders: bool = False) -> list[Model]:
     """Return the models of a check, in order.
 
     There is one model for each combination of row, size, initial members, `given` constants, and set of faults that
-    some property excludes with `without`.
+    some property excludes with `without`. With `merges_orders`, constants that are only compared get one assignment
+    for each order. That preserves the properties of this spec, but not its relation to another spec.
 
     Raises:
         SpecError: A model cannot be built, for example because a `nat` has no bound.
@@ -110,10 +112,11 @@ def build_models(protocol: Protocol, check: Check, options: Options) -> list[Mod
             else:
                 only = names & selected
             model = instantiate(protocol, configuration._replace(faults=active_faults), only, stated)
-            models += [
-                replace(model, given=given)
-                for given in enumerate_given_values(model.protocol, model.sizes, model.caps, configuration.constants)
-            ]
+            thresholds = find_thresholds(model.protocol, model.caps) if merges_orders else {}
+            assignments = enumerate_given_values(
+                model.protocol, model.sizes, model.caps, configuration.constants, thresholds
+            )
+            models += [replace(model, given=given) for given in assignments]
     for model in models:
         if problems := tuple(
             bounded_response_model.find_unsupported_properties(protocol, model.network, _select_properties(model))

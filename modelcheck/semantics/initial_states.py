@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from bisect import bisect_right
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import chain, combinations_with_replacement, islice, product
 from math import prod
+from types import MappingProxyType
 
 from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State
@@ -24,14 +26,21 @@ RANDOM_CANDIDATES = 200
 
 Beginning = tuple[tuple[tuple[str, str], tuple[Value, ...]], ...]
 """An assignment of the `given` constants: for each (process type, variable), one value per process."""
+Thresholds = Mapping[tuple[str, str], Sequence[int]]
+"""For each constant that is only compared, the first values of the intervals in which only order matters, ascending."""
+NO_THRESHOLDS: Thresholds = MappingProxyType({})
 
 
 def enumerate_given_values(
-    protocol: Protocol, sizes: tuple[int, ...], caps: Caps, fixed: Beginning = ()
+    protocol: Protocol,
+    sizes: tuple[int, ...],
+    caps: Caps,
+    fixed: Beginning = (),
+    thresholds: Thresholds = NO_THRESHOLDS,
 ) -> list[Beginning]:
     """Return all assignments of the `given` constants within `caps` that satisfy the assumptions, up to symmetry.
 
-    The constants in `fixed` have only those values.
+    The constants in `fixed` have only those values. Those in `thresholds` get one assignment for each order.
 
     Raises:
         SpecError: There is no valid assignment, or there are more than `MAX_GIVEN_ASSIGNMENTS`.
@@ -44,7 +53,7 @@ def enumerate_given_values(
         if not given:
             continue
         founders = len(founders_among(protocol, kind.name) or ())
-        of_kind = _take_all(_enumerate_for_kind(kind, given, size, caps, founders, fixed), limit, protocol)
+        of_kind = _take_all(_enumerate_for_kind(kind, given, size, caps, founders, fixed, thresholds), limit, protocol)
         if not of_kind:
             shared = next(first for first in given if first.given is GivenConstraint.DISTINCT)
             message = (
@@ -240,7 +249,13 @@ def bounds_of_given(protocol: Protocol, caps: Caps) -> frozenset[str]:
 
 
 def _enumerate_for_kind(
-    kind: ProcessKind, given: list[Variable], size: int, caps: Caps, founders: int, fixed: Beginning
+    kind: ProcessKind,
+    given: list[Variable],
+    size: int,
+    caps: Caps,
+    founders: int,
+    fixed: Beginning,
+    thresholds: Thresholds = NO_THRESHOLDS,
 ) -> Iterator[Beginning]:
     """Yield the assignments for one process type.
 
@@ -249,9 +264,12 @@ def _enumerate_for_kind(
     """
     chosen = {name: values for (owner, name), values in fixed if owner == kind.name}
     free = [constant for constant in given if constant.name not in chosen]
-    per_process = list(
-        product(*(list_values(constant, caps.variables.get((kind.name, constant.name), 0)) for constant in free))
-    )
+    domains = {item.name: list_values(item, caps.variables.get((kind.name, item.name), 0)) for item in free}
+    compared = {name: starts for (owner, name), starts in thresholds.items() if owner == kind.name and name in domains}
+    for name, starts in compared.items():
+        lowest = {start + offset for start in starts for offset in range(size)}
+        domains[name] = [value for value in sorted(lowest) if value in domains[name]]
+    per_process = list(product(*domains.values()))
     groups: dict[object, list[int]] = {}
     for number in range(size):
         key = number if kind.ordered else (number < founders, *(values[number] for values in chosen.values()))
@@ -266,8 +284,19 @@ def _enumerate_for_kind(
     for arrangement in arrange([len(group) for group in groups.values()]):
         rows = [arrangement[numbers.index(number)] for number in range(size)]
         columns = chosen | dict(zip((constant.name for constant in free), zip(*rows, strict=True), strict=True))
+        if any(close_gaps(columns[name], starts) != columns[name] for name, starts in compared.items()):
+            continue
         if all(len(set(columns[item.name])) == size for item in given if item.given is GivenConstraint.DISTINCT):
             yield tuple(((kind.name, constant.name), columns[constant.name]) for constant in given)
+
+
+def close_gaps(values: Sequence[Value], starts: Sequence[int]) -> tuple[Value, ...]:
+    """Return the lowest numbers that are in the same order as `values`, and in the same intervals between `starts`."""
+    lowest = (starts[bisect_right(starts, value) - 1] for value in values)
+    return tuple(
+        start + len({other for other in values if start <= other < value})
+        for start, value in zip(lowest, values, strict=True)
+    )
 
 
 def _take_all(assignments: Iterator[Beginning], limit: int, protocol: Protocol) -> list[Beginning]:
