@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.base.outcome import bound_omission_probability, describe_probability
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_network_assumption
-from oneleader.modelcheck.liveness.results import BoundedResponseResult, LeadsToResult, StaysResult
+from oneleader.modelcheck.liveness.results import BoundedResponseResult, LeadsToResult, RecoversResult, StaysResult
 from oneleader.modelcheck.render.columns import (
     Columns,
     collect_properties,
@@ -85,13 +85,14 @@ def list_conditions(explorations: Sequence[Exploration]) -> Iterator[Fact]:
         result.claim.name for search in explorations for result in search.liveness if result.claim.within is not None
     }
     for name, needs in needs_by_name.items():
+        verb = "passes" if any(name in search.tested for search in explorations) else "holds"
         for need in needs:
-            short = f"{name} holds {need.describe()}"
+            short = f"{name} {verb} {need.describe()}"
             if need.is_certain:
                 yield Fact(f"{short}. {describe_risk(need, has_deadline=name in deadlines).capitalize()}.", short)
             else:
                 without = "such a call" if need.inputs and not need.has_old_messages else "them"
-                long = f"{name} holds if {need.describe_aids()}. Whether it holds without {without} is unknown."
+                long = f"{name} {verb} if {need.describe_aids()}. Whether it {verb} without {without} is unknown."
                 yield Fact(long, short)
 
 
@@ -119,6 +120,10 @@ def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -
         short = f"proof-only invariants with {' and with '.join(merge_sizes(reasons))}"
         yield Fact(f"proof-only invariants with {sizes}: {reason}", short)
     yield from _list_open_properties(verdicts, columns)
+    if counts := [
+        r.start_states for e in explorations for r in e.liveness if isinstance(r, RecoversResult) and r.is_tested
+    ]:
+        yield Fact(f"for a tested property, all but a random sample of {min(counts):,} states")
     if skipped := [sizes for verdict in verdicts for sizes in _describe_skipped_models(verdict)]:
         short = f"{' and '.join(merge_sizes(skipped))} (not explored)"
         yield Fact(f"models that were not explored: {'; '.join(dict.fromkeys(skipped))}", short)

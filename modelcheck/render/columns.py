@@ -16,7 +16,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind
 
 SAFETY, LIVENESS, SANITY = GROUPS = ("safety", "liveness", "sanity")
-PRECEDENCE = (Result.VIOLATED, Result.UNDECIDED, Result.WITNESSED, Result.NOT_WITNESSED, Result.HOLDS)
+PRECEDENCE = (Result.VIOLATED, Result.UNDECIDED, Result.TESTED, Result.WITNESSED, Result.NOT_WITNESSED, Result.HOLDS)
 """If several searches share a column, the first of their results in this order counts."""
 
 

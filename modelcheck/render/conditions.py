@@ -10,10 +10,13 @@ from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict, co
 
 
 def describe_conditions(explorations: Sequence[Exploration]) -> str:
-    """Return the conditions under which the `recovers` properties hold, or an empty string if there are none."""
-    names_by_condition: dict[str, list[str]] = {}
+    """Return which `recovers` properties are only tested or have conditions, or an empty string if none do."""
+    conditions = {name: ["only tested"] for exploration in explorations for name in exploration.tested}
     for name, needs in collect_needs(explorations).items():
-        names_by_condition.setdefault(describe_needs(needs), []).append(name)
+        conditions.setdefault(name, []).append(describe_needs(needs))
+    names_by_condition: dict[str, list[str]] = {}
+    for name, parts in conditions.items():
+        names_by_condition.setdefault(", and ".join(parts), []).append(name)
     return "; ".join(f"{join_words(names)}: {condition}" for condition, names in names_by_condition.items())
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.liveness.results import LeadsToResult, LivenessResult
+from oneleader.modelcheck.liveness.results import LeadsToResult, LivenessResult, RecoversResult
 from oneleader.modelcheck.render.blocked_run import suggest_for_bound
 from oneleader.modelcheck.render.columns import find_properties
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict, collect_needs
@@ -78,7 +78,10 @@ def _suggest_next_steps(exploration: Exploration) -> Iterator[str]:
 
 
 def suggest_for_conditions(explorations: Sequence[Exploration]) -> Iterator[str]:
-    """Yield how to see the dead end that a property avoids only with inputs or old messages."""
+    """Yield how to decide a sampled property, and how to see a dead end that only inputs or old messages avoid."""
+    sampled = (r for e in explorations for r in e.liveness if isinstance(r, RecoversResult) and r.is_sampled)
+    for name in dict.fromkeys(result.claim.name for result in sampled if result.holds is None and not result.stopped):
+        yield f"To check {name} in every state, which may take long, pass -p {name}."
     needs = [need for own in collect_needs(explorations).values() for need in own]
     if any(need.run for need in needs):
         yield "To see a run to the dead end that the caveat excludes, pass --verbose."

@@ -17,6 +17,7 @@ NOT_CHECKED = "-"
 CELLS = {
     Result.VIOLATED: "violated",
     Result.UNDECIDED: "unknown",
+    Result.TESTED: "tested",
     Result.WITNESSED: "reached",
     Result.NOT_WITNESSED: "not reached",
     Result.HOLDS: "holds",

@@ -175,16 +175,19 @@ def _format_recovers(result: RecoversResult, duration: str) -> Iterator[str]:
         yield from _format_down_processes(result)
         yield f"      after faults stop, without using older messages; proved with a recovery schedule{duration}"
         return
-    states = f"{'the first ' if result.is_partial else ''}{result.start_states:,} states"
+    noun = "random states" if result.is_sampled else "states"
+    states = f"{'the first ' if result.is_partial else ''}{result.start_states:,} {noun}"
     states += " without older messages" if result.ignores_messages else ""
     states += " up to symmetry" if result.symmetric else ""
     if result.holds:
         yield f"      the goal is reachable from all {states}"
+    elif result.is_tested:
+        yield f"      only tested: the goal is reachable from each of {states}"
     yield from _format_needs(result)
     if result.failing_states:
         yield f"      the goal is unreachable from {result.failing_states:,} of {states}"
     if result.blocked_states:
-        bounds = ", ".join(result.bounds)
+        bounds = ", ".join(result.bounds) or "the limits"
         yield f"      no path to the goal was found from {result.blocked_states:,} of {states} within {bounds}"
     yield from _format_down_processes(result)
     raised = _format_raised_bounds(result.raised_by)
@@ -311,6 +314,7 @@ def _format_properties(verdict: Verdict) -> Iterator[str]:
     order = [
         Result.VIOLATED,
         Result.UNDECIDED,
+        Result.TESTED,
         Result.WITNESSED,
         Result.NOT_WITNESSED,
         Result.HOLDS,

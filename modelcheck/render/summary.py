@@ -27,10 +27,11 @@ from oneleader.modelcheck.render.labels import describe_timers, name_property, s
 from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, join_words
 from oneleader.modelcheck.render.next_steps import list_next_steps, select_blocked_results, suggest_for_conditions
 from oneleader.modelcheck.render.property_table import format_property_table, list_common_limits
-from oneleader.modelcheck.render.report import describe_coverage_gaps
+from oneleader.modelcheck.render.report import describe_bounds, describe_coverage_gaps
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.models import describe_fixed_constants, describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import PropertyKind
 
@@ -101,6 +102,7 @@ def summarize_findings(findings: Findings, spec: str, width: int = COLUMNS) -> S
     else:
         claims = [
             *format_section("Holds", _list_results(findings, columns, Result.HOLDS), width),
+            *format_section("Tested", _list_results(findings, columns, Result.TESTED), width),
             *format_section("Reached", _count_witnesses(columns), width),
             *format_section("Unknown", _list_results(findings, columns, Result.UNDECIDED), width),
             *format_section("Results", _list_measurements(columns), width),
@@ -118,6 +120,16 @@ def summarize_findings(findings: Findings, spec: str, width: int = COLUMNS) -> S
     )
     notes = format_section("Notes", _list_remarks(findings), width)
     return Summary(context, (*notes, *_explain_answer(findings, advice, width)))
+
+
+def describe_passed_size(explorations: Sequence[Exploration]) -> str:
+    """Return the interim result for the models of one size, whose liveness checks may still be to come."""
+    model = explorations[0].model
+    scope = f"{describe_cluster(model.protocol, model.sizes)}, {describe_bounds(model)}"
+    if any(search.is_deferred for search in explorations):
+        return f"{scope}: safety holds"
+    conditions = describe_conditions(explorations)
+    return f"{scope}: holds" + (f" ({conditions})" if conditions else "")
 
 
 def _list_results(findings: Findings, columns: Columns, wanted: Result) -> Iterator[str]:

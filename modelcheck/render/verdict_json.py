@@ -81,6 +81,7 @@ def verdict_to_json(verdict: Verdict, beyond: DeepeningResult | None = None) -> 
                 not_yet=[NeverTaken(label, line) for label, line in coverage.not_yet] or UNSET,
             ),
             needs={name: convert_needs(needs) for name, needs in collect_needs(verdict.explorations).items()} or UNSET,
+            tested=verdict.tested or UNSET,
             beyond=UNSET if beyond is None else _convert_beyond(beyond),
         )
     )
@@ -174,7 +175,9 @@ def _convert_liveness(result: LivenessResult) -> Recovers | LeadsTo | Stays:
         common |= {"within_ms": result.limit, "latest_ms": latest, "times": list(result.timing)}
     elif result.holds:
         common["needs_old_messages"] = result.needs_old_messages
-    if result.holds:
+    elif result.is_sampled:
+        common["sampled"] = True
+    if result.holds or result.is_tested:
         common |= {"needs_inputs": result.needs_inputs, "needs": convert_needs(result.needs)}
     return Recovers(
         **common,

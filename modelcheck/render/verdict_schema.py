@@ -102,6 +102,10 @@ class Recovers(Part, kw_only=True):
         with_description("The worst-case time to reach the goal after faults stop; null if it may never be reached."),
     ] = UNSET
     times: Annotated[list[str] | UnsetType, with_description("The timing assumptions, as text.")] = UNSET
+    sampled: Annotated[
+        bool | UnsetType,
+        with_description("Present if `asked` counts only a random sample of states. `holds` is then never true."),
+    ] = UNSET
 
 
 class LeadsTo(Part):
@@ -367,6 +371,13 @@ class VerdictFile(Part):
         dict[str, list[NeedPart]] | UnsetType,
         with_description(
             "The conditions on which each `recovers` property relies in any model. Present only if there are any."
+        ),
+    ] = UNSET
+    tested: Annotated[
+        list[str] | UnsetType,
+        with_description(
+            "The `recovers` properties that were only tested on random states at some size, if there are any. "
+            "`answer` does not cover them there, and they are also in `not_decided`."
         ),
     ] = UNSET
     beyond: Annotated[

@@ -62,7 +62,7 @@ class SearchSequence:
             self._limits.seconds - self._elapsed_seconds, min(self._limits.seconds, 1e-3)
         )
         self._last = self._exit_stack.enter_context(
-            search(replace(self._limits, seconds=remaining, max_states=max_states))
+            search(replace(self._limits, seconds=remaining, max_states=max_states or self._limits.max_states))
         )
         start = time.monotonic()
         outcome = self._last.run(watch)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import assert_never
 
 from oneleader.modelcheck.base.outcome import Hit, Outcome, Status, bound_omission_probability, describe_probability
@@ -91,9 +91,12 @@ def iter_property_results(
         result, length = Result.UNDECIDED, None
         if liveness_result is not None and liveness_result.holds:
             result = Result.HOLDS
+        elif liveness_result is not None and liveness_result.is_tested:
+            result = Result.TESTED
         elif liveness_result is not None and liveness_result.is_violated:
             result = Result.VIOLATED
-            length = len(liveness_result.trace or ())
+            is_sampled = isinstance(liveness_result, RecoversResult) and liveness_result.is_sampled
+            length = None if is_sampled else len(liveness_result.trace or ())
         kind = declared.kind.value
         without = _list_excluded_faults(declared)
         yield PropertyResult(declared.name, kind, declared.description, result, length, without)
@@ -120,16 +123,23 @@ def add_liveness_answers(
             return Answer.UNKNOWN, f"{result.claim.name}: {STOPPED[result.stopped]}; {note}"
         if result.stopped is not None:
             return Answer.UNKNOWN, f"{result.claim.name}: {describe_stop(result.stopped, run)}"
-        if result.holds is None:
+        if result.holds is None and not result.is_tested:
             limit = "" if result.stopped_later is None else f"; with higher bounds, {STOPPED[result.stopped_later]}"
             return Answer.UNKNOWN, f"{result.claim.name}: {result.describe()}{_format_bounds(result.bounds)}{limit}"
-    return answer, reason
+    return answer, reason + describe_tested(result.claim.name for result in liveness if result.is_tested)
+
+
+def describe_tested(names: Iterable[str]) -> str:
+    """Return the clause that exempts the tested properties from a positive answer, or an empty string."""
+    distinct = list(dict.fromkeys(names))
+    return f"; only tested on random states: {', '.join(distinct)}" if distinct else ""
 
 
 def _describe_violation(result: LivenessResult) -> str:
     match result:
         case RecoversResult():
-            return f"{result.describe()} after {_format_steps(len(result.trace or ()))}"
+            caveat = "; a shorter counterexample may exist" if result.is_sampled else ""
+            return f"{result.describe()} after {_format_steps(len(result.trace or ()))}{caveat}"
         case LeadsToResult() if not str(result.fairness):
             return "a run never reaches the goal, and the spec has no fairness assumption"
         case LeadsToResult() | BoundedResponseResult():

@@ -19,6 +19,7 @@ from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext
 from oneleader.modelcheck.checkpoint.serialization import read, serialize
 from oneleader.modelcheck.liveness.check import can_use_second_process
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.model import Model
@@ -79,21 +80,26 @@ class BackgroundExplorer:
             self._futures = {index: pool.submit(call_worker, (index, memory_bytes)) for index in reversed(unclaimed)}
             self.is_active = True
 
-    def take(self, model: Model, run: RunContext) -> Exploration | None:
-        """Wait for the result of a model, or return None if the caller must explore it. Raises like `run.check`."""
+    def claim(self, model: Model) -> bool:
+        """Keep the workers from starting on a model, and return whether one of them has already done so."""
         if model not in self._models:
-            return None
+            return False
         index = self._models.index(model)
         was_claimed, self._claims[index] = self._claims[index] == CLAIMED, CLAIMED
-        if (future := self._futures.pop(index, None)) is None or not was_claimed:
-            return None
+        return was_claimed and index in self._futures
+
+    def take(self, model: Model, run: RunContext) -> Exploration | None:
+        """Wait for a worker's result. Return None if the caller must explore the model. Raises like `run.check`."""
+        index = self._models.index(model)
+        future = self._futures.pop(index)
         from concurrent.futures import wait
 
         shown = ""
         while not wait([future], POLL_INTERVAL_SECONDS).done:
             run.check()
             if (line := self._read_progress(index)) != shown:
-                self._options.run.report(shown := line)
+                shown = line
+                run.report(line.removeprefix(f"{describe_sizes(model)}: "))
         # After an error, the caller repeats the exploration, and reports the error if it recurs.
         result = None if future.exception() else future.result()
         return None if result is None else read(result, _list_shared(model))

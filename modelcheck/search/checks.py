@@ -1,14 +1,15 @@
 """What `check` tries, in what order, and why it stops.
 
 `run_check` plans one model for each configuration of a `check` declaration, decides each with the first of the
-`STRATEGIES` that has a result, and combines the results. `_ends_check` says when the remaining models are skipped.
+`STRATEGIES` that has a result, and combines the results. `ends_check` says when the remaining models are skipped.
+`series` orders the work of several checks.
 """
 
 from __future__ import annotations
 
 import math
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from types import MappingProxyType
@@ -26,6 +27,7 @@ from oneleader.modelcheck.search.exploration import (
     RemarkCallback,
     report_bad_initial_state,
     report_unstarted,
+    report_unstarted_liveness,
     search_liveness,
     search_safety,
 )
@@ -42,6 +44,9 @@ from oneleader.spec.protocol import Check, Protocol
 
 PROOF_INVARIANT_SECONDS = 5.0
 """The time limit in seconds for proof-only invariants, unless twice the time spent so far is longer."""
+SMALL_SIZE = 3
+"""Up to this many processes of each type, a model is checked at once and in full."""
+DEFERRED_REASON = "the check ended before its liveness properties"
 
 
 @dataclass
@@ -51,6 +56,7 @@ class _ModelTask:
     Attributes:
         max_seconds: The time limit of the safety search, or 0 for none.
         later_models: The models that may be compiled in the background meanwhile.
+        may_defer: Whether to leave the liveness properties of a large model for later.
         safety: The result of the safety search, once it has found that the safety properties hold.
     """
 
@@ -62,7 +68,8 @@ class _ModelTask:
     checkpoint: ExplorationCheckpoint
     earlier_run: EarlierRun | None
     background: BackgroundExplorer | None
-    safety: Exploration | None = None
+    may_defer: bool
+    safety: Exploration | None
 
 
 def _load_checkpoint(task: _ModelTask, _: RunContext) -> Exploration | Reason:
@@ -92,6 +99,8 @@ def _check_safety(task: _ModelTask, run: RunContext) -> Exploration | Reason:
         task.background.start()
     if exploration.answer is not Answer.HOLDS or not liveness_properties(task.model):
         return exploration
+    if task.may_defer and max(task.model.sizes) > SMALL_SIZE and _is_large_success(exploration):
+        return replace(exploration, answer=Answer.UNKNOWN, reason=DEFERRED_REASON, is_deferred=True)
     task.safety = exploration
     return Reason.INCONCLUSIVE
 
@@ -114,13 +123,17 @@ def _check_liveness(task: _ModelTask, run: RunContext) -> Exploration | Reason:
 STRATEGIES: tuple[Strategy[_ModelTask, Exploration], ...] = (
     Strategy("reading the checkpoint", _load_checkpoint, applies=lambda task: task.checkpoint.found is not None),
     Strategy("looking for an earlier result", _reuse_earlier_run, applies=lambda task: task.earlier_run is not None),
-    Strategy("checking safety", _take_from_background, applies=lambda task: task.background is not None),
-    Strategy("checking safety", _check_safety),
+    Strategy(
+        "waiting for a worker",
+        _take_from_background,
+        applies=lambda task: task.background is not None and task.background.claim(task.model),
+    ),
+    Strategy("checking safety", _check_safety, applies=lambda task: task.safety is None),
     Strategy("checking liveness", _check_liveness),
 )
 
 
-def _ends_check(exploration: Exploration, run: RunContext) -> bool:
+def ends_check(exploration: Exploration, run: RunContext) -> bool:
     """Return whether the remaining models are skipped. After a limit of a single search, they are still checked."""
     return (
         exploration.answer is Answer.VIOLATED
@@ -144,6 +157,8 @@ def run_check(
     reuse: bool = False,
     next_check: Check | None = None,
     background: BackgroundExplorer | None = None,
+    decide: Callable[..., Exploration] | None = None,
+    rank: Callable[[Model], tuple[int, ...]] = lambda _: (),
 ) -> Verdict:
     """Run a check. If it is interrupted, cancelled or out of time, return the verdict so far.
 
@@ -155,7 +170,9 @@ def run_check(
         known: The results of an earlier run, by model index. These models are not explored again.
         reuse: Whether explorations that hold are stored in the cache directory, and taken from there.
         next_check: The check that the caller runs next, whose models may be compiled in the background.
-        background: The workers from `open_background`, which may have explored some of the models.
+        background: The workers that may have explored some of the models.
+        decide: A replacement for `explore`.
+        rank: The key by which to order the work. The verdict keeps the order of the declaration.
 
     Raises:
         SpecError: The check does not bound the spec, or is otherwise invalid for it.
@@ -165,15 +182,16 @@ def run_check(
     next_models: list[Model] = []
     if next_check is not None:
         with suppress(SpecError):  # The next check reports its own errors.
-            next_models = build_models(protocol, next_check, options)
-    explorations: list[Exploration] = []
+            next_models = plan_models(protocol, next_check, options)
+    order = sorted(range(len(models)), key=lambda number: rank(models[number]))
+    results: dict[int, Exploration] = {}
     start = time.monotonic()
     with allow_precompilation(options.run) as run:
-        for number, model in enumerate(models):
-            python_states = options.python_states + no_compiler.count_python_states(explorations)
-            unexplored = [later for index, later in enumerate(models) if index > number and index not in known]
-            exploration = known.get(number) or explore(
-                model,
+        for position, number in enumerate(order):
+            python_states = options.python_states + no_compiler.count_python_states(results.values())
+            unexplored = [models[later] for later in order[position + 1 :] if later not in known]
+            results[number] = known.get(number) or (decide or explore)(
+                models[number],
                 replace(options.with_run(run), python_states=python_states),
                 on_remark=on_remark,
                 reuse=reuse,
@@ -181,10 +199,10 @@ def run_check(
                 background=background,
                 proof_seconds=max(PROOF_INVARIANT_SECONDS, 2 * (time.monotonic() - start)),
             )
-            explorations.append(exploration)
-            if _ends_check(exploration, run):
+            if ends_check(results[number], run):
                 break
-    return build_verdict(protocol, check, models, explorations)
+    skipped = tuple(model for number, model in enumerate(models) if number not in results)
+    return build_verdict(protocol, check.name, [results[number] for number in sorted(results)], skipped)
 
 
 def recall_check(protocol: Protocol, check: Check, options: Options) -> tuple[Exploration, ...] | None:
@@ -195,18 +213,14 @@ def recall_check(protocol: Protocol, check: Check, options: Options) -> tuple[Ex
     return None if None in found else tuple(filter(None, found))
 
 
-def open_background(protocol: Protocol, checks: Sequence[Check], options: Options) -> BackgroundExplorer:
-    """Return the workers for a series of checks. They start once a large model has passed its safety search."""
-    models: list[Model] = []
-    with suppress(SpecError):  # The check reports its own errors, and no later one runs.
-        for check in checks:
-            models += plan_models(protocol, check, options)
-    return BackgroundExplorer(models, options, explore)
+def rank_by_size(model: Model) -> tuple[bool, int]:
+    """Return a key that sorts large clusters last. Small ones keep their order, which chooses the counterexample."""
+    return model.for_proofs, max(*model.sizes, SMALL_SIZE)
 
 
 def plan_models(protocol: Protocol, check: Check, options: Options) -> list[Model]:
     """Return the models of a check in the order in which they are explored. Raises SpecError."""
-    models = build_models(protocol, check, options)
+    models = build_models(protocol, check, options, merges_orders=options.merges_orders)
     if options.only is None:
         models = split_proof_invariants(models)
     if options.choice.engine is EngineKind.AUTO and not no_compiler.has_compiler():
@@ -223,8 +237,13 @@ def explore(
     later_models: Sequence[Model] = (),
     background: BackgroundExplorer | None = None,
     proof_seconds: float = math.inf,
+    may_defer: bool = False,
+    safety: Exploration | None = None,
 ) -> Exploration:
-    """Decide one model, and save a final result. `proof_seconds` limits a model that only supports a proof."""
+    """Decide one model, and save a final result. `proof_seconds` limits a model that only supports a proof.
+
+    With `may_defer`, the result may lack the liveness checks. To add them, pass it as `safety` to another call.
+    """
     seconds = options.limits.seconds or math.inf
     seconds = min(seconds, proof_seconds) if model.for_proofs else seconds
     task = _ModelTask(
@@ -236,16 +255,24 @@ def explore(
         checkpoint=ExplorationCheckpoint(model, options),
         earlier_run=EarlierRun(model, options) if reuse and is_reusable(options) else None,
         background=background,
+        may_defer=may_defer,
+        safety=safety,
     )
     with allow_precompilation(options.run.labelled(describe_sizes(model))) as run:
         try:
             result = run_strategies(STRATEGIES, task, run)
         except KeyboardInterrupt:
-            return report_unstarted(model, Status.CANCELLED, run)
+            return _report_stop(task, Status.CANCELLED, run)
     if isinstance(result, Reason):  # The last strategy always has a result, so the time has run out before it.
-        return report_unstarted(model, Status.TIME, run)
-    if not run.is_expired:
+        return _report_stop(task, Status.TIME, run)
+    if not run.is_expired and not result.is_deferred:
         task.checkpoint.save(result)
         if task.earlier_run is not None:
             task.earlier_run.save(result)
     return result
+
+
+def _report_stop(task: _ModelTask, status: Status, run: RunContext) -> Exploration:
+    if task.safety is None:
+        return report_unstarted(task.model, status, run)
+    return report_unstarted_liveness(task.safety, status, run)

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from oneleader.modelcheck.base.outcome import Status, bound_omission_probability, describe_probability
-from oneleader.modelcheck.search.answers import describe_exhaustive_search
+from oneleader.modelcheck.search.answers import describe_exhaustive_search, describe_tested
 from oneleader.modelcheck.search.exploration import report_unstarted
 from oneleader.modelcheck.search.models import describe_fixed_constants, describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Coverage, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.protocol import Check, PropertyKind, Protocol
+from oneleader.spec.protocol import PropertyKind, Protocol
 
 REACHABLE = PropertyKind.REACHABLE.value
 
 
-def build_verdict(protocol: Protocol, check: Check, models: list[Model], explorations: list[Exploration]) -> Verdict:
-    """Return the verdict of a check that has explored the first of its `models`, and skipped any others."""
-    skipped_models = tuple(models[len(explorations) :])
+def build_verdict(
+    protocol: Protocol, check: str, explorations: list[Exploration], skipped_models: tuple[Model, ...]
+) -> Verdict:
+    """Return the verdict of the named check, which has explored some of its models and skipped any others."""
     unstarted = [report_unstarted(model) for model in skipped_models]
     coverage = _compute_coverage(protocol, [item for item in (*explorations, *unstarted) if not item.model.for_proofs])
     answer, reason = combine_answers(explorations, coverage)
@@ -24,7 +25,7 @@ def build_verdict(protocol: Protocol, check: Check, models: list[Model], explora
     undecided = {result.name: result for result in skipped_results if result.name not in reported_names}
     return Verdict(
         protocol=protocol,
-        check=check.name,
+        check=check,
         explorations=tuple(explorations),
         coverage=coverage,
         skipped=tuple(map(describe_sizes, skipped_models)),
@@ -57,7 +58,7 @@ def _compute_coverage(protocol: Protocol, explorations: list[Exploration]) -> Co
 def combine_answers(explorations: list[Exploration], coverage: Coverage) -> tuple[Answer, str]:
     """Return the worst answer of all explorations, with its reason. A vacuous check counts as violated."""
     for answer in (Answer.VIOLATED, Answer.UNKNOWN):
-        for exploration in explorations:
+        for exploration in sorted(explorations, key=lambda search: search.is_deferred):
             if exploration.answer is answer and not (answer is Answer.UNKNOWN and exploration.model.for_proofs):
                 return answer, f"{describe_sizes(exploration.model)}: {exploration.reason}"
     outcomes = [item.outcome for item in explorations if item.outcome is not None]
@@ -75,4 +76,4 @@ def combine_answers(explorations: list[Exploration], coverage: Coverage) -> tupl
         reason += f", only for {chosen}"
     if any(item.answer is Answer.UNKNOWN for item in explorations):
         reason += ", but the search for the proof-only invariants is incomplete"
-    return Answer.HOLDS, reason
+    return Answer.HOLDS, reason + describe_tested(name for item in explorations for name in item.tested)

@@ -12,11 +12,17 @@ from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status, Watch
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, CacheEntry
-from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness, liveness_properties
+from oneleader.modelcheck.liveness.check import (
+    CheckpointSettings,
+    check_liveness,
+    liveness_properties,
+    make_stopped_result,
+)
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.answers import (
     add_liveness_answers,
     decide_exploration,
+    describe_exhaustive_search,
     describe_stop,
     iter_property_results,
 )
@@ -123,9 +129,12 @@ def search_liveness(safety: Exploration, options: Options, later_models: Sequenc
             is_large=outcome.reduced_after is not None or outcome.states >= LARGE_SEARCH_STATES,
             has_short_searches=outcome.reduced_after is None and outcome.states <= SHORT_SEARCH_STATES,
             may_reduce=PARTIAL_ORDER in safety.reductions,
+            recovery_budget=options.recovery_budget,
         )
     )
-    answer, reason = add_liveness_answers(liveness, safety.answer, safety.reason, options.distribution is not None, run)
+    answer, reason = add_liveness_answers(
+        liveness, Answer.HOLDS, describe_exhaustive_search([outcome]), options.distribution is not None, run
+    )
     return replace(
         safety,
         answer=answer,
@@ -134,6 +143,7 @@ def search_liveness(safety: Exploration, options: Options, later_models: Sequenc
         trace=next((result.trace for result in liveness if result.is_violated), None),
         remarks=(*safety.remarks, *remarks),
         liveness=liveness,
+        is_deferred=False,
     )
 
 
@@ -222,6 +232,13 @@ def report_unstarted(model: Model, status: Status = Status.CANCELLED, run: RunCo
     )
     placeholder = _report_no_search(model, Answer.UNKNOWN, f"{describe_stop(status, run)} before the search")
     return replace(placeholder, outcome=outcome, properties=tuple(iter_property_results(model, outcome, False, ())))
+
+
+def report_unstarted_liveness(safety: Exploration, status: Status, run: RunContext) -> Exploration:
+    """Return the result of a model that was stopped after its safety search, without any liveness result."""
+    liveness = (make_stopped_result(liveness_properties(safety.model)[0], status),)
+    answer, reason = add_liveness_answers(liveness, safety.answer, safety.reason, False, run)
+    return replace(safety, answer=answer, reason=reason, liveness=liveness, is_deferred=False)
 
 
 def _report_no_search(model: Model, answer: Answer, reason: str) -> Exploration:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import Fairness
@@ -24,6 +24,8 @@ POR_THRESHOLD_STATES = 500_000
 """The number of states after which to switch to a reduced search, in searches that often end in a violation."""
 CHECK_THRESHOLD_STATES = 20_000
 """The same for `check`. An unoptimized build searches them in less time than it takes to compile another."""
+RECOVERY_BUDGET_STATES = 500_000
+"""The size of a state graph beyond which a `recovers` is by default only tested. Building it takes a few seconds."""
 
 
 class EngineKind(Enum):
@@ -90,6 +92,10 @@ class Options:
     """The workers of a sharded search, which can keep states on disk or on other machines."""
     recovery_prover: RecoveryProver | None = None
     """An alternative to the search for `recovers` properties."""
+    recovery_budget: int = 0
+    """If this is not 0, a `recovers` whose search needs a graph with more states is tested on random states instead."""
+    merges_orders: bool = True
+    """Whether constants that are only compared get one assignment for each order, instead of all."""
     python_states: int = 0
     """The states that the Python engine has already explored in this command. See `no_compiler`."""
 
@@ -104,3 +110,13 @@ class Options:
     def with_limits(self, **changes: Any) -> Options:
         """Return these options with some fields of `limits` replaced."""
         return replace(self, limits=replace(self.limits, **changes))
+
+
+def build_default_options(prover: RecoveryProver) -> Options:
+    """Return the settings of a `check` without any option, under which other commands look for its results."""
+    return Options(
+        limits=Limits(threads=DEFAULT_RUN.jobs),
+        choice=EngineOptions(reduced_after=CHECK_THRESHOLD_STATES),
+        recovery_prover=prover,
+        recovery_budget=RECOVERY_BUDGET_STATES,
+    )

@@ -35,21 +35,22 @@ class EarlierRun:
     """The entry of one exploration in the cache directory.
 
     A search with a time limit also accepts the result of one without a limit. The reverse is not true, because a time
-    limit changes how liveness is checked.
+    limit changes how liveness is checked. The budget of `recovers` is part of the key only if a property was tested.
     """
 
     def __init__(self, model: Model, options: Options) -> None:
         # The installation is not part of the key, so that a check that finds a violation need not identify it.
         subject = digest(("exploration", identify_compilers(), model))
         # The model already includes the overrides of the spec.
-        search = replace(options, network=None, faults=None, fairness=None, timing=None)
+        search = replace(options, network=None, faults=None, fairness=None, timing=None, recovery_budget=0)
         self._key = digest((subject, search))
         self._unlimited_key = digest((subject, search.with_limits(seconds=0.0)))
+        self._tested_key = digest((self._key, options.recovery_budget))
         self._shared = (model, model.protocol, *model.protocol.properties)
         self._is_loaded = False
 
     def load(self) -> Exploration | None:
-        for key in dict.fromkeys((self._unlimited_key, self._key)):
+        for key in dict.fromkeys((self._unlimited_key, self._key, self._tested_key)):
             installation, _, text = (RESULTS.load(key) or "").partition("\n")
             if text and installation == _identify_installation():
                 self._is_loaded = True
@@ -64,7 +65,7 @@ class EarlierRun:
         if is_final and not self._is_loaded and (installation := _identify_installation()):
             with suppress(TypeError, RecursionError):
                 text = json.dumps(serialize(exploration, self._shared), separators=(",", ":"))
-                RESULTS.save(self._key, f"{installation}\n{text}")
+                RESULTS.save(self._tested_key if exploration.tested else self._key, f"{installation}\n{text}")
 
 
 def _identify_installation() -> str | None:

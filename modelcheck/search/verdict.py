@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from itertools import groupby
@@ -36,6 +36,7 @@ class Result(Enum):
     WITNESSED = "witnessed"
     NOT_WITNESSED = "no witness"
     UNDECIDED = "not decided"
+    TESTED = "tested"
 
 
 class PythonLimit(Enum):
@@ -90,6 +91,13 @@ class Exploration:
     """The limit that left the model undecided, if any."""
     has_abandoned_messages: bool = False
     """Whether the analysis of dead messages gave up."""
+    is_deferred: bool = False
+    """Whether the answer is unknown only because the liveness checks have been put off."""
+
+    @property
+    def tested(self) -> list[str]:
+        """The properties that were only tested on random states. The answer does not include them."""
+        return [entry.name for entry in self.properties if entry.result is Result.TESTED]
 
     @property
     def has_shortest_run(self) -> bool:
@@ -177,13 +185,12 @@ class Verdict:
         for size, group in groupby(self.explorations, lambda search: replace(search.model, given=())):
             searches = list(group)
             is_partial = size in skipped or any(search.outcome is None for search in searches)
-            open_names = {
-                entry.name
-                for search in searches
-                for entry in search.properties
-                if search.model.given and (is_partial or entry.result in (Result.UNDECIDED, Result.VIOLATED))
-            }
-            generalized += [_reopen(search, open_names) for search in searches]
+            entries = [entry for search in searches if search.model.given for entry in search.properties]
+            weaker = {entry.name: Result.TESTED for entry in entries if entry.result is Result.TESTED}
+            for entry in entries:
+                if is_partial or entry.result in (Result.UNDECIDED, Result.VIOLATED):
+                    weaker[entry.name] = Result.UNDECIDED
+            generalized += [_weaken(search, weaker) for search in searches]
         return generalized
 
     def raise_if_interrupted(self) -> None:
@@ -196,6 +203,11 @@ class Verdict:
         """The properties that were not selected, not reached, or left open at some size without being violated."""
         return self.list_undecided(is_partial=bool(self.skipped))
 
+    @property
+    def tested(self) -> list[str]:
+        """The properties that were only tested at some size, and are therefore among those `not_decided`."""
+        return [name for name in self.not_decided if any(name in search.tested for search in self.explorations)]
+
     def list_undecided(self, *, is_partial: bool) -> list[str]:
         """Return `not_decided`. If the work `is_partial`, only a run decides a property."""
         results: dict[str, set[Result]] = {name: set() for name in property_names(self.protocol)}
@@ -205,16 +217,17 @@ class Verdict:
         return [
             name
             for name, seen in results.items()
-            if not seen & {Result.VIOLATED, Result.WITNESSED} and (not seen or Result.UNDECIDED in seen or is_partial)
+            if not seen & {Result.VIOLATED, Result.WITNESSED}
+            and (not seen or seen & {Result.UNDECIDED, Result.TESTED} or is_partial)
         ]
 
 
-def _reopen(exploration: Exploration, names: set[str]) -> Exploration:
-    """Mark the named properties as undecided, unless a run shows their result."""
+def _weaken(exploration: Exploration, weaker: Mapping[str, Result]) -> Exploration:
+    """Replace the results of some properties, except those that a run shows."""
     properties = (
-        replace(entry, result=Result.UNDECIDED)
-        if entry.name in names and entry.result not in (Result.VIOLATED, Result.WITNESSED)
+        replace(entry, result=weaker[entry.name])
+        if entry.name in weaker and entry.result not in (Result.VIOLATED, Result.WITNESSED)
         else entry
         for entry in exploration.properties
     )
-    return replace(exploration, properties=tuple(properties)) if names else exploration
+    return replace(exploration, properties=tuple(properties)) if weaker else exploration

@@ -6,26 +6,29 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import replace
-from itertools import zip_longest
 from threading import Event
 from typing import Any
 
 from oneleader.api.errors import InputError, make_run, public, require_positive
 from oneleader.api.results import Counterexample, Progress, Result, ignore
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
-from oneleader.modelcheck.render.summary import Findings, describe_findings
+from oneleader.modelcheck.render.summary import Findings, describe_findings, describe_passed_size
 from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
-from oneleader.modelcheck.search.checks import Options, open_background, recall_check, run_check
+from oneleader.modelcheck.search.checks import Options, recall_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
-from oneleader.modelcheck.search.no_compiler import count_python_states
-from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions
+from oneleader.modelcheck.search.options import (
+    CHECK_THRESHOLD_STATES,
+    RECOVERY_BUDGET_STATES,
+    EngineOptions,
+    build_default_options,
+)
+from oneleader.modelcheck.search.series import run_series
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Exploration, Verdict, collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS, QUORUMS_INTERSECT, property_names
@@ -85,6 +88,11 @@ class CheckResult(Result):
             names += self.planned_verdicts[-1].list_undecided(is_partial=True)
         return list(dict.fromkeys(names))
 
+    @property
+    def tested(self) -> list[str]:
+        """The `recovers` properties that were only tested on random states at some size. `answer` excludes them."""
+        return list(dict.fromkeys(name for verdict in self.planned_verdicts for name in verdict.tested))
+
     def to_json(self) -> dict[str, Any] | list[dict[str, Any]]:
         """Return one verdict if one check was requested, and otherwise a list of verdicts."""
         from oneleader.modelcheck.render.verdict_json import verdict_to_json  # msgspec is slow to import.
@@ -137,6 +145,8 @@ def check(
 ) -> CheckResult:
     """Explore every reachable state within the spec's bounds, and return the shortest counterexample if there is one.
 
+    A `recovers` property with too many states is only tested, unless you pass `properties` or `seconds`.
+
     Args:
         protocol: The spec, from `load` or `parse`.
         checks: The names of the spec's `check` declarations to run. By default, all of them run.
@@ -170,9 +180,10 @@ def check(
         fairness=fairness,
         timed=timed,
         given=given,
+        has_time_limit=seconds is not None,
     )
     options = _add_default_engine(plan.options, run).with_limits(seconds=seconds or 0.0)
-    result = run_checks(replace(plan, options=options), run)
+    result = run_checks(replace(plan, options=options), run, on_size=run.report)
     for verdict in result.verdicts:
         verdict.raise_if_interrupted()
     return result
@@ -184,8 +195,7 @@ def _add_default_engine(options: Options, run: RunContext) -> Options:
 
 def recall_explorations(protocol: Protocol, check: Check) -> tuple[Exploration, ...] | None:
     """Return the results of a check if it held in an earlier run with the default options. Raises SpecError."""
-    options = _add_default_engine(Options(recovery_prover=ScheduleProver()), DEFAULT_RUN)
-    return recall_check(protocol, check, options)
+    return recall_check(protocol, check, build_default_options(ScheduleProver()))
 
 
 @immutable
@@ -211,6 +221,7 @@ def plan_checks(
     fairness: str | None = None,
     timed: str | None = None,
     given: Mapping[str, str] | None = None,
+    has_time_limit: bool = False,
 ) -> CheckPlan:
     """Validate the arguments of `check`, and return a plan with the default engine options."""
     selected = select_checks(protocol, checks, within)
@@ -223,6 +234,7 @@ def plan_checks(
         only=select_properties(protocol, properties),
         given=fixed,
         recovery_prover=ScheduleProver(),
+        recovery_budget=0 if properties or has_time_limit else RECOVERY_BUDGET_STATES,
     )
     return CheckPlan(protocol, selected, options)
 
@@ -266,11 +278,12 @@ def run_checks(
     run: RunContext,
     on_verdict: Callable[[Verdict], None] = ignore,
     on_remark: Callable[[str], None] = ignore,
+    on_size: Callable[[str], None] = ignore,
 ) -> CheckResult:
     """Run the planned checks until one is violated, and then raise the bounds if that was requested.
 
     After Ctrl-C, return the partial result. `on_verdict` receives each verdict as soon as it is known, and `on_remark`
-    receives notes about the engine, such as a missing C compiler.
+    receives notes about the engine, such as a missing C compiler. `on_size` receives a line for each size that holds.
     """
     protocol = plan.protocol
     verdicts: list[Verdict] = []
@@ -278,29 +291,20 @@ def run_checks(
     with ExitStack() as cleanup:
         wait_for_source_check = cleanup.enter_context(check_source_beside(plan.whole or protocol, run))
         options = plan.options.with_run(cleanup.enter_context(allow_precompilation(run)))
-        background = cleanup.enter_context(open_background(protocol, plan.checks, options))
-        for check, next_check in zip_longest(plan.checks, plan.checks[1:]):
-            earlier = (exploration for verdict in verdicts for exploration in verdict.explorations)
-            remaining = replace(options, python_states=count_python_states(earlier))
-            try:
-                verdict = run_check(
-                    protocol,
-                    check,
-                    remaining,
-                    on_remark=on_remark,
-                    reuse=is_reuse_enabled(),
-                    next_check=next_check,
-                    background=background,
+
+        def announce(explorations: Sequence[Exploration]) -> None:
+            on_size(describe_passed_size(explorations))
+
+        series = cleanup.enter_context(closing(run_series(protocol, plan.checks, options, on_remark, announce)))
+        try:
+            for verdict, check in zip(series, plan.checks, strict=False):
+                verdicts.append(
+                    verdict if verdict.is_interrupted else add_blocking_bounds(protocol, check, verdict, options)
                 )
-            except EngineUnavailableError as problem:
-                raise InputError(str(problem)) from None
-            verdicts.append(
-                verdict if verdict.is_interrupted else add_blocking_bounds(protocol, check, verdict, options)
-            )
-            wait_for_source_check()
-            on_verdict(verdicts[-1])
-            if verdict.answer is Answer.VIOLATED or verdict.is_interrupted:
-                break
+                wait_for_source_check()
+                on_verdict(verdicts[-1])
+        except EngineUnavailableError as problem:
+            raise InputError(str(problem)) from None
         if plan.beyond_seconds and all(verdict.answer is Answer.HOLDS for verdict in verdicts):
             beyond = raise_bounds(protocol, verdicts[-1], plan.checks[-1], options, plan.beyond_seconds)
     return CheckResult(verdicts, len(plan.checks), beyond)

@@ -29,6 +29,7 @@ from oneleader.cli.output.console import (
     show_trace,
 )
 from oneleader.cli.output.formats import CHART
+from oneleader.cli.output.progress import open_announcer
 from oneleader.cli.shared.batch import BatchInterruptedError, Emit, run_for_each_spec
 from oneleader.cli.shared.distribution import open_distribution
 from oneleader.cli.shared.given_option import split_given
@@ -108,10 +109,10 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
         open_distribution(request, plan.options.limits.threads, context, remark) as distribution,
     ):
         options = replace(plan.options, checkpoint_directory=request.resume, distribution=distribution)
-        with exit_on_error():
+        with exit_on_error(), open_announcer(request.progress) as announce:
             on_verdict = partial(_report, request, options, remark)
             checks_run = replace(context.until(deadline), lookahead=lookahead)
-            result = run_checks(replace(plan, options=options), checks_run, on_verdict, remark)
+            result = run_checks(replace(plan, options=options), checks_run, on_verdict, remark, announce)
         if result.beyond is not None and result.beyond.violated is not None:
             _report(request, options, remark, result.beyond.violated)
         # A counterexample in another format is for programs, so nothing else is printed with it.
@@ -227,6 +228,7 @@ def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
             fairness=request.fairness,
             timed=request.timed,
             given=split_given(request.given),
+            has_time_limit=request.seconds is not None,
         )
     limits = Limits(
         threads=threads, memory_bytes=parse_memory(request.memory), seconds=seconds, max_depth=request.depth

@@ -93,7 +93,7 @@ def _is_recovery_proved(protocol: Protocol, claims: tuple[Property, ...], check:
     with suppress(OutOfTimeError):
         return all(
             prover(model, claim, run)
-            for model in build_models(protocol, check, Options())
+            for model in build_models(protocol, check, Options(), merges_orders=True)
             for claim in model.protocol.properties
             if claim.name in names
         )

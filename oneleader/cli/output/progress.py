@@ -24,17 +24,32 @@ def progress_line(is_requested: bool | None) -> Iterator[Callable[[str], None]]:
         yield _discard
         return
     status = get_status()
-    log = throttle(lambda line: print(line, file=sys.stderr, flush=True))
+    log = throttle(_print_line)
 
     def show(line: str) -> None:
-        status.describe(line)
         if line and is_requested and not can_erase():
             log(line)
+            status.describe("still running")  # It would otherwise print the line a second time.
+        else:
+            status.describe(line)
 
     try:
         yield show
     finally:
         status.describe("")
+
+
+@contextmanager
+def open_announcer(is_requested: bool | None) -> Iterator[Callable[[str], None]]:
+    """Yield a function that prints an interim result. By default, it appears only once the command has become slow."""
+    if is_requested is not None:
+        yield _print_line if is_requested else _discard
+        return
+    status = get_status()
+    try:
+        yield status.announce
+    finally:
+        status.discard_announcements()
 
 
 def throttle(show: Callable[[str], None], clock: Callable[[], float] = time.monotonic) -> Callable[[str], None]:
@@ -51,6 +66,10 @@ def throttle(show: Callable[[str], None], clock: Callable[[], float] = time.mono
             show(line)
 
     return throttled
+
+
+def _print_line(line: str) -> None:
+    print(f"{line}\n", end="", file=sys.stderr, flush=True)  # One write, so that the status cannot split the line.
 
 
 def _discard(_line: str) -> None:

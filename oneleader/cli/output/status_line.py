@@ -34,10 +34,37 @@ _active: list[StatusLine | StatusLog] = []
 os.register_at_fork(before=_lock.acquire, after_in_parent=_lock.release, after_in_child=_lock.release)
 
 
-class StatusLine:
+class _Announcements:
+    """Interim results that wait for the first refresh of a slow command, so that a quick one prints none."""
+
+    def __init__(self) -> None:
+        self._start = time.monotonic()
+        self._waiting: list[str] = []
+        self._is_slow = False
+
+    def announce(self, result: str) -> None:
+        with _lock:
+            self._waiting.append(f"oneleader: [{time.monotonic() - self._start:.0f} s] {to_single_line(result)}\n")
+            if self._is_slow:
+                self._print_announcements()
+
+    def discard_announcements(self) -> None:
+        """Forget those that are still waiting, because the final result makes them redundant."""
+        with _lock:
+            self._waiting.clear()
+
+    def _print_announcements(self) -> None:
+        self._is_slow = True
+        while self._waiting:
+            sys.stderr.write(self._waiting.pop(0))
+            sys.stderr.flush()
+
+
+class StatusLine(_Announcements):
     """A line that is redrawn in place. It shows the current activity or else `title`, and the elapsed time."""
 
     def __init__(self, terminal: TextIO, title: str = "") -> None:
+        super().__init__()
         self._terminal, self._title = terminal, title
         self._activity = self._shown = ""
         self._elapsed_seconds = 0.0
@@ -52,6 +79,8 @@ class StatusLine:
     def refresh(self, elapsed_seconds: float) -> None:
         with _lock:
             self._elapsed_seconds = elapsed_seconds
+            if elapsed_seconds >= SLOW_SECONDS:
+                self._print_announcements()
             self._draw(self._format())
 
     def write_above(self, stream: TextIO, text: str) -> int:
@@ -81,10 +110,11 @@ class StatusLine:
             return DEFAULT_COLUMNS
 
 
-class StatusLog:
+class StatusLog(_Announcements):
     """The counterpart of `StatusLine` for a stream that cannot erase. Each refresh is a new line."""
 
     def __init__(self, title: str = "") -> None:
+        super().__init__()
         self._title = title
         self._activity = ""
 
@@ -93,6 +123,7 @@ class StatusLog:
 
     def refresh(self, elapsed_seconds: float) -> None:
         with _lock:
+            self._print_announcements()
             sys.stderr.write(f"oneleader: [{elapsed_seconds:.0f} s] {self._activity or self._title}\n")
             sys.stderr.flush()
 

@@ -42,9 +42,10 @@ def extract_findings(verdict: VerdictFile, reading: Analysis) -> tuple[Finding, 
 
 def describe_answer(verdict: VerdictFile) -> str:
     """Return the answer, with the conditions under which it holds."""
-    if verdict.answer is not Answer.HOLDS or not verdict.needs:
+    conditions = [f"{name}: only tested" for name in verdict.tested or ()]
+    conditions += [f"{name}: {describe_needs(map(read_need, parts))}" for name, parts in (verdict.needs or {}).items()]
+    if verdict.answer is not Answer.HOLDS or not conditions:
         return verdict.answer.value
-    conditions = (f"{name}: {describe_needs(map(read_need, parts))}" for name, parts in verdict.needs.items())
     return f"{verdict.answer.value} ({'; '.join(conditions)})"
 
 

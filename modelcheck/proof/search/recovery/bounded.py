@@ -21,13 +21,24 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import build_invarian
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.encoding_check.check import check_encoding
 from oneleader.modelcheck.proof.trusted.recovery.confirmation import QUERY_SECONDS
-from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unschedulable
+from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unschedulable, find_unsupported
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
-from oneleader.modelcheck.search.checks import Options, explore
+from oneleader.modelcheck.search.checks import SMALL_SIZE, Options, explore
 from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.semantics.initial_states import pick_given_values
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.own_quorum import find_local_quorum
-from oneleader.spec.protocol import IN_EVERY_STATE, Compare, Comparison, Constant, Property, Protocol, Read, Self
+from oneleader.spec.protocol import (
+    IN_EVERY_STATE,
+    Compare,
+    Comparison,
+    Constant,
+    Property,
+    PropertyKind,
+    Protocol,
+    Read,
+    Self,
+)
 from oneleader.spec.types import NatType, ProcessType
 
 OWN_QUORUM_SECONDS = 30.0
@@ -43,8 +54,14 @@ def prove_recovers(
     """
     if find_unschedulable(model.protocol, model.network):
         return False
+    if _fails_for_small_cluster(model, claim, assumes_bounds, run):
+        return False
     # The property was selected for this model, so the model's faults are those under which it is stated.
-    properties = tuple(replace(other, without=frozenset()) for other in model.protocol.properties)
+    properties = tuple(
+        replace(other, without=frozenset())
+        for other in model.protocol.properties
+        if other.kind is not PropertyKind.STAYS
+    )
     setting = _share_setting(replace(model.protocol, properties=properties), model.sizes, model.network, model.faults)
     if setting.crashes and not any(list_crashable_groups(model, claim)):
         return False  # nodes would have to restart first, and the state after that may be beyond the bounds
@@ -68,13 +85,29 @@ def prove_recovers(
         except (UnprovableError, MissingSolverError):
             return False
 
-    if not model.given:
-        return attempt()
-    # The proof is for all constants at once, so the models of the other assignments would repeat it.
-    results = _list_results(setting, verified, tuple(model.caps.declared.items()) if assumes_bounds else ())
+    # The proof is for all constants at once, and each larger size asks for that of the small one.
+    results = _list_results(
+        setting.protocol,
+        model.sizes,
+        model.network,
+        model.faults,
+        verified,
+        tuple(model.caps.declared.items()) if assumes_bounds else (),
+    )
     if claim.name not in results:
         results[claim.name] = attempt()
     return results[claim.name]
+
+
+def _fails_for_small_cluster(model: Model, claim: Property, assumes_bounds: bool, run: RunContext) -> bool:
+    """Return whether the same attempt fails for fewer nodes. That takes seconds instead of minutes."""
+    if model.sizes[0] <= SMALL_SIZE or find_unsupported(model.protocol, model.network):
+        return False
+    sizes = (SMALL_SIZE,)
+    small = replace(model, sizes=sizes, given=pick_given_values(model.protocol, sizes))
+    return any(list_crashable_groups(small, claim)) == any(list_crashable_groups(model, claim)) and not prove_recovers(
+        small, claim, assumes_bounds=assumes_bounds, run=run
+    )
 
 
 def add_verified_lemmas(model: Model, lemmas: Protocol, run: RunContext) -> Model | None:
@@ -125,7 +158,7 @@ def _verify_all_invariants(model: Model, run: RunContext) -> Model:
 _share_setting = lru_cache(maxsize=1)(Setting)
 
 
-@lru_cache(maxsize=2)
+@lru_cache(maxsize=8)
 def _list_results(*_: Hashable) -> dict[str, bool]:
     """Return the table in which the attempts with the same setting, invariants and bounds record their results."""
     return {}
