@@ -48,8 +48,12 @@ def build_report(
     report_format: int = FORMAT,
     given: tuple[str, ...] = (),
     author: AuthorInputs = NO_INPUTS,
+    *,
+    predates_tests: bool = False,
 ) -> tuple[Report, bytes, tuple[StepDuration, ...]]:
     """Return a report, its certificate if any, and its timings. Exit on failure. `given` is as in `--given`.
+
+    `predates_tests` repeats the work of a release that had no tests of random states.
 
     Raises:
         ConfigError: The author's settings are invalid for the spec.
@@ -62,13 +66,13 @@ def build_report(
             context.report("validating the generated code")
             emitted = generate(protocol)
             deployment = None if author.settings is None else _resolve_settings(author.settings, protocol, emitted)
-            impossible = find_unavailable_sections(protocol, emitted, report_format)
+            impossible = find_unavailable_sections(protocol, emitted, report_format, predates_tests=predates_tests)
             parts = requested_parts - set(impossible)
 
             def extras() -> Extras:
                 return compute_optional_sections(protocol, emitted, parts, context, given, sizes)
 
-            inputs = collect_inputs(protocol, CHECKS in parts, certify, extras, context)
+            inputs = collect_inputs(protocol, CHECKS in parts, certify, extras, context, predates_tests=predates_tests)
         except EngineUnavailableError as error:
             fail(str(error))
         except MissingSolverError as error:

@@ -56,7 +56,7 @@ def try_generate_node_as_author(report: Report, protocol: Protocol) -> Generated
 
 
 def find_unavailable_sections(
-    protocol: Protocol, emitted: GeneratedPackage | str, report_format: int = FORMAT
+    protocol: Protocol, emitted: GeneratedPackage | str, report_format: int = FORMAT, *, predates_tests: bool = False
 ) -> dict[str, str]:
     """Return the parts of a report in `report_format` that this spec cannot have, each with the reason."""
     reasons = {}
@@ -65,7 +65,9 @@ def find_unavailable_sections(
     if report_format < FIRST_FORMAT_WITH_CONSTANTS and find_given_constant(protocol) is not None:
         reasons.setdefault(SIMULATION, "this spec has `given` constants, which `simulate` does not support")
         reasons[COMPARISON] = "this spec has `given` constants, which `compare` does not support"
-    if objection := find_objection(protocol):
+    if predates_tests and protocol.timed:
+        reasons[COMPARISON] = "this spec has a `timed` declaration, which `compare` does not support"
+    elif objection := find_objection(protocol):
         reasons[COMPARISON] = f"this spec {objection}"
     return reasons
 

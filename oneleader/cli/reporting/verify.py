@@ -30,6 +30,7 @@ from oneleader.tools.report.archive import InvalidArchiveError
 from oneleader.tools.report.certificates import RecheckSummary, recheck_archive
 from oneleader.tools.report.claims import HASH_DIGITS
 from oneleader.tools.report.model import FIRST_FORMAT_WITH_DESIGN, NO_INPUTS, Report
+from oneleader.tools.report.properties import TESTED_REMARK
 from oneleader.tools.report.summary import format_list, summarize_report
 from oneleader.tools.report.verify import (
     InvalidReportError,
@@ -112,6 +113,7 @@ def _compute_again(
             stored.format,
             stored.given or (),
             stored.author_inputs if stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS,
+            predates_tests=TESTED_REMARK not in received.wording.phrases,
         )[0]
     except ConfigError as problem:
         _reject(stored, [f"deployment: a node would refuse these settings: {problem}"])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.render.report import describe_bounds, format_exploration
+from oneleader.modelcheck.search.answers import describe_tested
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.tools.report.model import CheckSection, ExplorationRow, Point
 from oneleader.tools.report.phrases import describe_sizes, join_statements
@@ -12,7 +13,7 @@ from oneleader.tools.report.phrases import describe_sizes, join_statements
 def build_check_section(verdict: Verdict) -> CheckSection:
     return CheckSection(
         name=verdict.check,
-        answer=verdict.answer.value,
+        answer=verdict.answer.value + describe_tested(verdict.tested),
         explored=tuple(map(_summarize_exploration, verdict.explorations)),
         skipped=verdict.skipped,
         complete=verdict.coverage.complete,

@@ -289,6 +289,9 @@ def _disclaim_liveness(evidence: Evidence) -> Iterator[Statement]:
         yield state("not_claimed.election_and_checked" if held else "not_claimed.election", names=held)
     else:
         yield state("not_claimed.liveness_proof" if held else "not_claimed.liveness", goal=goal, names=held)
+    for name, searches in by_property.items():
+        if tested := [search.model.sizes for search in searches if name in search.tested]:
+            yield state("not_claimed.tested", name=name, sizes=describe_sizes(evidence.protocol, tested))
     for name, needs in collect_needs(list(evidence.explorations)).items():
         yield state("not_claimed.unaided", name=name, conditions=describe_conditions(needs))
     timed = quote_names(claim.name for claim in evidence.protocol.properties if has_stricter_timing(claim))

@@ -17,6 +17,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import
 from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.options import RECOVERY_BUDGET_STATES
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace
@@ -67,8 +68,12 @@ def collect_inputs(
     certify: Certify,
     extras: Callable[[], Extras],
     run: RunContext,
+    *,
+    predates_tests: bool = False,
 ) -> ReportInputs:
     """Run the checks, obtain the certificate and compute the optional sections.
+
+    To verify a report that `predates_tests` of random states, every model is searched in full, as its author did.
 
     Raises:
         SpecError: A check leaves a number unbounded.
@@ -78,13 +83,19 @@ def collect_inputs(
     """
     check_source(protocol)
     measured: list[StepDuration] = []
+    options = Options(
+        Limits(run.jobs, MEMORY_LIMIT_BYTES, run=run),
+        recovery_prover=ScheduleProver(),
+        recovery_budget=0 if predates_tests else RECOVERY_BUDGET_STATES,
+        merges_orders=not predates_tests,
+    )
     first, others = protocol.checks[:1], protocol.checks[1:]
-    verdicts = list(_run_checks(protocol, first, run, measured))
+    verdicts = list(_run_checks(protocol, first, options, measured))
     certified = None if _has_safety_violation(verdicts) else certify(protocol, run)
     is_proved = certified is not None and any(group.told.proved for group in certified.claimed.groups)
     if all_checks or (not is_proved and not _has_safety_violation(verdicts)):
         # Without a proof, the checks are the only evidence, so all of them run.
-        verdicts += _run_checks(protocol, others, run, measured)
+        verdicts += _run_checks(protocol, others, options, measured)
     needed = {}
     if certified is not None:
         groups = (group for group in certified.claimed.groups if group.told.proved)
@@ -114,13 +125,12 @@ def collect_inputs(
 def _run_checks(
     protocol: Protocol,
     checks: tuple[Check, ...],
-    run: RunContext,
+    options: Options,
     measured: list[StepDuration],
 ) -> Iterator[Verdict]:
     for check in checks:
-        limits = Limits(run.jobs, MEMORY_LIMIT_BYTES, run=run.labelled(f"check {check.name}"))
-        options = Options(limits, recovery_prover=ScheduleProver())
-        verdict = run_check(add_leader_witness(protocol), check, options, reuse=is_reuse_enabled())
+        labelled = options.with_run(options.run.labelled(f"check {check.name}"))
+        verdict = run_check(add_leader_witness(protocol), check, labelled, reuse=is_reuse_enabled())
         verdict.raise_if_interrupted()
         measured += (_measure_exploration(check, exploration) for exploration in verdict.explorations)
         yield verdict

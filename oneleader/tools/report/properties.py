@@ -1,4 +1,4 @@
-"""Determine the result of each property: proved, holds within bounds, violated or unknown."""
+"""Determine the result of each property: proved, holds within bounds, tested, violated or unknown."""
 
 from __future__ import annotations
 
@@ -24,6 +24,7 @@ from oneleader.tools.report.phrases import (
 
 PROVED = "proved"
 NEEDS_INPUTS = "remark.needs_inputs"
+TESTED_REMARK = "remark.tested"
 STANDARD_NAMES = (*STANDARD_TEXTS, MINORITY_CANNOT_ELECT, SOMEBODY_LEADS)
 SAFETY, LIVENESS, SANITY = "safety", "liveness", "sanity"
 LIVENESS_KIND_NAMES = frozenset(kind.value for kind in LIVENESS_KINDS)
@@ -121,7 +122,7 @@ def _determine_verdict(evidence: Evidence, name: str) -> _PropertyVerdict:
             [state("remark.no_deadline")],
         )
     results = [(item, outcome) for item in evidence.explorations for outcome in item.properties if outcome.name == name]
-    for result in (Result.HOLDS, Result.WITNESSED, Result.NOT_WITNESSED):
+    for result in (Result.HOLDS, Result.TESTED, Result.WITNESSED, Result.NOT_WITNESSED):
         matching = [item for item, outcome in results if outcome.result is result]
         if matching:
             # A witness stays valid whatever the other searches found, so it needs no caveats.
@@ -148,11 +149,14 @@ def _list_caveats(
     undecided = [search.model.sizes for search, result in results if result.result is Result.UNDECIDED]
     if undecided:
         yield state("remark.undecided", sizes=describe_sizes(protocol, undecided))
+    tested = [search for search, result in results if result.result is Result.TESTED]
+    if tested:
+        yield state(TESTED_REMARK, sizes=describe_sizes(protocol, [search.model.sizes for search in tested]))
     omitted = {fault.kind.value for search in matching for fault in protocol.faults if fault not in search.model.faults}
     stated = {word for _, result in results for word in result.without}
     if omitted - stated:
         yield state("remark.checked_without", faults=tuple(sorted(omitted - stated)))
-    needs = collect_needs(matching).get(name, ())
+    needs = collect_needs([*matching, *tested]).get(name, ())
     if any(need.inputs for need in needs):
         yield state(NEEDS_INPUTS, conditions=describe_conditions(needs))
     liveness = next((result for search in matching for result in search.liveness if result.claim.name == name), None)

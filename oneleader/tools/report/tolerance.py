@@ -24,7 +24,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Definition, PropertyKind, Protocol
 from oneleader.spec.types import Value, kind_of
-from oneleader.tools.report.applicability import Cluster, find_status
+from oneleader.tools.report.applicability import Cluster, find_status, is_tested
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.model import ClaimStatus, Statement, Text, ToleranceRow, ToleranceSection, state
 from oneleader.tools.report.phrases import describe_sizes, join_statements, name_leadership
@@ -163,9 +163,14 @@ def _describe_results(evidence: Evidence, clusters: Sequence[Cluster], *, has_qu
     protocol = evidence.protocol
     assert protocol.leader is not None
 
+    def describe_cell(cluster: Cluster, names: Sequence[str]) -> Statement:
+        statuses = {find_status(evidence, name, cluster) for name in names}
+        if statuses == {ClaimStatus.UNKNOWN} and any(is_tested(evidence, name, cluster) for name in names):
+            return state("tolerance.tested")
+        return _describe_best(statuses)
+
     def build_row(title: Statement, *names: str) -> ToleranceRow:
-        statuses = ({find_status(evidence, name, cluster) for name in names} for cluster in clusters)
-        return ToleranceRow(title=title, cells=tuple(map(_describe_best, statuses)))
+        return ToleranceRow(title=title, cells=tuple(describe_cell(cluster, names) for cluster in clusters))
 
     if any(map(evidence.list_recovery_sizes, ELECTION_GOALS)):
         yield build_row(state("tolerance.elects"), *ELECTION_GOALS)

@@ -226,6 +226,8 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     if stored.format < FIRST_FORMAT_WITH_WORDING:
         computed = wording.apply(computed)
     stored_claims, computed_claims = _extract_claims(stored), _extract_claims(computed)
+    if stored_claims["compared"] and computed_claims["compared"]:
+        _adopt_weaker_figures(stored_claims["compared"][1], computed_claims["compared"][1])
     if received.version in earlier_formulas.RELEASES:
         computed_claims = earlier_formulas.quote_as_stored(computed_claims, stored_claims, protocol)
     differences = [text for _, text in _list_differences("", stored_claims, computed_claims)]
@@ -243,6 +245,19 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     if unconfirmed := [*unconfirmed, *differences]:
         unconfirmed.insert(0, f"the report was written by {stored.made_by}, which this version does not know")
     return VerificationResult(tuple(wrong), tuple(unconfirmed), unverified)
+
+
+def _adopt_weaker_figures(stored: list[Any], computed: list[Any]) -> None:
+    """Copy into the rows of a comparison each stored figure that says less, because its build decided less."""
+
+    def choose(old: str, new: str) -> str:
+        least = new.removeprefix("at least ")
+        weaker = ["unknown", *(f"at least {count}" for count in range(int(least) + 1 if least.isdecimal() else 0))]
+        return old if old in weaker else new
+
+    for index, (old_row, new_row) in enumerate(zip(stored, computed, strict=False)):
+        if len(old_row) == len(new_row):
+            computed[index] = tuple(map(choose, old_row, new_row))
 
 
 def _list_omitted_conditions(computed: Report, wording: Wording) -> Iterator[str]:
