@@ -29,7 +29,7 @@ from oneleader.spec.typechecking.overrides import check_from
 from oneleader.tools.compare.as_json import comparison_to_json
 from oneleader.tools.compare.as_table import render_table
 from oneleader.tools.compare.requirements import find_objection
-from oneleader.tools.compare.result import PROVED, Assumptions, Comparison
+from oneleader.tools.compare.result import Assumptions, Comparison
 from oneleader.tools.compare.run import Request, run_comparison
 from oneleader.tools.compare.sizes import sizes_of
 from oneleader.tools.compare.summary import format_conclusion, format_placement, format_tolerance
@@ -57,7 +57,7 @@ class CompareResult(Result):
     """The result of `compare`.
 
     Its `answer` is `"complete"`, `"violated"` if the check of a size found a violation, or `"unknown"` if a limit ended
-    a search. `to_json()` has the figures."""
+    a search. `to_json()` has the figures, and says which of them are only tested."""
 
     def __init__(self, comparison: Comparison) -> None:
         self.comparison = comparison
@@ -122,7 +122,7 @@ def compare(
     """Compute the fault tolerance, availability, write latency and failover time of each cluster size.
 
     Args:
-        protocol: The spec, from `load` or `parse`. It must declare a leader, and must not be `timed`.
+        protocol: The spec, from `load` or `parse`. It must declare a leader.
         nodes: The cluster sizes, from 2 to 9. By default, they are the totals of `zones`, or else 3, 4 and 5.
         zones: Placements to evaluate, each with the number of nodes in every zone, such as `[(2, 2, 1)]`.
         zone_availability: The probability that one zone is up.
@@ -254,10 +254,7 @@ def parse_given(
 def _status(comparison: Comparison) -> int:
     if any(entry.explored.answer is Answer.VIOLATED for entry in comparison.of_sizes):
         return VIOLATED
-    unknown = any(
-        size.tolerance.unknown or (size.explored.answer is Answer.UNKNOWN and size.proof.status != PROVED)
-        for size in comparison.of_sizes
-    )
+    unknown = any(size.tolerance.unknown or not size.has_safety_answer for size in comparison.of_sizes)
     return UNKNOWN if unknown else 0
 
 

@@ -12,13 +12,15 @@ from oneleader.tools.compare.zones import Placement
 def describe_safety(size: SizeResult) -> str:
     if size.proof.status == PROVED or size.explored.answer is Answer.HOLDS:
         return "holds"
-    return "see below" if size.explored.answer is Answer.VIOLATED else "unknown"
+    if size.explored.answer is Answer.VIOLATED:
+        return "see below"
+    return "unknown" if size.explored.safety is None else "holds"
 
 
 def recommend(comparison: Comparison) -> str:
     """Return advice on the placement or the size, or an empty string if the results do not support any."""
     sizes = comparison.of_sizes
-    if not all(size.tolerance.is_exact and describe_safety(size) == "holds" for size in sizes):
+    if not all(size.tolerance.is_exact and size.has_safety_answer for size in sizes):
         return ""
     if any(size.explored.answer is Answer.VIOLATED or size.tolerance.split_brain for size in sizes):
         return ""
@@ -26,6 +28,8 @@ def recommend(comparison: Comparison) -> str:
         advice = _recommend_placement(comparison)
     else:
         advice = _recommend_size(comparison) if len(sizes) > 1 else ""
+    if advice and any(size.tolerance.tested_states for size in sizes):
+        advice += " This relies on tests of random states."
     condition = describe_condition(comparison)
     return f"{advice} A leader can be elected {condition}." if advice and condition else advice
 

@@ -26,7 +26,8 @@ def comparison_to_csv(comparison: Comparison) -> str:
 
 
 def _build_row(protocol: Protocol, result: SizeResult) -> dict[str, Cell]:
-    tolerance, elections, idle, writes = result.tolerance, result.elections, result.idle, result.writes
+    tolerance, elections, idle, writes = result.tolerance.without_tests(), result.elections, result.idle, result.writes
+    is_tested = bool(result.tolerance.tested_states)
     return {
         "nodes": result.nodes,
         **{f"{kind.name}_processes": size for kind, size in zip(protocol.kinds, result.sizes, strict=True)},
@@ -38,7 +39,7 @@ def _build_row(protocol: Protocol, result: SizeResult) -> dict[str, Cell]:
         "partitions_survived_shapes": "; ".join(
             partition(protocol, outcome) for outcome in tolerance.survived_partitions
         ),
-        "availability_least": result.availability.least,
+        "availability_least": result.availability.without_tests().least,
         "availability_most": result.availability.most,
         "acknowledgements": result.quorum.acknowledgements if result.quorum is not None else None,
         **_estimate_cells("write_mean_seconds", writes.mean if writes is not None else None),
@@ -54,7 +55,10 @@ def _build_row(protocol: Protocol, result: SizeResult) -> dict[str, Cell]:
         "states": result.explored.states,
         "check": result.explored.answer.value,
         "proof": result.proof.status,
-        "tolerance_condition": describe_needs(tolerance.needs),
+        "tolerance_condition": describe_needs(result.tolerance.needs),
+        "tolerance_evidence": result.tolerance.evidence,
+        "crashes_survived_tested": result.tolerance.largest if is_tested else None,
+        "availability_tested": result.availability.least if is_tested else None,
     }
 
 

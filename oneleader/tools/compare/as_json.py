@@ -82,6 +82,9 @@ class ScenarioPart(Part):
     reason: Annotated[str, with_description("How the answer was obtained, or why it is unknown.")]
     proved: Annotated[bool, with_description("Whether the scenario is proved to be tolerated, with no bound on terms.")]
     needs: Annotated[list[NeedPart], with_description("The conditions on which a positive answer relies.")]
+    run: Annotated[
+        list[str] | UnsetType, with_description("The steps to a dead end, if a test of random states has found one.")
+    ] = UNSET
 
 
 Largest = Annotated[
@@ -135,6 +138,22 @@ class AvailabilityPart(Part):
     most: Share
 
 
+class TestedPart(Part):
+    """The figures of a size if tests count too. Here, "every reachable state" means each of a random sample."""
+
+    states: Annotated[Positive, with_description("The number of states in the sample.")]
+    crashes: CrashesPart
+    partitions: PartitionsPart
+    availability: AvailabilityPart
+
+
+class SafetyPart(Part):
+    """The runs in which a search has shown that the safety properties hold."""
+
+    lower_bounds: Annotated[str | None, with_description("The bounds that replace `assumptions.within`, if any do.")]
+    steps: Annotated[Positive | None, with_description("The length up to which runs were checked; null for any.")]
+
+
 class WritePart(Part):
     mean: EstimatePart
     percentile_99: EstimatePart
@@ -184,6 +203,10 @@ class CheckPart(Part):
     needs: Annotated[
         dict[str, list[NeedPart]], with_description("The conditions on which each `recovers` property relies.")
     ]
+    tested: Annotated[
+        list[str], with_description("The `recovers` properties that were only tested, and that `answer` excludes.")
+    ]
+    safety: Annotated[SafetyPart | None, with_description("What is known about safety, even if `answer` is unknown.")]
 
 
 class ProofPart(Part):
@@ -194,6 +217,10 @@ class ProofPart(Part):
     ]
     reason: str | None
     solver: str | None
+    recovers: Annotated[
+        list[str],
+        with_description("The `recovers ... with a quorum` properties that were proved because no election goal was."),
+    ]
 
 
 class SizePart(Part):
@@ -212,6 +239,14 @@ class SizePart(Part):
     not_measured: Annotated[str | None, with_description("Why `election` and `idle` are null.")]
     check: CheckPart
     proof: ProofPart
+    evidence: Annotated[
+        Literal["proved", "checked", "tested", "none"],
+        with_description(
+            "How the fault tolerance is known. `crashes`, `partitions` and `availability` count a scenario that is "
+            "only tested as unknown, and `tested` has the figures that include it."
+        ),
+    ]
+    tested: TestedPart | UnsetType = UNSET
 
 
 class ZonePart(Part):
@@ -235,6 +270,9 @@ class PlacementPart(Part):
         ElectionPart | None,
         with_description("Failover with the round trips between zones; null if the simulation had no stable leader."),
     ]
+    tested: Annotated[
+        PlacementPart | UnsetType, with_description("The same figures if tests of random states count too.")
+    ] = UNSET
 
 
 class ComparisonFile(Part):
@@ -248,7 +286,9 @@ class ComparisonFile(Part):
     exit_status: Annotated[
         int,
         one_of(0, 1, 3),
-        with_description("0: success. 1: a property is violated at some size. 3: some result is unknown."),
+        with_description(
+            "0: success. 1: a property is violated at some size. 3: some result is unknown, even by a test."
+        ),
     ]
     seconds: Annotated[Seconds, with_description("The duration of the comparison.")]
     assumptions: AssumptionsPart
@@ -289,6 +329,11 @@ def comparison_to_json(comparison: Comparison, exit_status: int) -> dict[str, An
 
 
 def _convert_placement(placement: Placement) -> PlacementPart:
+    known = placement.without_tests()
+    return _convert_zones(known, UNSET if known == placement else _convert_zones(placement))
+
+
+def _convert_zones(placement: Placement, tested: PlacementPart | UnsetType = UNSET) -> PlacementPart:
     return PlacementPart(
         zones=[
             ZonePart(zone.nodes, zone.loss.answer, zone.isolation.answer, _convert_writes(zone.writes))
@@ -299,6 +344,7 @@ def _convert_placement(placement: Placement) -> PlacementPart:
         round_trips=list(placement.layout.round_trips),
         availability=AvailabilityPart(placement.availability.least, placement.availability.most),
         election=None if placement.elections is None else _convert_elections(placement.elections),
+        tested=tested,
     )
 
 
@@ -328,17 +374,14 @@ def _convert_assumptions(inputs: Assumptions) -> AssumptionsPart:
 
 def _convert_size(result: SizeResult) -> SizePart:
     writes, idle, explored, proof = result.writes, result.idle, result.explored, result.proof
+    known, scope = result.tolerance.without_tests(), explored.safety
     return SizePart(
         nodes=result.nodes,
         processes={kind.name: size for kind, size in zip(result.model.protocol.kinds, result.sizes, strict=True)},
         quorum=None if result.quorum is None else _convert_quorum(result.quorum),
-        crashes=_convert_crashes(result.tolerance, [kind.name for kind in result.model.protocol.kinds]),
-        partitions=PartitionsPart(
-            survived=len(result.tolerance.survived_partitions),
-            of=len(result.tolerance.partitions),
-            scenarios=[_convert_scenario(outcome) for outcome in result.tolerance.partitions],
-        ),
-        availability=AvailabilityPart(result.availability.least, result.availability.most),
+        crashes=_convert_crashes(known, list(result.model.kinds)),
+        partitions=_convert_partitions(known),
+        availability=AvailabilityPart(result.availability.without_tests().least, result.availability.most),
         write=_convert_writes(writes),
         election=None if result.elections is None else _convert_elections(result.elections),
         idle=None
@@ -354,9 +397,27 @@ def _convert_size(result: SizeResult) -> SizePart:
             engine=explored.engine,
             seconds=round(explored.seconds, 3),
             needs={name: convert_needs(needs) for name, needs in explored.needs.items()},
+            tested=list(explored.tested),
+            safety=None if scope is None else SafetyPart(scope.lower_bounds or None, scope.steps),
         ),
-        proof=ProofPart(proof.status, proof.reason or None, proof.solver or None),
+        proof=ProofPart(proof.status, proof.reason or None, proof.solver or None, list(proof.recovers)),
+        evidence=result.tolerance.evidence,
+        tested=_convert_tested(result) if result.tolerance.tested_states else UNSET,
     )
+
+
+def _convert_tested(result: SizeResult) -> TestedPart:
+    return TestedPart(
+        states=result.tolerance.tested_states,
+        crashes=_convert_crashes(result.tolerance, list(result.model.kinds)),
+        partitions=_convert_partitions(result.tolerance),
+        availability=AvailabilityPart(result.availability.least, result.availability.most),
+    )
+
+
+def _convert_partitions(tolerance: Tolerance) -> PartitionsPart:
+    scenarios = [_convert_scenario(outcome) for outcome in tolerance.partitions]
+    return PartitionsPart(survived=len(tolerance.survived_partitions), of=len(scenarios), scenarios=scenarios)
 
 
 def _convert_quorum(quorum: Quorum) -> QuorumPart:
@@ -383,6 +444,7 @@ def _convert_scenario(result: ScenarioResult) -> ScenarioPart:
         reason=result.reason,
         proved=result.is_proved,
         needs=convert_needs(result.needs),
+        run=list(result.run) or UNSET,
     )
 
 

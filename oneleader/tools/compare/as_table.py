@@ -14,7 +14,9 @@ from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.immutable import immutable
+from oneleader.tools.compare.advice import describe_safety
 from oneleader.tools.compare.commentary import build_commentary, describe_constants
+from oneleader.tools.compare.evidence import describe_safety_evidence, list_evidence_notes
 from oneleader.tools.compare.number_format import (
     format_availability,
     format_confidence_interval,
@@ -47,7 +49,11 @@ class Line:
 
 def render_table(comparison: Comparison, width: int) -> RenderableType:
     """Render the table, the partitions and the notes. Prose is wrapped at `width`, but the table is not."""
-    prose = [*_render_commentary(comparison, width), *_render_notes(comparison, width)]
+    prose = [
+        *map(Text, format_dead_end(comparison, width)),
+        *_render_commentary(comparison, width),
+        *_render_notes(comparison, width),
+    ]
     return Group(_render_figures(comparison), *_render_partitions(comparison, width), *prose)
 
 
@@ -67,6 +73,7 @@ def _render_figures(comparison: Comparison) -> Table:
 def list_rows(comparison: Comparison) -> Sequence[Line]:
     """Return the rows of the table."""
     assumptions = comparison.assumptions
+    has_tests = any(size.tolerance.tested_states for size in comparison.of_sizes)
     timed = "time", format_time
     return (
         Line("smallest quorum", lambda size: _format_count(size.quorum.smallest if size.quorum else None)),
@@ -77,6 +84,7 @@ def list_rows(comparison: Comparison) -> Sequence[Line]:
             if len(comparison.protocol.kinds) > 1
         ),
         Line("partitions tolerated", _format_tolerated_partitions),
+        *([Line("  evidence", lambda size: size.tolerance.evidence)] if has_tests else []),
         Line(
             f"availability (node uptime {100 * assumptions.each:.10g} %)",
             lambda size: format_availability(size.availability),
@@ -188,6 +196,21 @@ def describe_partitions(comparison: Comparison) -> Iterator[str]:
                 yield f"{name}, {title} {'; '.join(shapes[:MAX_LISTED_PARTITIONS])}{more}"
 
 
+def format_dead_end(comparison: Comparison, width: int) -> Iterator[str]:
+    """Yield the run to a dead end with the fewest crashed processes, if a test has found any."""
+    cases = (
+        (size, case)
+        for size in comparison.of_sizes
+        for case in (*size.tolerance.crashes, *size.tolerance.partitions)
+        if case.run
+    )
+    if found := min(cases, key=lambda entry: (len(entry[1].scenario.sides), len(entry[1].scenario.down)), default=None):
+        size, case = found
+        yield from ("", f"With {format_size(comparison.protocol, size)}, no leader can be elected after this run:")
+        for number, step in enumerate(case.run, 1):
+            yield from wrap(f"  {number}. {step}", width, subsequent_indent="     ")
+
+
 def _render_commentary(comparison: Comparison, width: int) -> Iterator[RenderableType]:
     for line in build_commentary(comparison):
         yield Text()
@@ -211,9 +234,14 @@ def list_footnotes(comparison: Comparison) -> list[str]:
     unknown = {outcome.reason for size in comparison.of_sizes for outcome in size.tolerance.unknown}
     is_proved = all(size.tolerance.is_proved for size in comparison.of_sizes)
     bounds = f" within {assumptions.within}" if assumptions.within and not is_proved else ""
+    has_separate_safety = any(
+        size.explored.safety is not None and size.explored.answer is Answer.UNKNOWN for size in comparison.of_sizes
+    ) and all(describe_safety(size) == "holds" for size in comparison.of_sizes)
     elections = f"{plan.trials:,} simulated leader crashes ({seeds}), each with a time limit of {plan.limit:g} s"
     return [
         f"A crash or partition is tolerated if a new leader can be elected from every reachable state{bounds}.",
+        *list_evidence_notes(comparison),
+        *([f"Safety holds: {describe_safety_evidence(comparison)}."] if has_separate_safety else []),
         *(f"Unknown: {reason}." for reason in sorted(unknown)[:3]),
         (
             f"Failover: {elections}. Idle load: {plan.stretches * plan.seconds:g} simulated seconds. Write "

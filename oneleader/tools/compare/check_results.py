@@ -22,6 +22,21 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol, Row
 
 SEVERITY = (Answer.HOLDS, Answer.UNKNOWN, Answer.VIOLATED)
+BRIEF_SEARCH_STATES = 50_000
+"""The limit of a search that is not expected to finish, or that a proof makes unnecessary."""
+
+
+@immutable
+class SafetyScope:
+    """The runs in which the safety properties hold. By default, these are all runs within the comparison's bounds.
+
+    Attributes:
+        lower_bounds: The bounds that were used instead, if those allow too many states.
+        steps: The length of the runs, if even the lowest bounds allow too many states.
+    """
+
+    lower_bounds: str = ""
+    steps: int | None = None
 
 
 @immutable
@@ -30,6 +45,7 @@ class CheckSummary:
 
     `states` counts the explored states, after the symmetry reduction that `symmetry` describes. `is_whole` is true if
     the search covered every state within the bounds. `needs` has the conditions of the `recovers` properties, by name.
+    `tested` names those that `answer` does not cover. `safety` is None unless safety is known to hold in some runs.
     """
 
     states: int
@@ -40,10 +56,12 @@ class CheckSummary:
     reason: str
     seconds: float
     needs: Mapping[str, tuple[Need, ...]] = field(default_factory=dict)
+    tested: tuple[str, ...] = ()
+    safety: SafetyScope | None = None
 
 
 def _build_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> list[Model]:
-    return build_models(protocol, Check("compare", (replace(row, sizes=(sizes,)),)), options)
+    return build_models(protocol, Check("compare", (replace(row, sizes=(sizes,)),)), options, merges_orders=True)
 
 
 def precompile_check(protocol: Protocol, row: Row, sizes: tuple[int, ...], run: RunContext) -> None:
@@ -68,17 +86,24 @@ def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Op
     options = replace(options, choice=replace(options.choice, reduced_after=None))
     # Each assignment of constants has its own model, as do properties that exclude some faults.
     explorations = []
-    for model in _build_models(protocol, row, sizes, options):
+    models = _build_models(protocol, row, sizes, options)
+    if states := options.limits.max_states:  # The assignments share the limit.
+        share = max(states // len({model.given for model in models}), min(states, BRIEF_SEARCH_STATES))
+        options = options.with_limits(max_states=share)
+    for model in models:
         explorations.append(explore(model, options))
         if explorations[-1].answer is Answer.VIOLATED or explorations[-1].is_interrupted:
             break
-        # A limit on states means that safety is proved. Cutting short a search for each assignment would add nothing.
-        if model.given and options.limits.max_states and explorations[-1].answer is Answer.UNKNOWN:
+        # With a limit on states, safety is decided in another way. More searches that are cut short would add nothing.
+        if options.limits.max_states and explorations[-1].answer is Answer.UNKNOWN and not explorations[-1].liveness:
             break
     worst = max(explorations, key=lambda exploration: (exploration.is_interrupted, SEVERITY.index(exploration.answer)))
     outcome = worst.outcome
     if worst.is_interrupted:
         raise KeyboardInterrupt  # an interrupted engine returns a partial result, which is useless here
+    is_safe = len(explorations) == len(models) and all(
+        item.answer is Answer.HOLDS or item.liveness for item in explorations
+    )
     return CheckSummary(
         outcome.states if outcome is not None else 0,
         outcome is not None and outcome.status is Status.EXHAUSTED,
@@ -88,4 +113,6 @@ def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Op
         worst.reason,
         outcome.seconds if outcome is not None else 0.0,
         collect_needs(explorations),
+        tuple(dict.fromkeys(name for exploration in explorations for name in exploration.tested)),
+        SafetyScope() if is_safe else None,
     )

@@ -74,7 +74,9 @@ def _list_size_warnings(protocol: Protocol, size: SizeResult) -> Iterator[str]:
         cases = [case for case in (*size.tolerance.crashes, *size.tolerance.partitions) if case.needs]
         yield f"{name}: with {_list_examples(protocol, cases)}, a leader can be elected {describe_needs(needs)}"
     for claim, needs in size.explored.needs.items():
-        yield f"{name}: {claim} holds {describe_needs(needs)}"
+        yield f"{name}: {claim} {'passes' if claim in size.explored.tested else 'holds'} {describe_needs(needs)}"
+    for claim in size.explored.tested:
+        yield f"{name}: {claim} is only tested on random states"
     keeping_leader = [case for case in size.tolerance.crashes if case.answer is Survival.KEEPS]
     if keeping_leader:
         yield (
@@ -112,7 +114,8 @@ def _compare_sizes(protocol: Protocol, smaller: SizeResult, larger: SizeResult) 
     differences = list(_list_differences(smaller, larger))
     worse = [difference.text for difference in differences if difference.is_worse]
     better = [difference.text for difference in differences if not difference.is_worse]
-    parts = [head]
+    is_tested = smaller.tolerance.tested_states or larger.tolerance.tested_states
+    parts = [f"{head}, according to tests of random states" if is_tested else head]
     if worse:
         parts.append(f"{costs_label}: {join_words(worse)}")
     else:

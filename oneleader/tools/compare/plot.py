@@ -63,6 +63,7 @@ def _plot_crashes(axes: Axes, comparison: Comparison) -> None:
     axes.bar([at + 0.2 for at in positions], acknowledgements, 0.38, color=BLUE, label="acknowledgements per write")
     for x, size, height in zip(positions, comparison.of_sizes, survived, strict=True):
         text = format_crashes(size.tolerance.largest, size.tolerance.is_exact)
+        text += " (tested)" if size.tolerance.tested_states else ""
         if not text.isdecimal() or height == 0:
             _annotate(axes, "?" if text == UNKNOWN else text, x - 0.2, height)
     axes.set_yticks(range(max([*survived, *acknowledgements, 1]) + 1))

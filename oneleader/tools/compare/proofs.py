@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.own_clauses import prove_from_stored
 from oneleader.modelcheck.proof.search.recovery.extend import add_recovery, is_election_promising
 from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant, may_reuse, was_proved
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, ELECTION_GOALS, RecoveryProof, list_recovers
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
@@ -18,8 +19,10 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.result import NOT_PROVED, PROVED, ProofStatus
 
-SEARCH_SECONDS = 90.0
+SEARCH_SECONDS = 30.0
 """The time limit for finding an invariant when the user has not asked for a proof."""
+OWN_GOAL_SECONDS = 5.0
+"""The time limit for proving the spec's own recovery goals, which only add a note."""
 
 
 @immutable
@@ -50,6 +53,9 @@ def prove_sizes(
             proof = prove(protocol, options, run)
         check_proof_against_text(proof)
         proof = add_recovery(proof, options, run, goals=[CAN_ELECT])
+        if not proof.recovery and (goals := _list_quorum_goals(protocol)):
+            with suppress(OutOfTimeError):
+                proof = add_recovery(proof, options, run.within(OWN_GOAL_SECONDS), goals=goals)
     except (UnprovableError, MissingSolverError) as problem:
         reason = (
             f"the prover does not support {problem.reason}" if isinstance(problem, UnprovableError) else str(problem)
@@ -58,11 +64,16 @@ def prove_sizes(
     return Proofs({size: _summarize(proof, size) for size in nodes}, proof.recovery)
 
 
+def _list_quorum_goals(protocol: Protocol) -> list[str]:
+    return [claim.name for claim in list_recovers(protocol) if claim.quorum_of is not None and not claim.one_is_enough]
+
+
 def _summarize(proof: Proof, size: int) -> ProofStatus:
     results = [result for part in proof.parts for result in part.sizes if result.size == size]
     worst = next((result for result in results if not result.proved), results[0])
     if worst.proved:
-        return ProofStatus(PROVED, "", proof.solver)
+        goals = (found.goal for found in proof.recovery if found.size == size and found.goal not in ELECTION_GOALS)
+        return ProofStatus(PROVED, "", proof.solver, tuple(goals))
     count = sum(answer.shown for answer in worst.answers)
     reason = worst.refused or f"{count} of {len(worst.answers)} proof obligations discharged"
     return ProofStatus(NOT_PROVED, reason, proof.solver)

@@ -7,6 +7,4 @@ from oneleader.spec.protocol import Protocol
 
 def find_objection(protocol: Protocol) -> str:
     """Return the reason why the spec's cluster sizes cannot be compared, if there is one."""
-    if protocol.timed:
-        return "has a `timed` declaration, which `compare` does not support"
     return "" if protocol.leader is not None else "has no `leader` declaration, so there is no election to compare"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
@@ -23,11 +24,15 @@ NOT_PROVED = "not proved"
 
 @immutable
 class ProofStatus:
-    """The status of a proof: `not asked`, `proved` or `not proved`. `reason` explains a failure."""
+    """The status of a proof: `not asked`, `proved` or `not proved`. `reason` explains a failure.
+
+    `recovers` names the properties whose goal every quorum is proved to be able to reach.
+    """
 
     status: str = NOT_ASKED
     reason: str = ""
     solver: str = ""
+    recovers: tuple[str, ...] = ()
 
 
 @immutable
@@ -72,6 +77,13 @@ class SizeResult:
     def sizes(self) -> tuple[int, ...]:
         """The number of processes of each type."""
         return self.model.sizes
+
+    @property
+    def has_safety_answer(self) -> bool:
+        """Whether the check has an answer, or safety is proved or holds in all runs within some bounds."""
+        scope = self.explored.safety
+        is_bounded = scope is not None and scope.steps is None
+        return self.proof.status == PROVED or self.explored.answer is not Answer.UNKNOWN or is_bounded
 
 
 @immutable

@@ -13,9 +13,13 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.proved import ProvedTolerance
+from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
+from oneleader.modelcheck.fault_tolerance.scenarios import Survives
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
+from oneleader.modelcheck.search.options import RECOVERY_BUDGET_STATES
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
@@ -23,14 +27,16 @@ from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare.check_results import check_size, precompile_check
 from oneleader.tools.compare.proofs import Proofs, prove_sizes
 from oneleader.tools.compare.result import Assumptions, Comparison, ProofStatus, SizeResult
-from oneleader.tools.compare.sizes import analyze_size, sizes_of
+from oneleader.tools.compare.sizes import analyze_size, check_after, sizes_of
 from oneleader.tools.compare.trials import SimulationResult, aggregate_results, plan_tasks
 from oneleader.tools.compare.zones import Layout, Placement, analyze_placement
 from oneleader.tools.tune.pool import start_workers
 
 DEFAULT_MEMORY_BYTES = 2**28
-DEFAULT_STATES = 3_000_000
+DEFAULT_STATES = 1_000_000
 """The limits of a search if the user sets none. Unlike a time limit, they give the same result on every machine."""
+SEARCHES_PER_SIZE = 3
+"""The scenarios of one size may together explore as many states as this many searches."""
 
 
 @immutable
@@ -67,19 +73,24 @@ def run_comparison(
     # Without a time limit, a resumed search would stop at the same place, so there is no point in saving it.
     checkpoints = request.checkpoints if seconds else None
     options = Options(
-        Limits(run.jobs, memory, seconds, run=run), checkpoint_directory=checkpoints, recovery_prover=ScheduleProver()
+        Limits(run.jobs, memory, seconds, max_states=0 if has_own_limit else DEFAULT_STATES, run=run),
+        checkpoint_directory=checkpoints,
+        recovery_prover=ScheduleProver(),
+        recovery_budget=0 if has_own_limit else RECOVERY_BUDGET_STATES,
     )
     _require_bounds(request, options)
     start_time = time.monotonic()
     search = NativeEngine(
         protocol,
         row,
-        states=0 if has_own_limit else DEFAULT_STATES,
+        states=SEARCHES_PER_SIZE * options.limits.max_states,
+        graph_states=options.limits.max_states,
         seconds=seconds,
         memory_bytes=memory,
         given=assumptions.given,
     )
-    with search, start_workers(protocol, files, run, request.cluster) as work:
+    sampled = SampledTolerance(search.plain, search, run)
+    with search, sampled, start_workers(protocol, files, run, request.cluster) as work:
         pending = {
             n: work(plan_tasks(_name_sizes(protocol, n), assumptions.world, assumptions.timers, assumptions.plan))
             for n in nodes
@@ -107,12 +118,11 @@ def run_comparison(
         for size in nodes if run.cache.is_active else ():
             collect_trials(size)  # a trial is checkpointed only when its result is collected
         proofs = _prove(request, options)
-        engine = ProvedTolerance(proofs.recovery, search.plain, search)
-        sizes = [
-            analyze_size(protocol, row, n, assumptions, engine, options, proofs.safety.get(n, ProofStatus()))
-            for n in nodes
-        ]
-        any_number_goal = next((proof.goal for proof in proofs.recovery if proof.size is None), None)
+        engine = ProvedTolerance(proofs.recovery, search.plain, sampled)
+        sizes = _analyze_sizes(request, proofs, engine, search, options)
+        any_number_goal = next(
+            (proof.goal for proof in proofs.recovery if proof.size is None and proof.goal in ELECTION_GOALS), None
+        )
         placements = tuple(
             _place(sizes[nodes.index(sum(layout.counts))], layout, assumptions) for layout in request.layouts
         )
@@ -125,6 +135,21 @@ def run_comparison(
             for placement, trials in zip(placements, simulations, strict=True)
         )
     return replace(comparison, of_sizes=complete, placements=placements, seconds=time.monotonic() - start_time)
+
+
+def _analyze_sizes(
+    request: Request, proofs: Proofs, engine: Survives, search: NativeEngine, options: Options
+) -> list[SizeResult]:
+    """Analyze the sizes from the smallest upward, and return them in the requested order."""
+    protocol, row = request.protocol, request.row
+    results, checked = {}, None
+    for nodes in sorted(request.nodes):
+        proof = proofs.safety.get(nodes, ProofStatus())
+        checked = check_after(checked, protocol, row, nodes, options, proof)
+        if checked.states > search.graph_states > 0:
+            search.rule_out(sizes_of(protocol, nodes))
+        results[nodes] = analyze_size(protocol, row, nodes, request.assumptions, engine, options, proof, checked)
+    return [results[nodes] for nodes in request.nodes]
 
 
 def _require_bounds(request: Request, options: Options) -> None:

@@ -2,20 +2,18 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.scenarios import Survives, describe_scenario
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.protocol import Protocol, Row
-from oneleader.tools.compare.check_results import check_size
+from oneleader.tools.compare.check_results import BRIEF_SEARCH_STATES, CheckSummary, SafetyScope, check_size
 from oneleader.tools.compare.quorums import compute_quorum
 from oneleader.tools.compare.result import PROVED, Assumptions, ProofStatus, SizeResult
+from oneleader.tools.compare.safety import add_safety
 from oneleader.tools.compare.tolerance import Tolerance, compute_availability, evaluate_tolerance
 from oneleader.tools.compare.write_latency import writes_of
-
-STATES_IF_PROVED = 50_000
 
 
 def sizes_of(protocol: Protocol, nodes: int) -> tuple[int, ...]:
@@ -32,16 +30,11 @@ def analyze_size(
     survives: Survives,
     options: Options,
     proof: ProofStatus,
+    checked: CheckSummary,
 ) -> SizeResult:
-    """Model check one size and compute its quorums, fault tolerance, availability and write latency.
-
-    Raises:
-        SpecError: A `nat` has no bound.
-        EngineUnavailableError: No engine can search the spec.
-    """
+    """Compute the quorums, fault tolerance, availability and write latency of one size."""
     sizes = sizes_of(protocol, nodes)
     model = build_scenario_model(protocol, row, sizes, assumptions.given)
-    checked = check_size(protocol, row, sizes, _limit_if_proved(options, proof))
 
     def compute_tolerance() -> Tolerance:
         result = evaluate_tolerance(
@@ -67,7 +60,7 @@ def analyze_size(
         None if is_timed else options.limits.memory_bytes,
     )
     tolerance = options.run.cache.compute(
-        cache_key, compute_tolerance, lambda result: not (is_timed and result.unknown)
+        cache_key, compute_tolerance, lambda result: not (is_timed and result.without_tests().unknown)
     )
     options.run.report(f"size {nodes}: sampling {assumptions.samples:,} writes")
     return SizeResult(
@@ -85,8 +78,16 @@ def analyze_size(
     )
 
 
-def _limit_if_proved(options: Options, proof: ProofStatus) -> Options:
-    """Once safety is proved, a long search adds nothing, unless the user has given it time."""
-    if proof.status != PROVED or options.limits.seconds:
-        return options
-    return replace(options, limits=replace(options.limits, max_states=STATES_IF_PROVED))
+def check_after(
+    smaller: CheckSummary | None, protocol: Protocol, row: Row, nodes: int, options: Options, proof: ProofStatus
+) -> CheckSummary:
+    """Model check one size, without repeating what has failed for the next `smaller` one. Raises like `check_size`."""
+    sizes, is_proved = sizes_of(protocol, nodes), proof.status == PROVED
+    is_hopeless = smaller is not None and smaller.answer is Answer.UNKNOWN and not smaller.is_whole
+    is_brief = (is_proved and not options.limits.seconds) or (is_hopeless and options.limits.max_states)
+    summary = check_size(
+        protocol, row, sizes, options.with_limits(max_states=BRIEF_SEARCH_STATES) if is_brief else options
+    )
+    if is_proved or summary.answer is not Answer.UNKNOWN or summary.safety is not None:
+        return summary
+    return add_safety(summary, protocol, row, sizes, options, (smaller and smaller.safety) or SafetyScope())

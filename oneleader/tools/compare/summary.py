@@ -13,8 +13,9 @@ from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT
 from oneleader.spec.immutable import immutable
 from oneleader.tools.compare.advice import describe_condition, describe_safety, recommend
-from oneleader.tools.compare.as_table import NOTHING, wrap
+from oneleader.tools.compare.as_table import NOTHING, format_dead_end, wrap
 from oneleader.tools.compare.commentary import describe_constants, list_warnings
+from oneleader.tools.compare.evidence import describe_safety_evidence, describe_tolerance_evidence, list_evidence_notes
 from oneleader.tools.compare.number_format import (
     format_availability,
     format_confidence_interval,
@@ -23,7 +24,7 @@ from oneleader.tools.compare.number_format import (
     format_time,
     join_words,
 )
-from oneleader.tools.compare.result import PROVED, Comparison, ProofStatus, SizeResult
+from oneleader.tools.compare.result import Comparison, ProofStatus, SizeResult
 from oneleader.tools.compare.trials import Elections
 from oneleader.tools.compare.zones import Layout, Placement, Zone
 
@@ -62,19 +63,12 @@ def _list_columns(comparison: Comparison) -> list[Column]:
 
 def format_tolerance(comparison: Comparison) -> Iterator[str]:
     """Yield the header and the rows that need no simulated election."""
-    sizes, assumptions = comparison.of_sizes, comparison.assumptions
-    checked = f"checked with {assumptions.within}" if assumptions.within else "checked"
-
-    def describe_evidence(is_proved: Callable[[SizeResult], bool]) -> str:
-        proved = [str(size.nodes) for size in sizes if is_proved(size)]
-        if len(proved) == len(sizes):
-            return "proved"
-        return f"proved for {join_words(proved)}; otherwise {checked}" if proved else checked
+    assumptions = comparison.assumptions
 
     def format_row(title: str, cell: Callable[[Column], str], evidence: str) -> str:
         return _format_row(comparison, title, cell, evidence)
 
-    tolerance = describe_evidence(lambda size: size.tolerance.is_proved)
+    tolerance = describe_tolerance_evidence(comparison)
     if condition := describe_condition(comparison):
         tolerance += f", {condition}"
     uptime = f"assuming {100 * assumptions.each:.10g} % node uptime"
@@ -89,7 +83,7 @@ def format_tolerance(comparison: Comparison) -> Iterator[str]:
         yield format_row("one zone can be down", lambda column: _count_zones(column, _describe_loss), tolerance)
         yield format_row("  or cut off", lambda column: _count_zones(column, _describe_isolation), tolerance)
         uptime += f", {100 * comparison.placements[0].layout.uptime:.10g} % per zone"
-    safety = describe_evidence(lambda size: size.proof.status == PROVED)
+    safety = describe_safety_evidence(comparison)
     yield format_row("safety", lambda column: describe_safety(column.size), safety)
     yield format_row("availability", lambda column: column.availability, uptime)
     if comparison.placements:
@@ -115,6 +109,7 @@ def format_conclusion(comparison: Comparison, width: int) -> Iterator[str]:
         lambda column: _format_tail(column.elections) if column.elections else NOTHING,
         "95 % confidence interval",
     )
+    yield from format_dead_end(comparison, width)
     paragraphs = [
         *(f"{warning}." for warning in list_warnings(comparison)),
         " ".join(_list_zone_notes(comparison)),
@@ -190,6 +185,7 @@ def _list_zone_notes(comparison: Comparison) -> Iterator[str]:
 def _list_notes(comparison: Comparison) -> Iterator[str]:
     yield "A failure is tolerated if the other nodes can elect a leader from every reachable state."
     yield "That does not say how long the election takes."
+    yield from list_evidence_notes(comparison)
     if comparison.any_number_goal is not None:
         goal = "elect a leader" + (
             "" if comparison.any_number_goal == CAN_ELECT else ", unless one of its nodes already leads"
@@ -200,9 +196,9 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
     if any(size.quorum is None for size in sizes):
         yield "The quorum and the write latency are shown only if the spec uses one `quorum(...)` for all nodes."
     reasons = {result.reason for size in sizes for result in size.tolerance.unknown}
-    reasons |= {size.explored.reason for size in sizes if describe_safety(size) == "unknown"}
+    reasons |= {size.explored.reason for size in sizes if not size.has_safety_answer}
     if reasons:
-        could_prove = any(describe_safety(size) == "unknown" and size.proof == ProofStatus() for size in sizes)
+        could_prove = any(not size.has_safety_answer and size.proof == ProofStatus() for size in sizes)
         options = f"{'--prove, ' if could_prove else ''}--time, --memory or other --bounds"
         yield f"Some results are unknown: {'; '.join(sorted(reasons)[:3])}. Try {options}."
     yield "Use --verbose for partitions, message counts and confidence intervals."
@@ -226,6 +222,7 @@ def format_placement(placement: Placement, width: int) -> Iterator[str]:
     outcomes = {result.answer for zone in zones for result in (zone.loss, zone.isolation)}
     if placement.tolerates_any_zone:
         verdict = "This placement can elect a leader after the loss or isolation of any one zone."
+        verdict += "" if placement.without_tests().tolerates_any_zone else " That is only tested on random states."
     elif Survival.DOES_NOT in outcomes or any(len(zone.isolation.winners) > 1 for zone in zones):
         verdict = "This placement has a zone whose loss or isolation it does NOT tolerate."
     else:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from dataclasses import replace
 from itertools import product
+from typing import Literal
 
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     SURVIVED,
@@ -48,6 +50,24 @@ class Tolerance:
         return largest is not None and all(r.is_proved for r in self.crashes if len(r.scenario.down) <= largest)
 
     @property
+    def tested_states(self) -> int:
+        """The number of random states on which some scenario was only tested, or 0 if there is no such scenario."""
+        return min((result.states for result in (*self.crashes, *self.partitions) if result.is_tested), default=0)
+
+    @property
+    def evidence(self) -> Literal["proved", "checked", "tested", "none"]:
+        """The weakest evidence for any scenario that counts as tolerated."""
+        if self.tested_states:
+            return "tested"
+        if self.largest is None and not self.is_exact:
+            return "none"
+        return "proved" if self.is_proved else "checked"
+
+    def without_tests(self) -> Tolerance:
+        """Return what is known about every reachable state."""
+        return Tolerance(tuple(map(discount_test, self.crashes)), tuple(map(discount_test, self.partitions)))
+
+    @property
     def keeps(self) -> bool:
         """Whether some scenario with at most `largest` crashes has states in which only the current leader can lead."""
         largest = self.largest
@@ -77,6 +97,11 @@ class Tolerance:
         """Return `largest` and `is_exact` for the scenarios in which only processes of type `kind` crash."""
         of_kind = tuple(result for result in self.crashes if all(name.kind == kind for name in result.scenario.down))
         return _count_tolerated_crashes(of_kind), _is_exact(of_kind)
+
+
+def discount_test(result: ScenarioResult) -> ScenarioResult:
+    """Return a result that is only tested as unknown, for the outputs that promise an answer for every state."""
+    return replace(result, answer=Answer.UNKNOWN, winners=(), needs=(), is_tested=False) if result.is_tested else result
 
 
 def evaluate_tolerance(
@@ -117,10 +142,27 @@ def _is_exact(results: tuple[ScenarioResult, ...]) -> bool:
 
 @immutable
 class Availability:
-    """Bounds on the fraction of the time in which a leader can be elected. Unknown scenarios make up the gap."""
+    """Bounds on the fraction of the time in which a leader can be elected. Unknown scenarios make up the gap.
+
+    `tested` is the part of `least` that relies on tests of random states.
+    """
 
     least: float
     most: float
+    tested: float = 0.0
+
+    def without_tests(self) -> Availability:
+        return Availability(self.least - self.tested, self.most)
+
+
+def sum_availability(outcomes: Iterable[tuple[float, ScenarioResult]]) -> Availability:
+    """Add up the probabilities of disjoint crash scenarios."""
+    least = unknown = tested = 0.0
+    for probability, result in outcomes:
+        least += probability if result.answer in SURVIVED else 0.0
+        unknown += probability if result.answer is Answer.UNKNOWN else 0.0
+        tested += probability if result.is_tested else 0.0
+    return Availability(least, min(least + unknown, 1.0), tested)
 
 
 def compute_availability(protocol: Protocol, sizes: tuple[int, ...], tolerance: Tolerance, each: float) -> Availability:
@@ -128,13 +170,11 @@ def compute_availability(protocol: Protocol, sizes: tuple[int, ...], tolerance: 
 
     Each process is assumed to be up independently with probability `each`.
     """
-    answers = {describe_group(protocol, result.scenario.down): result.answer for result in tolerance.crashes}
+    results = {describe_group(protocol, result.scenario.down): result for result in tolerance.crashes}
     names = [Name(kind.name, n) for kind, size in zip(protocol.kinds, sizes, strict=True) for n in range(size)]
-    least = unknown = 0.0
+    outcomes = []
     for are_down in product((False, True), repeat=len(names)):
         down = frozenset(name for name, is_down in zip(names, are_down, strict=True) if is_down)
         probability = (1 - each) ** len(down) * each ** (len(names) - len(down))
-        answer = answers[describe_group(protocol, down)]
-        least += probability if answer in SURVIVED else 0.0
-        unknown += probability if answer is Answer.UNKNOWN else 0.0
-    return Availability(least, min(least + unknown, 1.0))
+        outcomes.append((probability, results[describe_group(protocol, down)]))
+    return sum_availability(outcomes)

@@ -7,10 +7,10 @@ from dataclasses import replace
 from itertools import accumulate, combinations, pairwise, product
 from math import prod
 
-from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, Answer, ScenarioResult, describe_group
+from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult, describe_group
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.spec.immutable import immutable
-from oneleader.tools.compare.tolerance import Availability, Tolerance
+from oneleader.tools.compare.tolerance import Availability, Tolerance, discount_test, sum_availability
 from oneleader.tools.compare.trials import Elections
 from oneleader.tools.compare.write_latency import Writes, sample_writes
 from oneleader.tools.tune.world import World
@@ -68,6 +68,12 @@ class Placement:
         results = [result for zone in self.zones for result in (zone.loss, zone.isolation)]
         return all(result.answer in SURVIVED and len(result.winners) <= 1 for result in results)
 
+    def without_tests(self) -> Placement:
+        zones = (
+            replace(zone, loss=discount_test(zone.loss), isolation=discount_test(zone.isolation)) for zone in self.zones
+        )
+        return replace(self, zones=tuple(zones), availability=self.availability.without_tests())
+
 
 def analyze_placement(
     model: Model, tolerance: Tolerance, layout: Layout, node_uptime: float, world: World, samples: int, seed: int
@@ -89,14 +95,12 @@ def analyze_placement(
         return Zone(len(group), crashes[describe_group(protocol, group)], isolation, writes, leads_alone)
 
     zones = tuple(map(analyze_zone, groups))
-    available = unknown = 0.0
+    outcomes = []
     for flags in product((False, True), repeat=len(names)):
         down = frozenset(name for name, is_down in zip(names, flags, strict=True) if is_down)
         probability = prod(_probability(len(group), len(group & down), node_uptime, layout.uptime) for group in groups)
-        answer = crashes[describe_group(protocol, down)].answer
-        available += probability if answer in SURVIVED else 0.0
-        unknown += probability if answer is Answer.UNKNOWN else 0.0
-    return Placement(layout, zones, Availability(available, min(available + unknown, 1.0)))
+        outcomes.append((probability, crashes[describe_group(protocol, down)]))
+    return Placement(layout, zones, sum_availability(outcomes))
 
 
 def _sort_shapes(model: Model, sides: Sequence[frozenset[Name]]) -> tuple[str, ...]:

@@ -97,12 +97,12 @@ def test_compare_reports_violated_spec() -> None:
     assert "VIOLATED" in printed
 
 
-def test_compare_time_limit_exits_with_3() -> None:
-    status, printed = run_here(
-        RAFT, "--nodes", "5", "--trials", "20", "--samples", "200", "--time", "0.2", "--no-prove", "-v"
-    )
-    assert status == 3
-    assert "Unknown: the time limit of 0.2 s was reached." in printed
+def test_compare_tests_what_its_time_limit_leaves_unknown() -> None:
+    limits = "--bounds", "term <= 4", "--time", "0.01", "--no-prove"
+    _, printed = run_here(RAFT, "--nodes", "5", "--trials", "20", "--samples", "200", *limits, "--json")
+    (size,) = json.loads(printed)["sizes"]
+    assert (size["check"]["answer"], size["crashes"]["survived"]) == ("unknown", None)
+    assert (size["evidence"], size["tested"]["crashes"]["survived"]) == ("tested", 2)
 
 
 def test_compare_reports_that_ring_never_reelects() -> None:

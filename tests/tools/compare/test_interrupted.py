@@ -12,12 +12,11 @@ from oneleader.tools.compare.trials import Plan
 from oneleader.tools.tune.world import World
 
 
-def test_interrupt_during_tolerance_analysis_propagates(monkeypatch):
+def test_interrupt_during_tolerance_analysis_propagates():
     def survives(_protocol, _sizes, scenario):
         return ScenarioResult(scenario, Answer.UNKNOWN, (), 0, 0.0, "interrupted", is_interrupted=True)
 
-    monkeypatch.setattr(sizes, "check_size", lambda *_: None)
     raft = load(list_builtin_specs()["raft"])[0]
     assumptions = Assumptions("", 0.99, World(), {}, Plan(), 1)
     with pytest.raises(KeyboardInterrupt):
-        sizes.analyze_size(raft, raft.checks[0].rows[0], 2, assumptions, survives, Options(), ProofStatus())
+        sizes.analyze_size(raft, raft.checks[0].rows[0], 2, assumptions, survives, Options(), ProofStatus(), None)

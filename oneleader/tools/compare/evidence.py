@@ -1,0 +1,57 @@
+"""Say how the fault tolerance and the safety of each size are known."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from oneleader.tools.compare.number_format import join_words
+from oneleader.tools.compare.result import PROVED, Comparison, SizeResult
+
+
+def describe_tolerance_evidence(comparison: Comparison) -> str:
+    def describe(size: SizeResult) -> str:
+        if states := size.tolerance.tested_states:
+            return f"tested in {states:,} random states"
+        return PROVED if size.tolerance.is_proved else _describe_check(comparison.assumptions.within)
+
+    return _merge(comparison, describe)
+
+
+def describe_safety_evidence(comparison: Comparison) -> str:
+    def describe(size: SizeResult) -> str:
+        scope = size.explored.safety
+        if size.proof.status == PROVED:
+            return PROVED
+        if scope is not None and scope.steps is not None:
+            return f"checked up to {scope.steps} steps"
+        return _describe_check((scope is not None and scope.lower_bounds) or comparison.assumptions.within)
+
+    return _merge(comparison, describe)
+
+
+def list_evidence_notes(comparison: Comparison) -> Iterator[str]:
+    """Yield what a test leaves open, and what is proved about recovery where the fault tolerance is not."""
+    if tested := [str(size.nodes) for size in comparison.of_sizes if size.tolerance.tested_states]:
+        sizes = f"size{'s' if len(tested) > 1 else ''} {join_words(tested)}"
+        yield f"For {sizes}, fault tolerance is only tested on random states, which can miss a rare dead end."
+    unproved = [size for size in comparison.of_sizes if not size.tolerance.is_proved]
+    for name in dict.fromkeys(name for size in unproved for name in size.proof.recovers):
+        proved = [str(size.nodes) for size in unproved if name in size.proof.recovers]
+        yield (
+            f"It is proved for {join_words(proved)} nodes that every quorum can reach the goal of {name}, but that "
+            "goal need not involve a new leader with a higher token."
+        )
+
+
+def _describe_check(bounds: str) -> str:
+    return f"checked with {bounds}" if bounds else "checked"
+
+
+def _merge(comparison: Comparison, describe: Callable[[SizeResult], str]) -> str:
+    """Join the evidence of all sizes, as in `proved for 3 and 4; otherwise checked`."""
+    sizes: dict[str, list[str]] = {}
+    for size in sorted(comparison.of_sizes, key=lambda size: (describe(size) != PROVED, size.nodes)):
+        sizes.setdefault(describe(size), []).append(str(size.nodes))
+    *first, last = sizes
+    parts = [f"{text} for {join_words(sizes[text])}" for text in first]
+    return "; ".join((*parts, f"otherwise {last}")) if parts else last

@@ -1,0 +1,107 @@
+"""Find bounds within which the safety of one size can be checked, if the search of all its states was too large."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+
+from oneleader.modelcheck.analysis.reductions import steps_commute
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.render.report import describe_bounds
+from oneleader.modelcheck.search.checks import explore, plan_models, recall_check
+from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions, Options, build_default_options
+from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.protocol import LIVENESS_KINDS, Check, Protocol, Row
+from oneleader.tools.compare.check_results import CheckSummary, SafetyScope
+
+MAX_STATES = 100_000
+"""The states that all models of one size and bounds may have together."""
+UNREDUCED_FACTOR = 10
+"""How many more are allowed for a search that must finish without partial-order reduction, whose states cost less."""
+MIN_STATES = 1_000
+"""The least share of one model."""
+
+
+def add_safety(
+    summary: CheckSummary, protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options, widest: SafetyScope
+) -> CheckSummary:
+    """Return the summary with the widest scope in which a reduced search finishes, or with a violation that it finds.
+
+    Nothing beyond the `widest` scope is tried.
+
+    Raises:
+        KeyboardInterrupt: A search was interrupted.
+    """
+    row = replace(row, sizes=(sizes,))
+    if _has_held_before(protocol, row):
+        return replace(summary, safety=SafetyScope())
+    safety_only = replace(protocol, properties=tuple(p for p in protocol.properties if p.kind not in LIVENESS_KINDS))
+    reducing = replace(options, choice=EngineOptions(reduced_after=CHECK_THRESHOLD_STATES), checkpoint_directory=None)
+    for lower in _list_rising_rows(protocol, row) if widest.steps is None else ():
+        searches = _search(safety_only, lower, reducing, must_finish=True)
+        if searches[-1].outcome is None and lower != row:
+            continue  # The initial state exceeds these bounds.
+        if searches[-1].answer is Answer.UNKNOWN:
+            break
+        if searches[-1].answer is Answer.VIOLATED:
+            return _report_violation(summary, searches[-1])
+        summary = replace(summary, safety=SafetyScope("" if lower == row else describe_bounds(searches[0].model)))
+        if summary.safety == widest:
+            break
+    if summary.safety is not None:
+        return summary
+    searches = _search(safety_only, row, replace(reducing, choice=EngineOptions(reduced_after=None)), must_finish=False)
+    if searches[-1].answer is Answer.VIOLATED:
+        return _report_violation(summary, searches[-1])
+    steps = min((_count_checked_steps(search) for search in searches if search.answer is Answer.UNKNOWN), default=None)
+    return summary if steps == 0 else replace(summary, safety=SafetyScope(steps=steps))
+
+
+def _has_held_before(protocol: Protocol, row: Row) -> bool:
+    """Return whether an earlier `check` of the spec has covered the one size of this row."""
+    checks = (
+        check
+        for check in protocol.checks
+        if any(row.sizes[0] in own.sizes and replace(own, sizes=row.sizes) == row for own in check.rows)
+    )
+    with suppress(SpecError):
+        return any(recall_check(protocol, check, build_default_options(ScheduleProver())) for check in checks)
+    return False
+
+
+def _list_rising_rows(protocol: Protocol, row: Row) -> Iterator[Row]:
+    """Yield the row with its numbers capped at 1, 2 and so on. Constants keep their bounds, and so all their values."""
+    counters = [bound for bound in row.bounds if not protocol.kind(bound.kind).variable(bound.variable).given]
+    for cap in range(1, max((bound.limit for bound in counters), default=0)):
+        bounds = (replace(bound, limit=min(bound.limit, cap)) if bound in counters else bound for bound in row.bounds)
+        yield replace(row, bounds=tuple(bounds))
+    yield row
+
+
+def _search(protocol: Protocol, row: Row, options: Options, *, must_finish: bool) -> list[Exploration]:
+    """Search the models of a row up to the first violation, or if they `must_finish`, up to the first that does not."""
+    models = [model for model in plan_models(protocol, Check("compare", (row,)), options) if not model.for_proofs]
+    states = MAX_STATES * (UNREDUCED_FACTOR if must_finish and not steps_commute(models[0]) else 1)
+    options = options.with_limits(max_states=max(states // len(models), MIN_STATES))
+    searches = []
+    for model in models:
+        searches.append(explore(model, options, reuse=is_reuse_enabled()))
+        if searches[-1].is_interrupted:
+            raise KeyboardInterrupt
+        if searches[-1].answer is Answer.VIOLATED or (must_finish and searches[-1].answer is Answer.UNKNOWN):
+            break
+    return searches
+
+
+def _count_checked_steps(search: Exploration) -> int:
+    """Return the length up to which an unfinished breadth-first search has checked every run."""
+    outcome = search.outcome
+    return outcome.depth if outcome is not None and outcome.status is Status.DEPTH else 0
+
+
+def _report_violation(summary: CheckSummary, search: Exploration) -> CheckSummary:
+    return replace(summary, answer=Answer.VIOLATED, reason=search.reason, safety=None)
