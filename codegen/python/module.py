@@ -41,6 +41,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.constants import reads_others
 from oneleader.spec.analysis.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.analysis.identity import spec_names
+from oneleader.spec.analysis.own_quorum import quorum_names_self
 from oneleader.spec.analysis.renewal import find_other_timers
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.formatting.show import show
@@ -99,6 +100,12 @@ def generate_modules(
             )
         for choice in handler.choices:
             raise UnsupportedConstructError(f"nondeterministic choices (line {choice.span.line})")
+    if protocol.leader is not None and protocol.leader.confirmed_by is not None and quorum_names_self(protocol):
+        # The runtime evaluates a quorum on a node's state, without saying whose it is.
+        raise UnsupportedConstructError(
+            "`confirmed by` together with a `quorum` that uses `self` "
+            f"(line {protocol.leader.confirmed_by.span.line}); test `self` where the spec calls `quorum`"
+        )
     if (constant := find_given_constant(protocol)) is not None and find_founder_variables(protocol):
         raise UnsupportedConstructError(
             f"`given` constants together with `founders` (`{constant.name}`, line {constant.span.line})"

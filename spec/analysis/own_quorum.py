@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from oneleader.spec.protocol import Apply, Definition, Expression, Protocol, Self
+from oneleader.spec.protocol import Apply, Definition, Expression, Protocol, Read, Self
+from oneleader.spec.traversal import walk_with_callees
 from oneleader.spec.types import BOOL, ProcessType
 
 QUORUM = "quorum"
@@ -18,6 +19,14 @@ def find_local_quorum(protocol: Protocol) -> Definition | None:
         ),
         None,
     )
+
+
+def quorum_names_self(protocol: Protocol) -> bool:
+    """Return whether `quorum` uses `self` as a value, and not only to read the process's own variables."""
+    own = find_local_quorum(protocol)
+    nodes = [] if own is None else list(walk_with_callees(protocol, own.body))
+    owners = sum(isinstance(node, Read | Apply) and isinstance(node.process, Self) for node in nodes)
+    return sum(isinstance(node, Self) for node in nodes) > owners
 
 
 def is_own_quorum(protocol: Protocol, some: Expression) -> Expression | None:

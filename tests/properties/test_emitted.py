@@ -5,9 +5,11 @@ from __future__ import annotations
 import random
 from collections import Counter
 
+import pytest
 from hypothesis import HealthCheck, Phase, given, reject, settings
 from hypothesis import strategies as st
 
+from oneleader import api
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
@@ -90,3 +92,10 @@ def test_conditional_map_is_checked_against_its_range() -> None:
         "action copy: seen := if seen == best then seen else best\n"
     )
     assert not found_in(protocol, texts_of(protocol), (2,))
+
+
+def test_confirmation_by_a_quorum_that_uses_self_is_refused() -> None:
+    text = api.load("production").source.text + "\ndefine quorum(s: set of node): 2 * size(s) > size(node) and "
+    assert texts_of(protocol_of(text + "term >= 0\n"))
+    with pytest.raises(UnsupportedConstructError, match="`self`"):
+        texts_of(protocol_of(text + "self in s\n"))
