@@ -218,7 +218,23 @@ class WholeWriter(Writer):
         for mark, condition in zip(MARKS, conditions, strict=True):
             form = pick([f" if {condition}: {mark} := true", f": {mark} := {condition}"])
             lines.append(f"action set_{mark}{at}{form}")
-        return lines
+        return lines + self._probe_cluster()
+
+    def _probe_cluster(self) -> list[str]:
+        """Draw actions that fail if a fact about the cluster is true, and others that fail if it is false.
+
+        They add no states, and an engine that takes such a fact for a constant overlooks one of each pair.
+        """
+        pick = self.choose.pick
+        facts = [pick(["self in peers", "peers == node", "size(peers) == 1"])] if self.has_founders else []
+        facts += ["{} == {}".format(*self._pick_constant())] if self.constants and self.choose.chance(30) else []
+        if self.around.quorum_of == "node":
+            facts += ["quorum(node - {self})", f"quorum({pick(['node', 'node', '{self}'])})"]
+        return [
+            f"action {self.around.fresh('probe')}{self.at('node')}: assert {sign}({fact})"
+            for fact in facts
+            for sign in ("", "not ")
+        ]
 
     # Claims
 

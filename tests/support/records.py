@@ -150,7 +150,8 @@ class Recorder:
             terminalreporter.write_line(f"Tool results: {recorded} from records, {real} from real runs.{hint}")
 
 
-_recorder: Recorder
+_recorder = Recorder(ROOT, must_run=True, may_write=False)
+"""Outside pytest, the tools always run."""
 
 
 def pytest_configure(config: pytest.Config) -> None:

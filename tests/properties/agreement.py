@@ -1,0 +1,221 @@
+"""Compare the verdict of each command on a spec with the reference semantics, and so with every other command.
+
+Each comparison returns a word for its outcome, and raises `AssertionError` on a contradiction or on a refusal that the
+language reference does not list. A command may run out of time, which contradicts nothing.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from oneleader import api
+from oneleader.codegen.python.expressions import UnsupportedConstructError
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.spec.analysis.founders import find_founder_variables
+from oneleader.spec.protocol import Fault, FaultKind
+from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
+from tests.codegen.python.emitted import found_in, texts_of
+from tests.properties.cases import Case
+from tests.support.commands import BAD_INPUT, HOLDS, UNKNOWN, VIOLATED, Result, run_cli
+from tests.support.rumur import run_rumur
+from tests.support.tlc import run_tlc
+
+REFUSED, UNDECIDED, SAFE, UNSAFE, ACCEPTED = "refused", "undecided", "safe", "unsafe", "accepted"
+MAX_BMC_DEPTH = 4
+REFUSALS = (
+    ("generate compare", "`generate`", "`wait` and `choose`", "messages that wait|nondeterministic choices"),
+    ("generate compare", "`generate`", "Constants or `assume` together with `founders`", "founders"),
+    ("bmc tla murphi", "`bmc`", "Constants", "constant"),
+    ("bmc tla murphi lean", "`bmc`", "the exports also refuse `assume`", "`assume "),
+    ("lean", "Lean export", "a `quorum` that reads the constants of other processes", "`quorum` that reads `given`"),
+    ("tla murphi lean", "The exports", "`wait` and `choose`", "message that waits|nondeterministic choice"),
+    ("tla", "TLA+", "`founders` together with `ordered`", "= founders` cannot"),
+    (
+        "murphi lean",
+        "Murphi and Lean",
+        "`founders`, and a `quorum` that reads its own",
+        "= founders` cannot|reads variables",
+    ),
+    ("lean", "Lean export", "`timed` specs, a network without both", "`timed` cannot|`network: "),
+    ("lean", "Lean export", "negative numbers", "only natural numbers"),
+    ("lean", "Lean export", "Sizes of sets, except in a `quorum`", "size of a set|not defined by its size"),
+    ("lean", "Lean export", "Comparisons of whole maps, and range checks", "comparison of maps|check the range"),
+    ("generate compare", "`generate`", "a `quorum` that uses `self`", "that uses `self`"),
+    ("compare", "`compare`", "`timed` specs, specs without a `leader`", "has a `timed`|has no `leader`"),
+    ("upgrade", "`upgrade`", "Specs without a `leader`", "need a `leader`"),
+)
+"""The commands, words from the two cells of a row in the reference's table, and a pattern for the named construct."""
+
+
+def require_listed(command: str, message: str) -> str:
+    patterns = [pattern for commands, _, _, pattern in REFUSALS if command in commands.split()]
+    message = message.strip().splitlines()[-1]  # Warnings come first.
+    assert any(re.search(pattern, message) for pattern in patterns), f"unlisted refusal: {message}"
+    return REFUSED
+
+
+def run_on(case: Case, command: str, *options: object) -> Result:
+    """Run a command on the spec. `next.elect` is the same spec with a variable that it never reads."""
+    text = case.protocol.source.text
+    with TemporaryDirectory() as name:
+        directory = Path(name)
+        (directory / "drawn.elect").write_text(text)
+        (directory / "next.elect").write_text(re.sub(r"(?m)^process node.*\n", r"\g<0>    spare: bool = false\n", text))
+        return run_cli(command, "drawn.elect", *map(str, options), "--json", cwd=directory)
+
+
+def list_violated(verdict: dict, *kinds: str) -> set[str]:
+    properties = (item for exploration in verdict["explorations"] for item in exploration["properties"])
+    return {item["name"] for item in properties if item["result"] == "violated" and item["kind"] in kinds}
+
+
+def compare_check(case: Case) -> str:
+    """Compare safety with the reference semantics, and the liveness of a small spec between the two engines."""
+    limit = ("--time", 10) if case.is_complete and not case.violations else ("--depth", max(1, case.depth))
+    result = run_on(case, "check", "--threads", 1, *limit)
+    if result.returncode == BAD_INPUT:
+        return require_listed("check", result.stderr)
+    violated = list_violated(json.loads(result.stdout), "safety", "invariant", "step", "standard")
+    assert bool(violated) == bool(case.violations), (violated, case.violations)
+    if case.is_complete and not violated:
+        statuses = {result.returncode, run_on(case, "check", "--engine", "python", *limit).returncode}
+        assert len(statuses - {UNKNOWN}) <= 1, "the engines disagree"
+    return UNSAFE if violated else SAFE
+
+
+def compare_bmc(case: Case) -> str:
+    depth = min(case.depth, MAX_BMC_DEPTH)
+    result = run_on(case, "bmc", "--depth", depth, "--induction", "--time", 5)
+    if result.returncode == BAD_INPUT:
+        return require_listed("bmc", result.stderr)
+    output = json.loads(result.stdout)
+    parts = output if isinstance(output, list) else [output]
+    reasons = [part["reason"] for part in parts]
+    if result.returncode == VIOLATED:
+        assert case.violations or case.is_cut, reasons
+        return UNSAFE
+    answers = {part["answer"] for part in parts}
+    assert "not asked" not in answers, reasons
+    if not answers <= {"proved", "no violation"}:
+        return UNDECIDED
+    assert not case.violations or (case.depth > depth and result.returncode != HOLDS), (reasons, case.violations)
+    return SAFE
+
+
+def compare_prove(case: Case) -> str:
+    """Prove without a search, which would run `check` first and so hide a false proof."""
+    size = max(case.models[0].sizes)
+    if not case.violations:
+        limits = {"query_seconds": 1, "search_seconds": 2, "recovery_seconds": 1, "jobs": 1}
+        result = api.prove(case.protocol, sizes=(size,), search=False, **limits)
+        row = case.protocol.checks[0].rows[0]
+        is_whole = case.is_complete and not (
+            case.is_cut or row.without or row.kept or row.bounds or find_founder_variables(case.protocol)
+        )
+        if result.exit_status == VIOLATED and is_whole:
+            assert result.failure.is_liveness, result.to_json()["reason"]
+        return {HOLDS: SAFE, VIOLATED: UNSAFE}.get(result.exit_status, UNDECIDED)
+    for scope in (size, None):
+        assert not prove(case.protocol, ProofOptions((scope,), search=False, seconds=0.2)).proved, (
+            scope,
+            case.violations,
+        )
+    return UNSAFE
+
+
+def compare_compare(case: Case) -> str:
+    size = max(case.models[0].sizes)
+    if size < 2:
+        return UNDECIDED
+    result = run_on(
+        case, "compare", "--nodes", size, "--no-prove", "--trials", 1, "--samples", 1, "--time", 2, "--jobs", 1
+    )
+    if result.returncode == BAD_INPUT:
+        return require_listed("compare", result.stderr)
+    checked = json.loads(result.stdout)["sizes"][0]["check"]
+    if checked["answer"] == "unknown":
+        return UNDECIDED
+    if checked["answer"] != "violated":
+        assert not case.violations, (checked, case.violations)
+        return SAFE
+    assert case.violations or run_on(case, "check", "--threads", 1, "--time", 5).returncode != HOLDS, checked
+    return UNSAFE
+
+
+def compare_upgrade(case: Case) -> str:
+    """Upgrade to an equivalent spec. That adds restarts, excludes disk loss, and checks the standard properties."""
+    if not case.is_complete and not case.violations:
+        return UNDECIDED
+    result = run_on(case, "upgrade", "next.elect", "--no-back", "--time", 1)
+    if result.returncode == BAD_INPUT:
+        return require_listed("upgrade", result.stderr)
+    faults = case.models[0].faults
+    expected = {item.name for item in case.violations} & set(STANDARD_PROPERTIES)
+    if result.returncode == HOLDS:
+        assert not expected or any(fault.kind is FaultKind.DISK_LOSS for fault in faults), expected
+        return SAFE
+    mixed = json.loads(result.stdout)["out"]
+    if mixed and case.is_complete and Fault(FaultKind.RESTART) in faults:
+        assert list_violated(mixed["verdict"], "standard") <= expected, mixed["violated"]
+    return UNSAFE if result.returncode == VIOLATED else UNDECIDED
+
+
+def compare_generated_code(case: Case) -> str:
+    try:
+        differences = found_in(case.protocol, texts_of(case.protocol), (2,))
+    except UnsupportedConstructError as error:
+        return require_listed("generate", str(error))
+    assert all("could not be proved" in difference.what for difference in differences), differences
+    return UNDECIDED if differences else ACCEPTED
+
+
+def export(case: Case, language: str) -> list[str]:
+    """Return the exported files, or none after a listed refusal."""
+    try:
+        return list(api.export(case.protocol, language).files.values())
+    except api.SpecError as error:
+        require_listed(language, error.diagnostics[0].message)
+        return []
+
+
+def compare_refusals_of_exports(case: Case) -> str:
+    files = [export(case, language) for language in ("tla", "murphi", "lean")]
+    return ACCEPTED if any(files) else REFUSED
+
+
+def _compare_export(case: Case, language: str, run) -> str:
+    expected = case.searches[0]
+    if not (files := export(case, language)):
+        return REFUSED
+    if not expected.is_complete and not expected.violations:
+        return UNDECIDED
+    result = run(*files)
+    assert bool(result.violated) == bool(expected.violations), (result.violated, expected)
+    assert result.violated or result.states == expected.states, (result.states, expected)
+    return UNSAFE if result.violated else SAFE
+
+
+def compare_tlc(case: Case) -> str:
+    return _compare_export(case, "tla", run_tlc)
+
+
+def compare_rumur(case: Case) -> str:
+    return _compare_export(case, "murphi", run_rumur)
+
+
+COMPARISONS = {
+    "prove": compare_prove,
+    "bmc": compare_bmc,
+    "check": compare_check,
+    "compare": compare_compare,
+    "upgrade": compare_upgrade,
+    "generate": compare_generated_code,
+    "export": compare_refusals_of_exports,
+    "tlc": compare_tlc,
+    "rumur": compare_rumur,
+}
+ON_EVERY_CASE = ("prove", "bmc")
+"""The other commands cost more or ignore most properties, so they get only some cases of each spec."""

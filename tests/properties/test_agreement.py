@@ -1,0 +1,62 @@
+"""The commands never contradict each other on random specs. `soak.py` makes the same comparisons with new seeds."""
+
+import re
+from functools import cache
+
+import pytest
+
+from oneleader import api
+from tests.paths import ROOT
+from tests.properties.agreement import COMPARISONS, ON_EVERY_CASE, REFUSALS, REFUSED, UNDECIDED
+from tests.properties.cases import Case, iter_cases
+from tests.properties.whole_language import draw_protocol
+
+pytestmark = pytest.mark.usefixtures("quickly_compiled")
+
+SEEDS = (16, 19)
+"""Every command gets these specs. One that refuses them gets further specs, until it has given `MIN_VERDICTS`."""
+MIN_VERDICTS = 3
+TOOLS = ("tlc", "rumur")
+
+
+@cache
+def list_cases(seed):
+    return list(iter_cases(draw_protocol(seed)))
+
+
+@pytest.mark.all_cases
+@pytest.mark.parametrize(
+    "command",
+    [pytest.param(name, marks=[pytest.mark.external(name)] if name in TOOLS else []) for name in COMPARISONS],
+)
+def test_command_agrees_with_reference(command):
+    verdicts = 0
+    for seed in (*SEEDS, *range(20, 80)):
+        if seed not in SEEDS and verdicts >= MIN_VERDICTS:
+            break
+        cases = list_cases(seed)
+        for case in cases if command in ON_EVERY_CASE else (*cases[1:2], *cases[-1:]):
+            try:
+                verdicts += COMPARISONS[command](case) not in (REFUSED, UNDECIDED)
+            except Exception as error:
+                error.add_note(f"seed {seed}:\n{case.protocol.source.text}")
+                raise
+    assert verdicts >= MIN_VERDICTS
+
+
+@pytest.mark.parametrize(
+    "overlooked",
+    [r", \d founders", r"\ba\.(?=\w+ [!=]= (?:zone|rank|weight|is_witness))"],
+    ids=["founders", "owner-of-constant"],
+)
+def test_sample_has_a_violation_that_depends_on(overlooked):
+    texts = (case.protocol.source.text for seed in SEEDS for case in list_cases(seed) if case.violations)
+    misread = (re.sub(overlooked, "", text) for text in texts if re.search(overlooked, text))
+    assert any(not Case(api.parse(text)).violations for text in misread), "choose other SEEDS"
+
+
+def test_reference_lists_every_allowed_refusal():
+    section = (ROOT / "docs/reference/language.md").read_text().split("### What each command supports")[1]
+    rows = re.findall(r"(?m)^\| (.+) \| (.+) \|$", section.partition("\n#")[0])
+    for _, command, construct, _ in REFUSALS:
+        assert any(command in left and construct in right for left, right in rows), (command, construct)
