@@ -10,6 +10,7 @@ from oneleader.codegen.instance import describe_omission
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
@@ -82,6 +83,9 @@ def export(
         files = {f"{protocol.name}.m": export_murphi(instance, symmetry)}
     else:
         raise InputError(f"unknown language {to!r}; expected tla, murphi or lean", "to")
+    if find_disjoint_quorums(model) is not None:
+        # No state is needed to decide this property, so the exported model has no invariant for it.
+        warnings.append(f"`{QUORUMS_INTERSECT}` is violated, but the export does not check it; run `oneleader check`")
     return ExportResult(files, (*warnings, *_describe_omissions(instance)))
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from oneleader import api
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 from tests.support.tlc import run_tlc
@@ -96,3 +97,9 @@ def test_timed_option_overrides_timing_and_needs_timed_spec() -> None:
     refused = run("spec/protocols/raft.elect", "--to", "murphi", "--timed", "tick 1 s")
     assert (refused.returncode, refused.stdout) == (2, "")
     assert "the spec is not `timed`" in refused.stderr
+
+
+@pytest.mark.parametrize("language", ["tla", "murphi"])
+def test_export_warns_of_disjoint_quorums(language):
+    protocol = api.parse("protocol p\nprocess node\ndefine quorum(s: set of node): size(s) >= 2\n")
+    assert [len(api.export(protocol, language, within=f"{size} nodes").warnings) for size in (3, 4)] == [0, 1]
