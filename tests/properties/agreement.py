@@ -14,6 +14,7 @@ from tempfile import TemporaryDirectory
 from oneleader import api
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.protocol import Fault, FaultKind
 from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
@@ -44,6 +45,7 @@ REFUSALS = (
     ("lean", "Lean export", "Sizes of sets, except in a `quorum`", "size of a set|not defined by its size"),
     ("lean", "Lean export", "Comparisons of whole maps, and range checks", "comparison of maps|check the range"),
     ("generate compare", "`generate`", "a `quorum` that uses `self`", "that uses `self`"),
+    ("murphi", "Murphi export", "`beside`", "`beside "),
     ("compare", "`compare`", "`timed` specs, specs without a `leader`", "has a `timed`|has no `leader`"),
     ("upgrade", "`upgrade`", "Specs without a `leader`", "need a `leader`"),
 )
@@ -175,10 +177,14 @@ def compare_generated_code(case: Case) -> str:
 def export(case: Case, language: str) -> list[str]:
     """Return the exported files, or none after a listed refusal."""
     try:
-        return list(api.export(case.protocol, language).files.values())
+        result = api.export(case.protocol, language)
     except api.SpecError as error:
         require_listed(language, error.diagnostics[0].message)
         return []
+    if language != "lean":
+        is_disjoint = any(item.name == QUORUMS_INTERSECT for item in case.searches[0].violations)
+        assert any(QUORUMS_INTERSECT in warning for warning in result.warnings) == is_disjoint
+    return list(result.files.values())
 
 
 def compare_refusals_of_exports(case: Case) -> str:
@@ -190,10 +196,11 @@ def _compare_export(case: Case, language: str, run) -> str:
     expected = case.searches[0]
     if not (files := export(case, language)):
         return REFUSED
-    if not expected.is_complete and not expected.violations:
+    is_violated = any(item.name != QUORUMS_INTERSECT for item in expected.violations)
+    if not expected.is_complete and not is_violated:
         return UNDECIDED
     result = run(*files)
-    assert bool(result.violated) == bool(expected.violations), (result.violated, expected)
+    assert bool(result.violated) == is_violated, (result.violated, expected)
     assert result.violated or result.states == expected.states, (result.states, expected)
     return UNSAFE if result.violated else SAFE
 
