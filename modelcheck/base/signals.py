@@ -6,10 +6,13 @@ Time limits and cancellation do not use signals; see `modelcheck.base.run`.
 from __future__ import annotations
 
 import signal
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from threading import current_thread, main_thread
+from threading import Timer, current_thread, main_thread
 from typing import NoReturn
+
+REPEAT_DELAY_SECONDS = 0.02
 
 
 def _raise_terminated(*_: object) -> NoReturn:
@@ -30,6 +33,42 @@ def unwind_on_sigterm() -> Iterator[None]:
     finally:
         if signal.getsignal(signal.SIGTERM) is _raise_terminated:
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+
+@contextmanager
+def repeat_lost_interrupts() -> Iterator[None]:
+    """Send Ctrl-C or SIGTERM again if its exception was raised in a finalizer, where Python discards it.
+
+    The solvers' objects have finalizers that take long. Only a program's entry point may use this.
+    """
+    previous, timers = sys.unraisablehook, list[Timer]()
+
+    def repeat(unraisable: sys.UnraisableHookArgs) -> None:
+        error = unraisable.exc_value
+        if isinstance(error, KeyboardInterrupt):
+            number = signal.SIGINT
+        elif isinstance(error, SystemExit) and error.code == 128 + signal.SIGTERM:
+            number = signal.SIGTERM
+        else:
+            previous(unraisable)
+            return
+        while True:  # A signal that arrives before this hook has returned would be discarded too.
+            try:
+                timers.append(Timer(REPEAT_DELAY_SECONDS, signal.pthread_kill, (main_thread().ident, number)))
+                if number == signal.SIGTERM:
+                    signal.signal(number, _raise_terminated)
+                timers[-1].start()
+                return
+            except (KeyboardInterrupt, SystemExit):
+                continue
+
+    sys.unraisablehook = repeat
+    try:
+        yield
+    finally:
+        sys.unraisablehook = previous
+        for timer in timers:
+            timer.cancel()
 
 
 @contextmanager

@@ -12,7 +12,7 @@ import os
 import sys
 import traceback
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import contextmanager, nullcontext
 from functools import cache
 from importlib import import_module
 from io import TextIOWrapper
@@ -107,7 +107,7 @@ def _make_runner(name: str) -> Callable[[Any], None]:
             os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
         is_silent = name not in ACTIVITIES or options.progress is False or getattr(options, "quiet", False)
         with (
-            nullcontext() if name in INTERACTIVE_COMMANDS else _unwind_on_sigterm(),
+            nullcontext() if name in INTERACTIVE_COMMANDS else _unwind_on_signals(),
             nullcontext() if is_silent else show_status_when_slow(ACTIVITIES[name]),
         ):
             try:
@@ -129,11 +129,13 @@ def _exit_if_mistranslated(error: Exception) -> None:
             raise error
 
 
-def _unwind_on_sigterm() -> AbstractContextManager[None]:
+@contextmanager
+def _unwind_on_signals() -> Iterator[None]:
     # `oneleader run` does not get here, and must not import the checker.
-    from oneleader.modelcheck.base.signals import unwind_on_sigterm
+    from oneleader.modelcheck.base.signals import repeat_lost_interrupts, unwind_on_sigterm
 
-    return unwind_on_sigterm()
+    with unwind_on_sigterm(), repeat_lost_interrupts():
+        yield
 
 
 SECTIONS = {
