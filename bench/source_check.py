@@ -8,14 +8,10 @@ Each fault in `source_check.toml` replaces some text in `spec/`. It is applied i
 from __future__ import annotations
 
 import argparse
-import ast
 import cProfile
-import inspect
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
-from functools import reduce
-from importlib import import_module
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
 from pathlib import Path
 from random import Random
 from types import CodeType
@@ -26,6 +22,7 @@ import msgspec
 
 from bench import saved
 from bench.measure import ROOT
+from bench.mutation import Edit, mutate
 from bench.tables import document, markdown_table
 from oneleader.modelcheck.source_check import search
 from oneleader.modelcheck.source_check.compare import compare_with_text
@@ -51,14 +48,6 @@ LIMITS = (
     *("SIZE_WORK", "SUBJECT_WORK", "SPEC_COST", "STATES_PER_PATH"),
 )
 """The limits of the search that `--effort` multiplies."""
-
-
-class Edit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A replacement of text in a module of `spec/`."""
-
-    module: str
-    old: str
-    new: str
 
 
 class Fault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -99,59 +88,8 @@ def read_faults() -> dict[str, Fault]:
     return msgspec.toml.decode(FAULTS.read_bytes(), type=dict[str, Fault])
 
 
-def edit_sources(fault: Fault) -> dict[str, tuple[str, str]]:
-    """Return the original and the faulty text of each module that a fault changes.
-
-    Raises:
-        ValueError: The text to replace does not occur exactly once.
-    """
-    sources: dict[str, tuple[str, str]] = {}
-    for edit in fault.edits:
-        original = (ROOT / "spec" / f"{edit.module}.py").read_text(encoding="utf-8")
-        _, text = sources.get(edit.module, (original, original))
-        if text.count(edit.old) != 1:
-            raise ValueError(f"{edit.old!r} occurs {text.count(edit.old)} times in spec/{edit.module}.py")
-        sources[edit.module] = original, text.replace(edit.old, edit.new)
-    return sources
-
-
-@contextmanager
-def mutate_front_end(fault: Fault) -> Iterator[set[CodeType]]:
-    """Replace the code of the functions that a fault changes, and yield their original code.
-
-    Unlike a reload, this also affects the modules that have already imported these functions.
-    """
-    replaced: set[CodeType] = set()
-    with ExitStack() as stack:
-        for name, (original, faulty) in edit_sources(fault).items():
-            module = import_module(f"oneleader.spec.{name.replace('/', '.')}")
-            before, after = (dict(_iter_functions(ast.parse(text).body)) for text in (original, faulty))
-            compiled = dict(_iter_code(compile(faulty, f"<faulty {name}>", "exec")))
-            changed = [path for path in before if before[path] != after[path]]
-            if not changed:
-                raise ValueError(f"the fault changes no function of spec/{name}.py")
-            for path in changed:
-                function = inspect.unwrap(reduce(getattr, path.split("."), module))  # type: ignore[arg-type]
-                stack.callback(setattr, function, "__code__", function.__code__)
-                replaced.add(function.__code__)
-                function.__code__ = compiled[path]
-        yield replaced
-
-
-def _iter_functions(body: Sequence[ast.stmt], prefix: str = "") -> Iterator[tuple[str, str]]:
-    """Yield the qualified name and the structure of each function and method."""
-    for node in body:
-        if isinstance(node, ast.FunctionDef):
-            yield prefix + node.name, ast.dump(node)
-        elif isinstance(node, ast.ClassDef):
-            yield from _iter_functions(node.body, f"{prefix}{node.name}.")
-
-
-def _iter_code(code: CodeType) -> Iterator[tuple[str, CodeType]]:
-    yield code.co_qualname, code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _iter_code(constant)
+def mutate_front_end(fault: Fault) -> AbstractContextManager[set[CodeType]]:
+    return mutate("spec", fault.edits)
 
 
 # Measuring -----------------------------------------------------------------------------------------------------------

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from bench import saved, source_check
+from bench import mutation, saved, source_check
 from bench.tables import RESULTS, read_block
 from oneleader.modelcheck.source_check import compare
 from oneleader.spec.builtin import list_builtin_specs
@@ -21,7 +21,7 @@ def translate(name):
 
 def test_every_replacement_applies_to_the_source():
     for fault in FAULTS.values():
-        assert all(original != faulty for original, faulty in source_check.edit_sources(fault).values())
+        assert all(original != faulty for original, faulty in mutation.edit_sources("spec", fault.edits).values())
 
 
 def test_every_fault_replaces_a_function():
@@ -32,9 +32,7 @@ def test_every_fault_replaces_a_function():
 
 def test_outdated_replacement_is_rejected():
     with pytest.raises(ValueError, match="occurs 0 times"):
-        source_check.edit_sources(
-            source_check.Fault("", (source_check.Edit("typechecking/order", "no such text", ""),))
-        )
+        mutation.edit_sources("spec", [mutation.Edit("typechecking/order", "no such text", "")])
 
 
 @pytest.mark.parametrize(
