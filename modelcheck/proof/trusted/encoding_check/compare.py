@@ -11,7 +11,7 @@ from random import Random
 
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
-from oneleader.modelcheck.proof.trusted.encoding_check import claims, random_states
+from oneleader.modelcheck.proof.trusted.encoding_check import claims, counting, random_states
 from oneleader.modelcheck.proof.trusted.encoding_check.guided_states import GuidedState, iter_guided_states
 from oneleader.modelcheck.proof.trusted.encoding_check.interpretation import Interpretation, TooMuchWorkError
 from oneleader.modelcheck.proof.trusted.encoding_check.random_states import Selection, list_packets, perturb
@@ -73,6 +73,7 @@ class _Comparison:
         self.rng = Random(str((setting.sizes, setting.quantified)))
         self._setting, self._repeats = setting, repeats
         self._scripts = Scripts(setting)
+        self._counting_queries = list(counting.iter_counting_queries(setting))
         declared = {claim.name for claim in setting.protocol.properties}
         self._built_in = [name for name in self._scripts.claims if name not in declared]
         self._get_cluster = cache(self._make_cluster)
@@ -126,6 +127,8 @@ class _Comparison:
                 claims.compare_set_tests(scripts, cluster, self._repair(cluster.model, state) or state, self._repeats)
             with suppress(*_SKIPPED):
                 claims.compare_axioms(scripts, cluster, state)
+            for query in self._counting_queries:
+                counting.compare_counts(query, cluster, state)
 
     def compare_guided_state(self, guided: GuidedState) -> None:
         target, scripts = guided.target, self._scripts

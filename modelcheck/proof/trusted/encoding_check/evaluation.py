@@ -24,6 +24,9 @@ NUMERIC_SORTS = ("Int", "number", "position")
 BINARY_OPERATORS: dict[str, Callable[[Any, Any], Any]] = {
     "=": operator.eq,
     "<=": operator.le,
+    "<": operator.lt,
+    ">=": operator.ge,
+    ">": operator.gt,
     "+": operator.add,
     "-": operator.sub,
     "*": operator.mul,
@@ -108,6 +111,8 @@ def _compile_application(formula: Formula) -> Compiled:
         case _, 2 if name in BINARY_OPERATORS:
             function = BINARY_OPERATORS[name]
             return lambda env: function(first(env), last(env))
+        case "+", _:
+            return lambda env: sum([part(env) for part in parts])
         case _ if RELATION.fullmatch(name):
             return lambda env: tuple([part(env) for part in parts]) in env[name]
         case _, 1:

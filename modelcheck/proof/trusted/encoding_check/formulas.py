@@ -73,7 +73,7 @@ def _read_command(text: str) -> Script:
             return Script((), {name: Definition(tuple(map(tuple, parameters)), _convert(body, {}))}, ())
         case [["assert", body]]:
             return Script((), {}, (_convert(body, {}),))
-        case [] | [["declare-fun" | "declare-sort" | "declare-datatypes" | "check-sat" | "pop", *_]]:
+        case [] | [["declare-fun" | "declare-sort" | "declare-datatypes" | "check-sat" | "pop" | "set-logic", *_]]:
             return Script((), {}, ())
         case _:
             raise ValueError(f"unexpected SMT-LIB command: {text[:80]}")
