@@ -174,8 +174,9 @@ def _plan_binding(goals: tuple[Goal, ...], unbound: Variables) -> Plan:
     for formula, value in goals:
         if formula.operator == "=" and value:
             for target, source in (formula.operands, formula.operands[::-1]):
-                if target.operator in names and names.isdisjoint(source.names):
-                    return _plan_equation(target.operator, _compile(source), goals, unbound)
+                name, offset = _split_successors(target)
+                if name in names and names.isdisjoint(source.names):
+                    return _plan_equation(name, offset, _compile(source), goals, unbound)
     for formula, value in goals:
         columns = {part.operator: index for index, part in enumerate(formula.operands) if part.operator in names}
         if columns and value and RELATION.fullmatch(formula.operator):
@@ -197,7 +198,17 @@ def _plan_binding(goals: tuple[Goal, ...], unbound: Variables) -> Plan:
     return _plan_rows({name: 0}, lambda environment: zip(environment[DOMAINS](sort)), goals, unbound)
 
 
-def _plan_equation(name: str, source: Compiled, goals: tuple[Goal, ...], unbound: Variables) -> Plan:
+def _split_successors(formula: Formula) -> tuple[str, int]:
+    """Return a name and the constant that is added to it. The total order states `x = y - 1` as `x + 1 = y`."""
+    offset = 0
+    while formula.operator == "number/successor":
+        formula, offset = formula.operands[0], offset + 1
+    return formula.operator, offset
+
+
+def _plan_equation(name: str, offset: int, source: Compiled, goals: tuple[Goal, ...], unbound: Variables) -> Plan:
+    if offset:  # If no natural number solves the equation, the goals reject 0.
+        return _plan_rows({name: 0}, lambda environment: ((max(source(environment) - offset, 0),),), goals, unbound)
     return _plan_rows({name: 0}, lambda environment: ((source(environment),),), goals, unbound)
 
 
