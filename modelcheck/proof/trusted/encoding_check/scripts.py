@@ -8,11 +8,14 @@ from dataclasses import replace
 from functools import cache, cached_property, partial
 
 from oneleader.modelcheck.proof.trusted.encode import claims, logic, obligations
+from oneleader.modelcheck.proof.trusted.encode.ballots import kinds_with_ballots
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.expressions import Scope, encode_condition
-from oneleader.modelcheck.proof.trusted.encode.obligations import Goal, Invariant, Obligation
+from oneleader.modelcheck.proof.trusted.encode.member_majorities import list_kinds_with_majorities
+from oneleader.modelcheck.proof.trusted.encode.numbers import list_number_symbols
+from oneleader.modelcheck.proof.trusted.encode.obligations import Invariant, Obligation
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
-from oneleader.modelcheck.proof.trusted.encode.smtlib import MAX_LITERAL, Printer, iter_printed_terms, largest_literal
+from oneleader.modelcheck.proof.trusted.encode.smtlib import Printer, render_number_symbols, render_preamble
 from oneleader.modelcheck.proof.trusted.encode.transitions.handler_paths import begin_handler
 from oneleader.modelcheck.proof.trusted.encode.transitions.initial import initial_view
 from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
@@ -25,6 +28,8 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.traversal import walk_with_callees
 from oneleader.spec.types import BOOL, ProcessType, SetType, kind_of
 
+LITERALS = 20
+"""The number of literals of the total order whose definitions are compared. One loop prints all of them."""
 ARGUMENT = "the-set"
 """The membership function of the set that a definition such as `quorum` is applied to."""
 ASSUMED_PREFIXES = ("type_of_", "types_in_", "positions_", "times_of_", claims.LEADERS_ARE_RECORDED)
@@ -71,8 +76,6 @@ class Scripts:
 
     def _read(self, term: logic.Term) -> Formula:
         (formula,) = read_script(self._printer.render_assertion(term)).assertions
-        if self.setting.any_number and largest_literal(iter_printed_terms(logic.subterms(term))) > MAX_LITERAL:
-            raise UnprovableError("a number of this size")
         self._terms.append(term)
         return formula
 
@@ -121,9 +124,9 @@ class Scripts:
         terms = [*self._terms, *(goal.formula for item in self._obligations.values() for goal in item.goals)]
         for unit in self.units:
             terms += [unit.enabled, unit.fails, *(change.body for change in unit.changes.values())]
-        everything = Goal("", "", logic.apply("", logic.BOOL, *terms))
-        text = obligations.render_declarations(self.setting, Obligation("", "", (), None, (everything,)), {})
-        _, definitions, axioms = read_script(text)
+        parts = list(logic.subterms(logic.apply("", logic.BOOL, *terms)))
+        text = render_preamble(self.setting, LITERALS, kinds_with_ballots(parts), list_kinds_with_majorities(parts))
+        _, definitions, axioms = read_script(text + render_number_symbols(list_number_symbols(parts)))
         # The evaluator knows the literals of the total order, so their definitions only have to be true.
         literals = [
             Formula("=", (Formula(name), item.body)) for name, item in definitions.items() if LITERAL.match(name)
