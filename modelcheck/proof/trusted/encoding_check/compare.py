@@ -30,6 +30,8 @@ from oneleader.spec.analysis.founders import find_founder_variables
 WALK_SIZES = (2, 3)
 QUORUM_SIZES = (1, 2, 3, 4, 5, 6, 7, 8)
 """The sizes at which the formulas for any number of processes are compared on random walks, and on quorums alone."""
+FALLBACK_SIZES = range(1, 15)
+"""The sizes for a walk if the assumptions exclude the usual ones. More processes have too many sets to enumerate."""
 WALK_LENGTH = 12
 RANDOM_STATES = 5
 TICK_STATES = 20
@@ -55,7 +57,7 @@ def compare_with_reference(setting: Setting, repeats: int) -> None:
     for guided in iter_guided_states(setting, repeats, comparison.rng):
         with suppress(*_SKIPPED):
             comparison.compare_guided_state(guided)
-    for sizes in _fill_sizes(setting, WALK_SIZES):
+    for sizes in comparison.list_walk_sizes():
         comparison.compare_random_states(sizes)
 
 
@@ -95,6 +97,12 @@ class _Comparison:
 
     def _is_allowed(self, sizes: tuple[int, ...], given: Beginning) -> bool:
         return not self._needs_assumptions or find_violated_assumption(self._setting.protocol, sizes, given) is None
+
+    def list_walk_sizes(self) -> list[tuple[int, ...]]:
+        """Return the usual sizes, and the smallest that the assumptions allow if they exclude all of those."""
+        usual = _fill_sizes(self._setting, WALK_SIZES)
+        others = (sizes for count in FALLBACK_SIZES for sizes in _fill_sizes(self._setting, (count,)))
+        return list(dict.fromkeys((*usual, *islice(filter(self._get_assignments, (*usual, *others)), 1))))
 
     def _iter_models(self, cluster: Interpretation) -> Iterator[Model]:
         """Yield the cluster's model with several choices of the constants and the founders."""
