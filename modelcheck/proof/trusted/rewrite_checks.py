@@ -6,11 +6,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial, reduce
+from math import prod
 
 from oneleader.modelcheck.proof.trusted.encode import logic
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.expressions import add_by_cases, encode_by_cases
-from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting, finite_values
 from oneleader.modelcheck.proof.trusted.encoding_check.check import BRIEF, THOROUGH, check_encoding
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrites.counter_sets import Rewriting, rewrite_counters
@@ -26,6 +27,8 @@ from oneleader.spec.traversal import transform_tree, walk_with_callees
 from oneleader.spec.types import NAT, NUMBER, is_number
 
 REWRITTEN_FORM = "the prover's rewriting"
+MAX_MESSAGE_INSTANCES = 256
+"""A limit for checking expanded quantifiers. A safety proof uses that form only to select its hypotheses."""
 
 
 def check_proof_against_text(proof: Proof) -> SourceCheck:
@@ -69,8 +72,17 @@ def check_size_encoding(setting: Setting, base: Protocol, extended: Protocol, *,
     check_encoding(replace(setting, protocol=written, quantified=True), THOROUGH if is_main else BRIEF)
     if not setting.any_number:
         # A hard goal is retried with its quantifiers expanded. Those formulas are small only for few processes.
+        small = replace(setting, protocol=written, sizes=tuple(min(size or 2, 2) for size in setting.sizes))
         with suppress(UnprovableError):
-            check_encoding(replace(setting, protocol=written, sizes=tuple(min(size or 2, 2) for size in setting.sizes)))
+            if all(_count_instances(small, message) <= MAX_MESSAGE_INSTANCES for message in protocol.messages):
+                check_encoding(small)
+
+
+def _count_instances(setting: Setting, message: ir.Message) -> int:
+    """Return the number of cases into which a condition on a message expands. Those on positions are about pairs."""
+    sorts = [sort for _, type_ in message.parameters for sort in setting.columns(type_)]
+    domains = filter(None, (finite_values(setting, sort) for sort in sorts * (2 if setting.has_positions else 1)))
+    return prod(map(len, domains))
 
 
 def check_rewrites(original: Protocol, extended: Protocol, rewriting: Rewriting | None = None) -> SourceCheck:
