@@ -16,7 +16,8 @@ from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import (
 )
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import list_fixed_sizes, make_setting
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, Z3Pool, open_z3_pool, z3_answers
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import ElapsedTicks, IsPaused, Protocol
+from oneleader.spec.traversal import walk_with_callees
 
 SECONDS = 60.0
 """The time limit of a query that is expected to have an answer, in CPU seconds."""
@@ -53,9 +54,20 @@ def _confirm(pool: Z3Pool, protocol: Protocol, result: GuaranteeResult) -> Guara
 
 def check_guarantee_encoding(protocol: Protocol, largest: int | None) -> None:
     """Run the encoding check on the steps that a proved guarantee is about. Raises SourceMismatchError."""
+    protocol = _drop_clock_readers(protocol)
     steps = replace(protocol, properties=())  # Expanding a property for a larger size can take a minute.
     for size in (None,) if largest is None else list_fixed_sizes(protocol):
         check_encoding(replace(make_setting(protocol, size), protocol=protocol if size in (None, 2) else steps))
+
+
+def _drop_clock_readers(protocol: Protocol) -> Protocol:
+    """Remove the properties and definitions about time, because the setting of a guarantee has no clocks."""
+
+    def is_untimed(item: object) -> bool:
+        return not any(isinstance(node, ElapsedTicks | IsPaused) for node in walk_with_callees(protocol, item))
+
+    properties, definitions = filter(is_untimed, protocol.properties), filter(is_untimed, protocol.definitions)
+    return replace(protocol, properties=tuple(properties), definitions=tuple(definitions))
 
 
 def iter_gaps(pool: Z3Pool, queries: Sequence[Query], seconds: float) -> Iterator[Gap]:
