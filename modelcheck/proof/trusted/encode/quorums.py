@@ -44,7 +44,14 @@ def build_quorum_obligations(setting: Setting) -> tuple[QuorumObligation, ...]:
     files += [build_intersection_obligation(setting, first, second) for first, second in setting.meeting_quorums]
     for system in setting.quorum_systems.values():
         files += iter_quorum_obligations(setting, system)
-    return tuple(files)
+    return tuple(_name_apart(files))
+
+
+def _name_apart(obligations: list[QuorumObligation]) -> Iterator[QuorumObligation]:
+    """Give different obligations different file names. Each quorum system numbers its groups from 1."""
+    for obligation in obligations:
+        index = [item for item in dict.fromkeys(obligations) if item.name == obligation.name].index(obligation)
+        yield obligation._replace(name=f"{obligation.name}-{index + 1}") if index else obligation
 
 
 def _reject_local_quorum(setting: Setting) -> None:
