@@ -55,6 +55,7 @@ RUNS = {
         "--runs 1", {"SPECS": (TINY_SPEC,), "WARM_UP_SPEC": TINY_SPEC, "LEVELS": ("-O0",)}, saves=False
     ),
     "disk": TinyRun("--folder {directory}", {"MODELS": {"tiny": SMALL_SEARCH}, "TIMES": 2}, has_goals=True),
+    "encoding_check": TinyRun("ring_axiom_does_not_wrap", expected_output="1 of 1"),
     "explorer": TinyRun("--terms 2 --runs 1 --without-peers", has_goals=True),
     "failover": TinyRun(
         "--trials 1 --nodes 3 --flaps 1 --flap-seconds 0.3 --without-etcd",
