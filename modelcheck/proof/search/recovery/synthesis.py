@@ -19,6 +19,9 @@ from oneleader.modelcheck.semantics import reference
 from oneleader.modelcheck.semantics.initial_states import read_given_values
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.spec.analysis.constants import find_constant_quorum
+from oneleader.spec.protocol import Arithmetic, Assign, Protocol
+from oneleader.spec.traversal import contains_node, find_nodes
+from oneleader.spec.types import IntType
 
 MAX_ROUNDS = 12
 MAX_STATES = 5_000
@@ -27,6 +30,8 @@ MAX_SCHEDULES = 12
 MAX_REPEATS = 3
 """The limit on repeating a round. It keeps the search from chasing a gap between terms that can be arbitrarily
 large."""
+MAX_COUNTDOWN = 16
+"""The most by which the spec's counters can raise these limits."""
 
 
 def synthesize(
@@ -59,7 +64,8 @@ def _extend(obligation: RecoveryObligation, strategy: Strategy, seconds: float, 
         for numbers in product(range(len(processes)), repeat=len(setting.symbols[symbol].arguments))
     ]
     terms = [obligation.rounds.start(symbol, tuple(processes[n] for n in numbers)) for symbol, numbers in cells]
-    while len(strategy.schedules) <= MAX_SCHEDULES:
+    # Each value of a counter can need its own schedule, with and without a round at the other nodes.
+    while len(strategy.schedules) <= MAX_SCHEDULES + 2 * _measure_countdown(setting.protocol):
         answer, texts = solve_strategy(obligation, strategy, seconds, run, (GREATEST_TOKEN, *terms))
         if answer != "sat":
             return strategy if answer == UNSAT else None
@@ -87,6 +93,13 @@ def minimize(
         if is_proved(obligation, smaller, seconds, run):
             strategy = smaller
     return strategy
+
+
+def _measure_countdown(protocol: Protocol) -> int:
+    """Return how many more rounds the spec's finite counters may need, such as the timeouts that a back-off skips."""
+    stepped = {item.variable for item in find_nodes(protocol.routines, Assign) if contains_node(item.value, Arithmetic)}
+    types = (variable.type for variable in protocol.kinds[0].variables if variable.name in stepped)
+    return min(sum(type_.high - type_.low for type_ in types if isinstance(type_, IntType)), MAX_COUNTDOWN)
 
 
 def _parse_value(text: str) -> Raw:
@@ -122,16 +135,17 @@ def find_schedule(
 ) -> Schedule | None:
     """Return a shortest schedule that reaches a goal in the reference semantics, or None if the limits allow none."""
     rounds = ConcreteRounds(model, side)
+    countdown = _measure_countdown(model.protocol)
     queue: list[tuple[tuple[Processes, Mail, int], Schedule]]
     queue = [((state.processes[0], frozenset(), coordinator), ()) for coordinator in coordinators]
     seen = {node for node, _ in queue}
     for (processes, mail, coordinator), schedule in queue:
         if is_goal(processes):
             return schedule
-        if len(schedule) >= MAX_ROUNDS or len(seen) >= MAX_STATES:
+        if len(schedule) >= MAX_ROUNDS + countdown or len(seen) >= MAX_STATES:
             continue
         for round_ in rounds.list_rounds(mail, coordinator):
-            if schedule.count(round_) < MAX_REPEATS:
+            if schedule.count(round_) < MAX_REPEATS + countdown:
                 successor = (*rounds.run(processes, mail, round_, coordinator), coordinator)
                 if successor not in seen:
                     seen.add(successor)
