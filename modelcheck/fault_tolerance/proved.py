@@ -7,10 +7,16 @@ that is down restarts first, which leads to another reachable state.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, Survives
-from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER, RecoveryProof
+from oneleader.modelcheck.proof.trusted.recovery.schedule import (
+    CAN_ELECT,
+    ELECTION_GOALS,
+    RecoveryProof,
+    name_goal,
+)
 from oneleader.modelcheck.semantics.properties import is_quorum
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.immutable import immutable
@@ -31,11 +37,20 @@ class ProvedTolerance:
     search: Survives
 
     def __call__(self, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
-        return self._answer(protocol, sizes, scenario) or self.search(protocol, sizes, scenario)
+        if proved := self._answer(protocol, sizes, scenario):
+            return proved
+        # A proof that calls inputs shows that they suffice. Only the search can show that they are needed.
+        searched = self.search(protocol, sizes, scenario)
+        if not searched.needs or any(len(need.aids) > 1 for need in searched.needs):
+            return searched
+        aided = self._answer(protocol, sizes, scenario, [need.inputs[0] for need in searched.needs])
+        return replace(aided, needs=searched.needs) if aided and aided.answer is searched.answer else searched
 
-    def _answer(self, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult | None:
-        goals = {proof.goal for proof in self.proofs if (proof.size,) == sizes}
-        if not goals & {CAN_ELECT, CAN_ELECT_OR_HAS_LEADER}:
+    def _answer(
+        self, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario, inputs: Sequence[str] = ()
+    ) -> ScenarioResult | None:
+        names = {proof.goal for proof in self.proofs if (proof.size,) == sizes}
+        if not (goals := [goal for goal in ELECTION_GOALS if name_goal(goal, inputs) in names]):
             return None
         model = self.reference.build_model(sizes)
         start = take_initial_step(model).state

@@ -12,7 +12,7 @@ from oneleader.modelcheck.base.run import STOP_ERRORS, is_only_thread
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.liveness.graphs.checkpoint import checkpoint_graphs
 from oneleader.modelcheck.liveness.models.model_preparation import select_leads_to_reductions
-from oneleader.modelcheck.liveness.models.needs import summarize_certainty
+from oneleader.modelcheck.liveness.models.needs import list_inputs, summarize_certainty
 from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
     LeadsToResult,
@@ -26,6 +26,9 @@ from oneleader.modelcheck.native.bindings.checkpoint import SUFFIX
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Property, PropertyKind
+
+SMALL_SIZE = 3
+"""Up to this many processes of each type, searching a state graph is usually quick."""
 
 
 @immutable
@@ -95,6 +98,8 @@ def check_liveness(
                 before()
             if index == 0 and prover is not None and is_large:
                 prove_early(prover)
+            if prover is not None and is_large and native and claim.name not in known:
+                known.update(_prove_with_inputs(model, claim, prover, limits))
             tape = None if checkpoints is None else checkpoints.folder / (digest(cache_key)[:32] + SUFFIX)
             with checkpoint_graphs(tape, limits, failures.append) as taped_limits:
                 is_reduced = may_reduce and tape is None
@@ -142,6 +147,18 @@ def can_use_second_process(limits: Limits) -> bool:
     With a time limit or checkpoints, the order of the properties determines which of them get a result.
     """
     return limits.threads > 1 and is_only_thread() and not limits.seconds and not limits.run.cache.is_active
+
+
+def _prove_with_inputs(
+    model: Model, claim: Property, prover: RecoveryProver, limits: Limits
+) -> dict[str, RecoversResult]:
+    """Return the result by name, if the property is a large cluster's `recovers` that a proof with inputs decides."""
+    if not _is_plain_recovers(claim) or max(model.sizes) <= SMALL_SIZE or not list_inputs(model.protocol):
+        return {}
+    from oneleader.modelcheck.liveness.searches.sampled_recovers import try_proof_with_inputs
+
+    result = try_proof_with_inputs(model, claim, prover, limits.run.labelled(claim.name))
+    return {} if result is None else {claim.name: result}
 
 
 def _has_open_question(result: RecoversResult) -> bool:

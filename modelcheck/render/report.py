@@ -172,6 +172,7 @@ def _format_liveness(result: LivenessResult, measured: bool) -> Iterator[str]:
 def _format_recovers(result: RecoversResult, duration: str) -> Iterator[str]:
     if result.is_proved:
         yield "      the goal is reachable from all states within the bounds"
+        yield from _format_needs(result)
         yield from _format_down_processes(result)
         yield f"      after faults stop, without using older messages; proved with a recovery schedule{duration}"
         return

@@ -18,7 +18,7 @@ from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
-from oneleader.modelcheck.liveness.check import liveness_properties
+from oneleader.modelcheck.liveness.check import SMALL_SIZE, liveness_properties
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.background import BackgroundExplorer
@@ -44,8 +44,6 @@ from oneleader.spec.protocol import Check, Protocol
 
 PROOF_INVARIANT_SECONDS = 5.0
 """The time limit in seconds for proof-only invariants, unless twice the time spent so far is longer."""
-SMALL_SIZE = 3
-"""Up to this many processes of each type, a model is checked at once and in full."""
 DEFERRED_REASON = "the check ended before its liveness properties"
 
 

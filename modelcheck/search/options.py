@@ -62,9 +62,9 @@ class Sampling:
 
 
 class RecoveryProver(typing.Protocol):
-    """Returns whether it has proved a `recovers` for a model whose safety properties hold."""
+    """Returns whether it has proved a `recovers` for a model whose safety properties hold, with calls of `inputs`."""
 
-    def __call__(self, model: Model, claim: Property, run: RunContext) -> bool: ...
+    def __call__(self, model: Model, claim: Property, run: RunContext, inputs: frozenset[str] = ...) -> bool: ...
 
 
 @immutable

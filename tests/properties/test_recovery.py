@@ -18,7 +18,7 @@ from oneleader.modelcheck.proof.trusted.encode.logic import conjunction, equal, 
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.recovery.concrete_rounds import ConcreteRounds
 from oneleader.modelcheck.proof.trusted.recovery.rounds import SymbolicRounds
-from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unsupported
+from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unsupported, list_callable_inputs
 from oneleader.modelcheck.proof.trusted.recovery.smtlib import write_query
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, z3_values
 from oneleader.modelcheck.search.checks import Options
@@ -86,7 +86,7 @@ def compare_random_schedule(model, state, data):
                     value = raw_to_term(setting, cells[symbol, numbers], declared.result)
                     yield equal(view(symbol, tuple(processes[number] for number in numbers)), value)
 
-    concrete = ConcreteRounds(model, side)
+    concrete = ConcreteRounds(model, side, list_callable_inputs(model.protocol))
     start = crash_and_heal(model, state, [name for name in model.names[0] if name.number not in side])
     current, mail, schedule = start.processes[0], frozenset(), ()
     for _ in range(7):

@@ -17,7 +17,8 @@ If the property holds, further searches withhold inputs and old messages. See `m
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Sequence
+import typing
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from operator import eq
@@ -75,8 +76,10 @@ FIRST_STAGE_STATES, STAGE_GROWTH = 25_000, 4
 """The number of expanded states at which a dead end is first looked for, and the factor between the stages."""
 
 
-RecoveryProver = Callable[[Model, Property], bool]
-"""Returns whether it has proved a `recovers` for a model whose safety properties hold."""
+class RecoveryProver(typing.Protocol):
+    """Returns whether it has proved a `recovers` for a model whose safety properties hold, with calls of `inputs`."""
+
+    def __call__(self, model: Model, claim: Property, /, *, inputs: Aids = ...) -> bool: ...
 
 
 def try_proof(model: Model, claim: Property, prover: RecoveryProver) -> RecoversResult | None:

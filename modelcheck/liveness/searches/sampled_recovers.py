@@ -28,7 +28,7 @@ from oneleader.modelcheck.liveness.models.recovers_model import MAX_EXTRA_CAPACI
 from oneleader.modelcheck.liveness.models.survivors import count_max_down, list_crash_groups
 from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.liveness.results import Reason, RecoversResult
-from oneleader.modelcheck.liveness.searches.recovers import list_aids
+from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, list_aids, try_proof
 from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.generation.emit_context import goals_of
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
@@ -63,6 +63,20 @@ def sample_recovers(model: Model, claim: Property, run: RunContext) -> RecoversR
     except MemoryError:
         return replace(blank, stopped=Status.MEMORY)
     return replace(result, seconds=time.monotonic() - start_time)
+
+
+def try_proof_with_inputs(
+    model: Model, claim: Property, prover: RecoveryProver, run: RunContext
+) -> RecoversResult | None:
+    """Decide a property if sampled dead ends show that some inputs are necessary, and a proof that they suffice."""
+    tested = sample_recovers(model, claim, run)
+    if tested is not None and tested.stopped is Status.CANCELLED:
+        return tested
+    needs = () if tested is None else tested.needs
+    if not needs or not all(need.is_certain and len(need.aids) == len(need.inputs) == 1 for need in needs):
+        return None
+    proved = try_proof(model, claim, partial(prover, inputs=frozenset(need.inputs[0] for need in needs)))
+    return None if proved is None else replace(proved, needs=needs)
 
 
 class _RecoveryTest:

@@ -24,9 +24,11 @@ from oneleader.modelcheck.proof.search.counters.obstacles import find_obstacle
 from oneleader.modelcheck.proof.trusted.clauses import format_clauses
 from oneleader.modelcheck.proof.trusted.recovery.claims import (
     ELECTION_CLAIMS,
+    describe_goal,
     group_goals_by_sizes,
     summarize_recovery,
 )
+from oneleader.modelcheck.proof.trusted.recovery.schedule import split_goal
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import VoteCounter
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee, GuaranteeResult
@@ -145,8 +147,10 @@ def _summarize_proved(proof: Proof) -> Iterator[str]:
 def _summarize_recovery(proof: Proof) -> Iterator[str]:
     proved = [(recovery.goal, recovery.size) for recovery in proof.recovery]
     for sizes, goals in group_goals_by_sizes(proved).items():
-        declared = [goal for goal in goals if goal not in ELECTION_CLAIMS]
-        claims = [ELECTION_CLAIMS[goal] for goal in goals if goal in ELECTION_CLAIMS]
+        declared = [goal for goal in goals if goal not in ELECTION_CLAIMS and not split_goal(goal)[1]]
+        claims = [
+            describe_goal(goal, "the goal of {} stays reachable".format) for goal in goals if goal not in declared
+        ]
         if declared:
             subject = (
                 f"the goal of {declared[0]} stays" if len(declared) == 1 else f"{len(declared)} `recovers` goals stay"
@@ -207,7 +211,7 @@ def _describe_in_full(proof: Proof) -> Iterator[str]:
             yield f"Inferred invariant{describe_restriction(part)}:\n"
             yield format_clauses(part.inferred)
     for recovery in proof.recovery:
-        claim = ELECTION_CLAIMS.get(recovery.goal, recovery.goal)
+        claim = describe_goal(recovery.goal)
         yield f"Recovery schedules for {describe_sizes(proof.setting(recovery.size))} ({claim}):"
         for schedule in dict.fromkeys(steps for strategy in recovery.strategies for steps in strategy.schedules):
             yield f"  {', '.join(map(str, schedule)) or 'no steps'}"

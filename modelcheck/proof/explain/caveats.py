@@ -15,7 +15,7 @@ from oneleader.modelcheck.proof.explain.wording import (
     name_counters,
 )
 from oneleader.modelcheck.proof.trusted.networks import covers_unlisted_partitions, includes_own_network
-from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, find_unsupported
+from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, find_unsupported, split_goal
 from oneleader.modelcheck.proof.trusted.result import Proof, RecoveryGap
 from oneleader.modelcheck.proof.trusted.runtime_models import claims
 from oneleader.modelcheck.render.environment import state_faults, state_timing
@@ -74,13 +74,17 @@ def list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[Fact]:
     if incomplete := [name for name in names if name in partly_proved]:
         short = f"{summarize_properties(spec, incomplete)} for other cluster sizes"
         yield Fact(f"cluster sizes other than those listed above, for {list_property_names(incomplete)}", short)
+    aided = {goal for goal, inputs in map(split_goal, partly_proved) if inputs}
+    if conditional := [name for name in names if name in aided]:
+        yield Fact(f"{list_property_names(conditional)} without inputs, or for other sizes than those listed above")
     electing = {recovery.size for recovery in proof.recovery if recovery.goal in ELECTION_GOALS}
     missing = [size.description for size in proof.sizes if size.size not in electing]
     if missing and spec.leader is not None:
         text = "whether a surviving quorum can elect a leader" + (f", for {'; '.join(missing)}" if electing else "")
+        text += "" if aided.isdisjoint(ELECTION_GOALS) else " without inputs"
         reason = "" if proof.recovery_gap is None else f", {_explain_recovery_gap(proof, proof.recovery_gap)}"
         yield Fact(text + reason, text)
-    if others := [name for name in names if name not in provable | partly_proved]:
+    if others := [name for name in names if name not in provable | partly_proved | aided]:
         short = f"{summarize_properties(spec, others)} (use `oneleader check`)"
         yield Fact(NEEDS_CHECK, short)
         yield from (Fact(f"  {describe_property(spec, name)}", short) for name in others)

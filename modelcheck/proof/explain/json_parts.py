@@ -20,7 +20,10 @@ class RecoveryPart(Part):
 
     goal: Annotated[
         str,
-        with_description("The name of a `recovers` property, `quorum-can-elect`, or `quorum-can-elect-or-has-leader`."),
+        with_description(
+            "The name of a `recovers` property, `quorum-can-elect`, or `quorum-can-elect-or-has-leader`. "
+            "If the proof calls inputs, `-with-` and their names follow, as in `quorum-can-elect-with-resume`."
+        ),
     ]
     size: Annotated[str, with_description("The number of nodes, or `any` for every number from 2 upward.")]
 

@@ -11,7 +11,7 @@ from oneleader.modelcheck.proof.search.own_clauses import prove_from_stored
 from oneleader.modelcheck.proof.search.recovery.extend import add_recovery, is_election_promising
 from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant, may_reuse, was_proved
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, ELECTION_GOALS, RecoveryProof, list_recovers
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof, list_recovers
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
@@ -72,7 +72,11 @@ def _summarize(proof: Proof, size: int) -> ProofStatus:
     results = [result for part in proof.parts for result in part.sizes if result.size == size]
     worst = next((result for result in results if not result.proved), results[0])
     if worst.proved:
-        goals = (found.goal for found in proof.recovery if found.size == size and found.goal not in ELECTION_GOALS)
+        goals = (
+            found.goal
+            for found in proof.recovery
+            if found.size == size and found.goal in _list_quorum_goals(proof.original)
+        )
         return ProofStatus(PROVED, "", proof.solver, tuple(goals))
     count = sum(answer.shown for answer in worst.answers)
     reason = worst.refused or f"{count} of {len(worst.answers)} proof obligations discharged"

@@ -12,7 +12,10 @@ from oneleader.modelcheck.liveness.models.bounded_response_model import has_stri
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
 from oneleader.modelcheck.liveness.results import BoundedResponseResult
 from oneleader.modelcheck.proof.trusted.recovery.claims import ELECTION_CLAIMS
-from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER
+from oneleader.modelcheck.proof.trusted.recovery.schedule import (
+    ELECTION_GOALS,
+    split_goal,
+)
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.search.verdict import Exploration, Result, collect_needs
 from oneleader.modelcheck.semantics.properties import (
@@ -136,13 +139,17 @@ def _describe_proofs(evidence: Evidence) -> Iterator[Statement]:
 
 
 def _describe_fault_tolerance(evidence: Evidence) -> Iterator[Statement]:
-    for goal in (CAN_ELECT, CAN_ELECT_OR_HAS_LEADER):
-        if sizes := evidence.list_recovery_sizes(goal):
+    for name in dict.fromkeys((*ELECTION_GOALS, *(proof.goal for proof in evidence.recovery))):
+        goal, inputs = split_goal(name)
+        if goal in ELECTION_GOALS and (sizes := evidence.list_recovery_sizes(name)):
+            guarantee = state(f"guarantee.{goal}")
             main = evidence.believed[0]
             yield state(
                 "claim.recovers",
                 kind=evidence.protocol.kinds[0].name,
-                guarantee=state(f"guarantee.{goal}"),
+                guarantee=state("guarantee.with_inputs", guarantee=guarantee, names=quote_names(inputs))
+                if inputs
+                else guarantee,
                 sizes=describe_recovery_sizes(evidence.protocol, sizes),
                 environment=describe_environment(main.network, main.faults, timed=False),
             )

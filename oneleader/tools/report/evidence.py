@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
+from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, split_goal
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
@@ -150,7 +150,7 @@ class Evidence:
 
 def _proof_covers(proof: RecoveryProof, refuted: RefutedProperty) -> bool:
     size = refuted.model.sizes[0]
-    return proof.goal == refuted.property and (size >= 2 if proof.size is None else size == proof.size)
+    return split_goal(proof.goal)[0] == refuted.property and (size >= 2 if proof.size is None else size == proof.size)
 
 
 def _list_check_violations(evidence: Evidence) -> Iterator[RefutedProperty]:

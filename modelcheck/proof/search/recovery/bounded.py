@@ -6,12 +6,13 @@ inductive relative to them. It therefore holds in all states within the bounds, 
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Collection, Hashable, Iterator
 from dataclasses import replace
 from functools import lru_cache
 
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.liveness.models.survivors import list_crashable_groups
 from oneleader.modelcheck.proof.search.recovery.goals import is_provable
 from oneleader.modelcheck.proof.search.recovery.lemmas import derive_lemmas, to_claim
@@ -21,9 +22,9 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import build_invarian
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.encoding_check.check import check_encoding
 from oneleader.modelcheck.proof.trusted.recovery.confirmation import QUERY_SECONDS
-from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unschedulable, find_unsupported
+from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unschedulable, find_unsupported, name_goal
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
-from oneleader.modelcheck.search.checks import SMALL_SIZE, Options, explore
+from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import pick_given_values
 from oneleader.modelcheck.semantics.model import Model
@@ -46,15 +47,21 @@ OWN_QUORUM_SECONDS = 30.0
 
 
 def prove_recovers(
-    model: Model, claim: Property, *, assumes_bounds: bool = False, run: RunContext = DEFAULT_RUN
+    model: Model,
+    claim: Property,
+    *,
+    assumes_bounds: bool = False,
+    inputs: Collection[str] = (),
+    run: RunContext = DEFAULT_RUN,
 ) -> bool:
     """Return whether a `recovers` is proved for a model whose safety search has finished without a violation.
 
-    With `assumes_bounds`, only states in which the variables are within the model's bounds need to recover.
+    With `assumes_bounds`, only states in which the variables are within the model's bounds need to recover. The
+    recovery may call the `inputs`.
     """
     if find_unschedulable(model.protocol, model.network):
         return False
-    if _fails_for_small_cluster(model, claim, assumes_bounds, run):
+    if _fails_for_small_cluster(model, claim, assumes_bounds, inputs, run):
         return False
     # The property was selected for this model, so the model's faults are those under which it is stated.
     properties = tuple(
@@ -70,10 +77,11 @@ def prove_recovers(
     selected = [other for other in properties if model.only is None or other.name in model.only]
     verified = tuple(other.name for other in selected if other.kind in IN_EVERY_STATE)
 
+    goal = name_goal(claim.name, inputs)
     seconds = QUERY_SECONDS if find_local_quorum(model.protocol) is None else OWN_QUORUM_SECONDS
 
     def is_proved(invariant: tuple[StatePredicate, ...]) -> bool:
-        return is_provable(setting, invariant, claim.name, seconds, run)
+        return is_provable(setting, invariant, goal, seconds, run)
 
     def attempt() -> bool:
         try:
@@ -94,19 +102,21 @@ def prove_recovers(
         verified,
         tuple(model.caps.declared.items()) if assumes_bounds else (),
     )
-    if claim.name not in results:
-        results[claim.name] = attempt()
-    return results[claim.name]
+    if goal not in results:
+        results[goal] = attempt()
+    return results[goal]
 
 
-def _fails_for_small_cluster(model: Model, claim: Property, assumes_bounds: bool, run: RunContext) -> bool:
+def _fails_for_small_cluster(
+    model: Model, claim: Property, assumes_bounds: bool, inputs: Collection[str], run: RunContext
+) -> bool:
     """Return whether the same attempt fails for fewer nodes. That takes seconds instead of minutes."""
     if model.sizes[0] <= SMALL_SIZE or find_unsupported(model.protocol, model.network):
         return False
     sizes = (SMALL_SIZE,)
     small = replace(model, sizes=sizes, given=pick_given_values(model.protocol, sizes))
     return any(list_crashable_groups(small, claim)) == any(list_crashable_groups(model, claim)) and not prove_recovers(
-        small, claim, assumes_bounds=assumes_bounds, run=run
+        small, claim, assumes_bounds=assumes_bounds, inputs=inputs, run=run
     )
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
@@ -22,10 +24,13 @@ class ScheduleProver:
     assumes_bounds: bool = False
     lemmas: Protocol | None = None
 
-    def __call__(self, model: Model, claim: Property, run: RunContext = DEFAULT_RUN) -> bool:
+    def __call__(
+        self, model: Model, claim: Property, run: RunContext = DEFAULT_RUN, inputs: frozenset[str] = frozenset()
+    ) -> bool:
         from oneleader.modelcheck.proof.search.recovery.bounded import add_verified_lemmas, prove_recovers
 
-        if prove_recovers(model, claim, assumes_bounds=self.assumes_bounds, run=run):
+        prove = partial(prove_recovers, claim=claim, assumes_bounds=self.assumes_bounds, inputs=inputs, run=run)
+        if prove(model):
             return True
         extended = None if self.lemmas is None else add_verified_lemmas(model, self.lemmas, run)
-        return extended is not None and prove_recovers(extended, claim, assumes_bounds=self.assumes_bounds, run=run)
+        return extended is not None and prove(extended)

@@ -25,9 +25,12 @@ from oneleader.modelcheck.proof.trusted.recovery.confirmation import QUERY_SECON
 from oneleader.modelcheck.proof.trusted.recovery.schedule import (
     CAN_ELECT,
     CAN_ELECT_OR_HAS_LEADER,
+    ELECTION_GOALS,
     RecoveryProof,
     find_unsupported,
+    list_callable_inputs,
     list_recovers,
+    name_goal,
 )
 from oneleader.modelcheck.proof.trusted.result import Proof, RecoveryGap
 from oneleader.modelcheck.proof.trusted.scope import Assumptions, expand_size, make_proof_setting, make_untimed_setting
@@ -62,7 +65,20 @@ def add_recovery(
     if CAN_ELECT in results:
         remaining = [size for size in sizes if all(found.size != size for found in results[CAN_ELECT])]
         results[CAN_ELECT_OR_HAS_LEADER] = _prove(proof, CAN_ELECT_OR_HAS_LEADER, remaining, wanted, run)
+    with suppress(OutOfTimeError):  # The unconditional proofs are kept.
+        for goal in goals:
+            if not results[goal] and not (goal == CAN_ELECT and results[CAN_ELECT_OR_HAS_LEADER]):
+                attempts = (_prove(proof, aided, sizes, wanted, run) for aided in _list_aided_goals(proof, goal))
+                results[goal] = next(filter(None, attempts), [])
     return replace(proof, recovery=tuple(found for proofs in results.values() for found in proofs))
+
+
+def _list_aided_goals(proof: Proof, goal: str) -> list[str]:
+    """Return the variants of a goal that may call one input, and then the one that may call all of them."""
+    inputs = list_callable_inputs(proof.original)
+    choices = [[name] for name in inputs] + ([inputs] if len(inputs) > 1 else [])
+    goals = ELECTION_GOALS if goal == CAN_ELECT else (goal,)
+    return [name_goal(variant, choice) for choice in choices for variant in goals]
 
 
 def try_recovery(proof: Proof, options: ProofOptions, run: RunContext) -> Proof:

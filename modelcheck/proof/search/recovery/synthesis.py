@@ -75,7 +75,7 @@ def _extend(obligation: RecoveryObligation, strategy: Strategy, seconds: float, 
         model = setting.model
         if find_constant_quorum(setting.protocol) is not None:  # The solver has chosen the constants too.
             model = replace(model, given=read_given_values(model, state))
-        schedule = find_schedule(model, state, side, obligation.list_coordinators(strategy), is_goal)
+        schedule = find_schedule(model, state, side, obligation.list_coordinators(strategy), is_goal, obligation.inputs)
         if schedule is None:
             return None
         if schedule in strategy.schedules:
@@ -131,10 +131,15 @@ def _build_goal(obligation: RecoveryObligation, state: State, greatest_token: in
 
 
 def find_schedule(
-    model: Model, state: State, side: Sequence[int], coordinators: Sequence[int], is_goal: Callable[[Processes], bool]
+    model: Model,
+    state: State,
+    side: Sequence[int],
+    coordinators: Sequence[int],
+    is_goal: Callable[[Processes], bool],
+    inputs: Sequence[str] = (),
 ) -> Schedule | None:
     """Return a shortest schedule that reaches a goal in the reference semantics, or None if the limits allow none."""
-    rounds = ConcreteRounds(model, side)
+    rounds = ConcreteRounds(model, side, inputs)
     countdown = _measure_countdown(model.protocol)
     queue: list[tuple[tuple[Processes, Mail, int], Schedule]]
     queue = [((state.processes[0], frozenset(), coordinator), ()) for coordinator in coordinators]

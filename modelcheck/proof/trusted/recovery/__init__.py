@@ -2,7 +2,7 @@
 
 The witness is a set of *schedules*. One survivor is the *coordinator*, and a schedule is a short list of rounds. A
 round fires a timer, takes an action or delivers a message, either at the coordinator or at all other survivors. Only
-messages that were sent during the schedule are delivered.
+messages that were sent during the schedule are delivered. A round may call an input only if the goal names it.
 
 The schedules come from counterexample-guided inductive synthesis (CEGIS). The solver looks for a state that satisfies
 the invariant and from which no known schedule reaches the goal. A breadth-first search in the reference semantics finds

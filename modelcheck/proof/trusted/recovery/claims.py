@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 
-from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER, split_goal
 
 DISCLAIMER = "the goal can be reached from every reachable state, but the proof sets no deadline"
 """Part of a certificate's `report.md`, which `recheck` compares exactly."""
@@ -17,7 +17,14 @@ ELECTION_CLAIMS = {
 def describe_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[[str], str] = str) -> Iterator[str]:
     """Yield one line for each goal, with the sizes for which it is proved. `label` formats the name of a property."""
     for goal, sizes in _group_sizes_by_goal(proved).items():
-        yield f"{ELECTION_CLAIMS.get(goal) or label(goal)} ({_format_sizes(sizes)})"
+        yield f"{describe_goal(goal, label)} ({_format_sizes(sizes)})"
+
+
+def describe_goal(name: str, label: Callable[[str], str] = str) -> str:
+    """Return what a goal claims, with the inputs on which that depends."""
+    goal, inputs = split_goal(name)
+    condition = f", if the application calls the input {' and the input '.join(f'`{item}`' for item in inputs)}"
+    return (ELECTION_CLAIMS.get(goal) or label(goal)) + (condition if inputs else "")
 
 
 def summarize_recovery(proved: Sequence[tuple[str, int | None]]) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import cache
 
-from oneleader.modelcheck.proof.trusted.recovery.schedule import Event, Round, list_events
+from oneleader.modelcheck.proof.trusted.recovery.schedule import Event, Round, list_calls, list_events
 from oneleader.modelcheck.semantics import handlers
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.modelcheck.semantics.model import Model, Packet, ProcessState
@@ -19,10 +19,11 @@ Mail = frozenset[tuple[tuple[str, int, int], Packet]]
 class ConcreteRounds:
     """The counterpart of `SymbolicRounds` in the reference semantics."""
 
-    def __init__(self, model: Model, side: Sequence[int]) -> None:
+    def __init__(self, model: Model, side: Sequence[int], inputs: Sequence[str] = ()) -> None:
         self.model = model
         self.side = side
-        self.events = list_events(model.protocol)
+        self.events = list_events(model.protocol, inputs)
+        self._calls = list_calls(model.protocol)
         self._handle = cache(self._handle_uncached)
 
     def list_rounds(self, mail: Mail, coordinator: int) -> Iterator[Round]:
@@ -62,6 +63,8 @@ class ConcreteRounds:
             guards = (handler.guard for handler, _ in handlers.match_handlers(self.model, process, OnTimeout(name)))
             is_handled = any(guard is None or evaluate(guard, scope) for guard in guards)
             return handlers.on_timeout(self.model, process, state, name) if is_handled else None
+        if kind == "input":
+            return handlers.on_request(self.model, process, state, *self._calls[event])
         if kind == "action":
             return handlers.on_request(self.model, process, state, OnAction(name), ())
         return None if packet is None else handlers.on_packet(self.model, state, packet)

@@ -29,8 +29,10 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import (
     Schedule,
     Strategy,
     find_unschedulable,
+    list_callable_inputs,
     list_events,
     list_recovers,
+    split_goal,
 )
 from oneleader.modelcheck.proof.trusted.recovery.smtlib import write_query
 from oneleader.modelcheck.semantics.properties import quorum_definitions
@@ -59,6 +61,9 @@ def find_claim(setting: Setting, goal: str) -> ir.Property | None:
         raise UnprovableError(feature)
     if find_local_quorum(protocol) is not None and (setting.crashes or setting.sizes[0] is None):
         raise UnprovableError("membership changes with permanent crashes, or for any number of nodes")
+    goal, inputs = split_goal(goal)
+    if unknown := set(inputs).difference(list_callable_inputs(protocol)):
+        raise UnprovableError(f"calls of an input `{min(unknown)}`")
     if goal in ELECTION_GOALS and protocol.leader is not None and any(quorum_definitions(setting.model)):
         return None
     for claim in list_recovers(protocol):
@@ -127,6 +132,8 @@ class RecoveryObligation:
         self.setting = setting
         self.invariant = tuple(invariant)
         self.goal = goal
+        self.inputs = split_goal(goal)[1]
+        self.accepts_old_leader = split_goal(goal)[0] == CAN_ELECT_OR_HAS_LEADER
         self.side = side
         self.claim = find_claim(setting, goal)
         self._kind = setting.protocol.kinds[0]
@@ -147,9 +154,9 @@ class RecoveryObligation:
         Raises:
             UnprovableError: The strategy or the formulas are not supported.
         """
-        events = list_events(self.rounds.setting.protocol)
+        events = list_events(self.rounds.setting.protocol, self.inputs)
         if any(round_.event not in events for schedule in strategy.schedules for round_ in schedule):
-            raise UnprovableError("a schedule with a step that the spec does not have")
+            raise UnprovableError("a schedule with a step that the spec does not have, or the goal does not allow")
         facts = list(self._facts)
         coordinators = [self._processes[index] for index in self.list_coordinators(strategy)] or [self._any_coordinator]
         if len(coordinators) == 1 and self.rounds.setting.protocol.leader is not None:
@@ -305,7 +312,7 @@ class RecoveryObligation:
             goals = [self._leads(view, coordinator, is_new=True) for view in views]
         else:
             goals = [self._has_leader(view, is_new=True) for view in views]
-        accepts_old_leader = logic.truth(self.goal == CAN_ELECT_OR_HAS_LEADER)
+        accepts_old_leader = logic.truth(self.accepts_old_leader)
         return logic.disjunction(
             (*goals, logic.conjunction((accepts_old_leader, self._has_leader(views[0], is_new=False))))
         )

@@ -12,6 +12,7 @@ from dataclasses import replace
 from functools import cache
 from itertools import product
 
+from oneleader.modelcheck.proof.trusted.encode.grounding.concrete_states import raw_to_term
 from oneleader.modelcheck.proof.trusted.encode.logic import (
     BOOL,
     FALSE,
@@ -33,7 +34,14 @@ from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
 from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
 from oneleader.modelcheck.proof.trusted.encode.transitions.units import IntermediateState, Unit
 from oneleader.modelcheck.proof.trusted.encode.transitions.world import encode_state_loss
-from oneleader.modelcheck.proof.trusted.recovery.schedule import Event, Round, Schedule, event_of, list_events
+from oneleader.modelcheck.proof.trusted.recovery.schedule import (
+    Event,
+    Round,
+    Schedule,
+    event_of,
+    list_calls,
+    list_events,
+)
 from oneleader.spec.environment import StateLoss
 from oneleader.spec.protocol import Fault, FaultKind, Network
 from oneleader.spec.types import SetType
@@ -71,11 +79,15 @@ class SymbolicRounds:
         self.process_symbols = [name for name in self.setting.symbols if name != "led" and not name.startswith("sent/")]
         self.start: View = cache(self._read_start)
         self._units: dict[Event, list[Unit]] = {event: [] for event in list_events(setting.protocol)}
+        self._calls = list_calls(setting.protocol)
         for unit in encode_steps(self.setting, self.before):
             # A restart also runs a handler, and an unhandled timeout has none. A schedule takes neither step.
             if unit.handler is not None and (event := event_of(unit.handler)) in self._units:
                 assert event is not None
                 self._units[event].append(unit)
+            for call, (called, _) in self._calls.items():
+                if unit.handler is not None and unit.handler.event == called:
+                    self._units[call] = [unit]
         self._mail_sorts = {
             f"{MAIL}{message.name}/{index}": sort
             for message in setting.protocol.messages
@@ -133,6 +145,10 @@ class SymbolicRounds:
         kind, name = event
 
         def bind(unit: Unit, actor: Term) -> dict[Term, Term]:
+            if kind == "input":
+                arguments = zip(unit.constants[1:], self._calls[event][1], strict=True)
+                values = {place: raw_to_term(self.setting, value, place.sort) for place, value in arguments}
+                return {unit.constants[0]: actor, **values}
             fields = (view(f"{MAIL}{name}/{index}", (sender, actor)) for index in range(len(unit.constants) - 2))
             return dict(zip(unit.constants, (actor, sender, *fields), strict=False))
 

@@ -26,7 +26,7 @@ from oneleader.modelcheck.proof.trusted.encoding_check.interpretation import (
 from oneleader.modelcheck.proof.trusted.encoding_check.mismatch import describe_change, report_difference
 from oneleader.modelcheck.proof.trusted.recovery.concrete_rounds import ConcreteRounds, Mail
 from oneleader.modelcheck.proof.trusted.recovery.obligation import GREATEST_TOKEN, RecoveryObligation
-from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT_OR_HAS_LEADER, Schedule, Strategy
+from oneleader.modelcheck.proof.trusted.recovery.schedule import Schedule, Strategy
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.initial_states import read_given_values
 from oneleader.modelcheck.semantics.model import State
@@ -145,7 +145,7 @@ class _Comparison:
                 for state in states
             )
         tokens = [[token for _, token in iter_leaders(model, state)] for state in states]
-        keeps_leader = self._obligation.goal == CAN_ELECT_OR_HAS_LEADER and greatest_token in tokens[0]
+        keeps_leader = self._obligation.accepts_old_leader and greatest_token in tokens[0]
         return keeps_leader or any(token > greatest_token for group in tokens for token in group)
 
     def _evaluate(self, term: logic.Term, environment: Environment) -> Any:
