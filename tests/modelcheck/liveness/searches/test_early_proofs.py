@@ -111,7 +111,7 @@ def test_search_decides_if_the_prover_dies():
 
 def test_interrupt_stops_the_prover_and_decides_nothing(monkeypatch):
     monkeypatch.setattr(
-        check, "_check_property", lambda _, claim, *__, **___: check._make_stopped_result(claim, Status.CANCELLED)
+        check, "_check_property", lambda _, claim, *__, **___: check.make_stopped_result(claim, Status.CANCELLED)
     )
     children = set(active_children())
     (result,) = check_raft(wait_forever).values()
