@@ -46,7 +46,7 @@ REFUSALS = (
     ("lean", "Lean export", "Comparisons of whole maps, and range checks", "comparison of maps|check the range"),
     ("generate compare", "`generate`", "a `quorum` that uses `self`", "that uses `self`"),
     ("murphi", "Murphi export", "`beside`", "`beside "),
-    ("compare", "`compare`", "`timed` specs, specs without a `leader`", "has a `timed`|has no `leader`"),
+    ("compare", "`compare`", "Specs without a `leader`", "has no `leader`"),
     ("upgrade", "`upgrade`", "Specs without a `leader`", "need a `leader`"),
 )
 """The commands, words from the two cells of a row in the reference's table, and a pattern for the named construct."""

@@ -13,7 +13,7 @@ from oneleader.modelcheck.analysis.abstraction import SLICED, find_abstraction
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions, steps_commute
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs.packed_graph import compile_with_goals, open_graph
-from oneleader.modelcheck.liveness.models.model_preparation import prepare_model
+from oneleader.modelcheck.liveness.models.model_preparation import prepare_model, reads_messages
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.reference import recovers as reference_recovers
 from oneleader.modelcheck.liveness.searches import recovers
@@ -39,7 +39,7 @@ pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 def test_local_states_are_those_of_the_reachable_states(found: Explored, data: st.DataObject) -> None:
     assume(claims(found) and steps_commute(found.model))
     claim = data.draw(st.sampled_from(claims(found)))
-    assume(not recovers._reads_messages(found.model, claim))
+    assume(not reads_messages(found.model.protocol, claim))
     model = prepare_model(found.model, claim, 1)
     reductions = compute_reductions(model, ALL, covers=False)
     words = list_states_without_messages(model, reductions, Limits())

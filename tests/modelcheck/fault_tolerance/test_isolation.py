@@ -35,7 +35,7 @@ BROKEN = {
     path.stem: row
     for path in sorted((SPECS / "broken").glob("*.elect"))
     for row in ["2 nodes, term <= 1"]
-    if "\ntimed" not in path.read_text(encoding="utf-8")  # clusters of those are not compared
+    if "\ntimed" not in path.read_text(encoding="utf-8")
     and "term: nat" in path.read_text(encoding="utf-8")
     and "votes: nat" not in path.read_text(encoding="utf-8")
 }

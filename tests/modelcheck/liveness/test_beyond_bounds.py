@@ -269,7 +269,7 @@ def test_summary_explains_unbounded_gap_between_terms() -> None:
 
 
 def test_summary_lists_skipped_given_values_once() -> None:
-    text = edit_spec(RUNAWAY, ("int 1..2", "int 1..4")) + "safety idle at worker: attempts == 0\n"
+    text = edit_spec(RUNAWAY, ("int 1..2", "int 1..4")) + "safety idle at worker: attempts + id == id\n"
     assert "not explored: 1 worker, 1 boss with other values of id runaway: violated" in summarize(text)
 
 
