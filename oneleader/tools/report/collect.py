@@ -85,7 +85,7 @@ def collect_inputs(
     measured: list[StepDuration] = []
     options = Options(
         Limits(run.jobs, MEMORY_LIMIT_BYTES, run=run),
-        recovery_prover=ScheduleProver(),
+        recovery_prover=ScheduleProver(calls_inputs=not predates_tests),
         recovery_budget=0 if predates_tests else RECOVERY_BUDGET_STATES,
         merges_orders=not predates_tests,
     )
