@@ -106,6 +106,13 @@ def generate_modules(
             "`confirmed by` together with a `quorum` that uses `self` "
             f"(line {protocol.leader.confirmed_by.span.line}); test `self` where the spec calls `quorum`"
         )
+    leader = protocol.leader
+    if leader and (by := leader.confirmed_by) and protocol.message(by.message).sender != leader.kind:
+        # The runtime counts the senders towards a quorum of the leader's type.
+        raise UnsupportedConstructError(
+            f"`confirmed by` a message from another process type (line {by.span.line}); "
+            f"name a reply that the other {leader.kind}s send"
+        )
     if (constant := find_given_constant(protocol)) is not None and find_founder_variables(protocol):
         raise UnsupportedConstructError(
             f"`given` constants together with `founders` (`{constant.name}`, line {constant.span.line})"

@@ -105,3 +105,9 @@ def test_guarantee_that_only_an_upgrade_loses_gets_a_warning():
 def test_upgrade_does_not_rely_on_an_invariant_of_the_disk():
     protocol = edit(NEAR_MISSES["stored copy"])
     assert [bool(check_runtime_support(protocol, is_upgrade=flag).unmet) for flag in (False, True)] == [False, True]
+
+
+def test_confirmation_by_another_process_type_gives_no_guarantee_and_no_node(tmp_path):
+    spec = ROOT / "tests" / "api" / "witnessed.elect"
+    assert all(result.unmet for result in prove_node_guarantees(api.load(spec)))
+    assert answer("generate", str(spec), "--out", str(tmp_path / "node"))[0] == 2

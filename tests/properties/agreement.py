@@ -45,6 +45,7 @@ REFUSALS = (
     ("lean", "Lean export", "Sizes of sets, except in a `quorum`", "size of a set|not defined by its size"),
     ("lean", "Lean export", "Comparisons of whole maps, and range checks", "comparison of maps|check the range"),
     ("generate compare", "`generate`", "a `quorum` that uses `self`", "that uses `self`"),
+    ("generate compare", "`generate`", "a message from another process type", "from another process type"),
     ("murphi", "Murphi export", "`beside`", "`beside "),
     ("compare", "`compare`", "Specs without a `leader`", "has no `leader`"),
     ("upgrade", "`upgrade`", "Specs without a `leader`", "need a `leader`"),
