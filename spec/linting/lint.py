@@ -120,13 +120,17 @@ def _check_unread_variables(protocol: Protocol) -> Iterator[Diagnostic]:
             place = (kind.name, variable.name)
             if place not in anywhere:
                 yield Diagnostic("W0604", f"`{variable.name}` is never read", variable.span, "unused variable")
-            elif variable.durable and not may_restart and place not in by_handlers | by_leader:
+            elif variable.durable and place not in by_handlers and (place in by_leader or not may_restart):
+                label = "needlessly written to disk"
+                hint = "changing a durable variable costs a disk write; remove `durable` if only properties read it"
+                if place in by_leader:
+                    label, hint = "overwritten without being read", "test or use the stored value before changing it"
                 yield Diagnostic(
                     "W0605",
                     f"`{variable.name}` is durable, but no handler reads it",
                     variable.span,
-                    "needlessly written to disk",
-                    "changing a durable variable costs a disk write; remove `durable` if only properties read it",
+                    label,
+                    hint,
                 )
 
 
