@@ -47,6 +47,7 @@ REFUSALS = (
     ("generate compare", "`generate`", "a `quorum` that uses `self`", "that uses `self`"),
     ("generate compare", "`generate`", "a message from another process type", "from another process type"),
     ("murphi", "Murphi export", "`beside`", "`beside "),
+    ("generate compare", "`generate`", "a spec that never uses `quorum`", "never uses a quorum"),
     ("compare", "`compare`", "Specs without a `leader`", "has no `leader`"),
     ("upgrade", "`upgrade`", "Specs without a `leader`", "need a `leader`"),
 )
