@@ -1,4 +1,4 @@
-"""Plant a fault in the product's functions, in memory."""
+"""Mutate the product's functions in memory, for mutation testing."""
 
 from __future__ import annotations
 
