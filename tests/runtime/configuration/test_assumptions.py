@@ -64,7 +64,7 @@ def test_nodes_with_different_weights_refuse_each_other(process):
 
 def test_example_configuration_satisfies_the_assumptions(process, tmp_path):
     text = plan_deployment(tmp_path, SPEC, Wheel("p", "1.0"))[tmp_path / "node.example.toml"]
-    assert load_settings(tomllib.loads(text), {"node": process}, "node1").given
+    assert load_settings(tomllib.loads(text.replace("#given.", "given.")), {"node": process}, "node1").given
 
 
 @pytest.mark.parametrize(

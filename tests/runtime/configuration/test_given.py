@@ -118,7 +118,10 @@ def test_deployment_files_have_valid_example_values():
     (config_map,) = (document for document in documents(files["kubernetes.yaml"]) if document["kind"] == "ConfigMap")
     with load_modules(spec, generate(spec)) as modules:
         for text in (files["node.example.toml"], files["compose.node.toml"], config_map["data"]["node.toml"]):
-            settings = load_settings(tomllib.loads(text), {"node": modules["node"].PROCESS}, "node1")
+            kinds = {"node": modules["node"].PROCESS}
+            with pytest.raises(ConfigError, match=r"given\."):
+                load_settings(tomllib.loads(text), kinds, "node1")
+            settings = load_settings(tomllib.loads(text.replace("#given.", "given.")), kinds, "node1")
             assert list(settings.given["rank"].values()) == [1, 2, 3]
 
 
