@@ -71,6 +71,10 @@ def parse_duration_range(text: object, where: str) -> tuple[float, float]:
     Raises:
         DurationError: `text` is malformed. The message starts with `where`, the name of the option or key.
     """
+    if re.fullmatch(
+        rf"(?:{DURATION_PATTERN}|{_NUMBER})\s*(?:[-\u2013~,]|to)\s*(?:{DURATION_PATTERN})", str(text).strip()
+    ):
+        raise DurationError(f"{where}: invalid range {text!r}; a range is written as '150 ms .. 300 ms'")
     try:
         seconds = [parse_duration(part.strip()) for part in str(text).split("..", 1)]
     except DurationError as problem:

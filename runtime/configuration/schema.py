@@ -106,6 +106,7 @@ CHOICES = {"bootstrap": '"quorum" or "all"', "tokens-above": 'a number from 0 to
 
 def convert_document(document: dict[str, Any], node: str | None) -> Config:
     """Convert the keys of any source to a `Config`, finding the node's name if necessary. May raise `ConfigError`."""
+    _refuse_misplaced_keys(document)
     if isinstance(document.get("members"), list | tuple):
         document = {**document, "members": name_addresses(document["members"])}
     try:
@@ -125,6 +126,33 @@ def convert_document(document: dict[str, Any], node: str | None) -> Config:
     if node is None and "node" not in document:
         config = msgspec.structs.replace(config, node=find_own_name(config.members))
     return expand_node_name(config)
+
+
+def _refuse_misplaced_keys(document: Mapping[str, Any]) -> None:
+    """Raise `ConfigError` for a top-level key that was appended to a file, and so became a part of its last table.
+
+    A member or a timer may have the name of a key, so an entry counts only if it cannot belong to its table.
+    """
+    members, given = document.get("members"), document.get("given")
+    tables = {name: document.get(name) for name in ("members", "timers", "tls", "given")}
+    if isinstance(given, Mapping) and isinstance(members, Mapping):
+        tables |= {f"given.{name}": table for name, table in given.items()}
+
+    def can_belong(table: str, key: str, value: object) -> bool:
+        match table:
+            case "members":
+                return isinstance(value, str) and ":" in value
+            case "timers":
+                return "-" not in key and bool(re.fullmatch(r"[\d.][^:]*", str(value).strip()))
+            case "given":
+                return isinstance(value, Mapping)
+            case _:
+                return table != "tls" and key in (members or ())
+
+    for name, table in tables.items():
+        for key, value in table.items() if isinstance(table, Mapping) else ():
+            if key in KEYS and key not in document and key != "node" and not can_belong(name, key, value):
+                raise ConfigError(f"{name}.{key}: `{key}` is a top-level key; move it above the first [table]")
 
 
 def expand_node_name(config: Config) -> Config:

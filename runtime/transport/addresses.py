@@ -27,6 +27,9 @@ class Address(NamedTuple):
 
 def parse_address(text: str) -> Address:
     """Parse `host:port`. Raise `AddressError` if it is malformed."""
+    scheme, separator, _ = text.partition("://")
+    if separator:
+        raise _address_error(text, f"remove `{scheme}://`, because an address is not a URL")
     if text.startswith("["):
         host, bracket, rest = text[1:].partition("]")
         if not bracket:

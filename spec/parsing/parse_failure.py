@@ -81,6 +81,8 @@ def suggest_syntax(tokens: tuple[Token, ...], line_of: Token) -> str:
     """Return a hint that shows the correct syntax for the line containing `line_of`, or an empty string."""
     line = [t for t in tokens if t.line == line_of.line]
     form = next(_find_syntax_forms(tokens, line), "")
+    if form == expected.CONSTANT_FORM and any(token.text in ("=", ":=") for token in line):
+        return f"a constant has no initial value; write `{form}`, and set it in the nodes' configuration"
     return f"write `{form}`" if form else ""
 
 
@@ -102,6 +104,8 @@ def _find_syntax_forms(tokens: tuple[Token, ...], line: list[Token]) -> Iterator
                 yield expected.ITEM_FORMS[head]
     elif item == "leader":
         yield "confirmed by MESSAGE from a quorum within TIMER" if first == "confirmed" else "elected by SET"
+    elif item == "process" and first == "given" and line[1:] and line[1].text != ":":
+        yield expected.CONSTANT_FORM
     elif item == "process":
         yield expected.TIMER_FORM if first == "timer" else expected.VARIABLE_FORM
     elif item == "check":

@@ -29,8 +29,13 @@ TYPES: dict[type, click.ParamType[Any]] = {
     Path: click.Path(path_type=Path),
 }
 
-SIZE_FLAGS = ("--within", "--sizes")
-"""The flags with which some commands take a cluster size, besides `--nodes`."""
+SYNONYMS = {
+    "--within": ("--nodes", "To set the cluster size, pass --nodes 3."),
+    "--sizes": ("--nodes", "To set the cluster size, pass --nodes 3."),
+    "--jobs": ("--threads", "To set the number of cores, pass --threads N."),
+    "--threads": ("--jobs", "To set the number of cores, pass --jobs N."),
+}
+"""For a flag that only some commands have, the flag with the same purpose in others, and the advice to use that."""
 
 
 def parse_seconds(value: str | float) -> float:
@@ -91,8 +96,9 @@ class _Command(click.Command):
             return super().parse_args(ctx, args)
         except click.NoSuchOption as error:
             # Click suggests options with a similar spelling, which does not help with these synonyms.
-            if error.option_name in SIZE_FLAGS and any("--nodes" in option.opts for option in self.params):
-                message = f"No such option '{error.option_name}'. To set the cluster size, pass --nodes 3."
+            synonym, advice = SYNONYMS.get(error.option_name, ("", ""))
+            if any(synonym in option.opts for option in self.params):
+                message = f"No such option '{error.option_name}'. {advice}"
                 raise click.NoSuchOption(error.option_name, message, ctx=ctx) from None
             raise
 

@@ -43,7 +43,7 @@ def test_address_round_trips(text: str, address: Address) -> None:
         ("10.0.0:7000", "'10.0.0' is not an IPv4 address"),
         ("10.0.0.256:7000", "'10.0.0.256' is not an IPv4 address"),
         ("node 1:7000", "'node 1' is not a valid host name"),
-        ("http://node1:7000", "an IPv6 address needs brackets"),
+        ("http://node1:7000", "remove `http://`, because an address is not a URL"),
     ],
 )
 def test_invalid_address_error_gives_reason_and_example(text: str, why: str) -> None:
