@@ -93,7 +93,7 @@ def test_example_config_is_valid(change: Any, tmp_path: Path) -> None:
 def test_the_example_has_every_setting_with_its_default() -> None:
     shown = tomllib.loads(_uncomment_settings(RAFT["node.example.toml"]))
     changing = tomllib.loads(_uncomment_settings(files("production_members")["node.example.toml"]))
-    constants = tomllib.loads(files("priority")["node.example.toml"])
+    constants = tomllib.loads(files("priority")["node.example.toml"].replace("#given.", "given."))
     # What stands instead of members stands in a sentence.
     keys = {*changing, *constants, "coordination", "lock"}
     assert keys == {field.encode_name for field in msgspec.structs.fields(Config)}
