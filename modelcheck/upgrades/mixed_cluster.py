@@ -66,7 +66,7 @@ class World:
 
     network: Network | None = None
     faults: tuple[Fault, ...] | None = None
-    within: str | None = None
+    within: str | tuple[str, ...] | None = None
     begun: tuple[Initializer, ...] = ()
     by_old: bool = False
     """Whether to use the bounds of the old spec's first check, so that a rollback has the same bounds as the
@@ -112,7 +112,8 @@ def build_mixed_cluster(old: Protocol, new: Protocol, world: World, mode: Upgrad
         if is_founded_anew(cluster.succession) and any(declared.founders is not None for declared in rows):
             raise IncompatibleSpecsError(("all existing nodes become the founders; remove `founders` from --within",))
     row = world.within or _merge_bounds(sides, cluster.succession, by_old=world.by_old)
-    text = format_source(replace(source, text=f"{source.text}\n\ncheck {CHECK}: {row}\n"))
+    body = row if isinstance(row, str) else "".join(f"\n    {line}" for line in row)
+    text = format_source(replace(source, text=f"{source.text}\n\ncheck {CHECK}: {body}\n"))
     source = replace(source, text=text)
     return replace(cluster, protocol=_compile(source), lemmas=_add_invariants(source, sides))
 

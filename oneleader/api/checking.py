@@ -213,7 +213,7 @@ class CheckPlan:
 def plan_checks(
     protocol: Protocol,
     checks: Sequence[str] = (),
-    within: str | None = None,
+    within: str | tuple[str, ...] | None = None,
     properties: Sequence[str] = (),
     *,
     network: str | None = None,
@@ -310,7 +310,7 @@ def run_checks(
     return CheckResult(verdicts, len(plan.checks), beyond)
 
 
-def select_checks(protocol: Protocol, names: Sequence[str], within: str | None) -> tuple[Check, ...]:
+def select_checks(protocol: Protocol, names: Sequence[str], within: str | tuple[str, ...] | None) -> tuple[Check, ...]:
     """Return the named checks of a spec, all of them if there are no names, or the one that `within` describes."""
     names = _as_names(names)
     if within is not None:

@@ -1,34 +1,57 @@
-"""Rewrite a row of a spec's checks for other cluster sizes, as the `--nodes` option requests."""
+"""Rewrite the rows of a spec's checks for other cluster sizes, as the `--nodes` option requests."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.protocol import Check, Protocol, Row
 
 
-def resize_check(protocol: Protocol, counts: Sequence[int], checks: Sequence[Check], *, is_bounded: bool) -> str:
-    """Return the text of a check in which the type `node`, or else the leader's, has each of `counts` processes.
+def resize_checks(
+    protocol: Protocol, counts: Sequence[int], checks: Sequence[Check], *, is_bounded: bool
+) -> tuple[str, ...]:
+    """Return the text of the rows in which the type `node`, or else the leader's, has each of `counts` processes.
 
-    Everything else comes from the row of `checks` whose size is closest to the largest count, and that excludes the
-    fewest faults: the numbers of other processes and, if `is_bounded`, the excluded faults, the founders and the
-    bounds. The spec must have one process type or a `leader` declaration.
+    Everything else comes from the rows of `checks` with the closest size: the numbers of other processes and, if
+    `is_bounded`, the excluded faults, the founders and the bounds. The spec must have one process type or a `leader`.
     """
     names = [kind.name for kind in protocol.kinds]
     fallback = names[0] if protocol.leader is None else protocol.leader.kind
     index = names.index("node" if "node" in names else fallback)
-    candidates = [(row, sizes) for check in checks for row in check.rows for sizes in row.sizes]
+    checks = checks or [Check("", (Row(((1,) * len(names),), (), None),))]
 
-    def rank(candidate: tuple[Row, tuple[int, ...]]) -> tuple[int, int]:
-        row, sizes = candidate
-        return abs(sizes[index] - max(counts)), len(row.without) + len(row.kept)
+    def format_row(row: Row, count: int) -> str:
+        sizes = (count if position == index else size for position, size in enumerate(row.sizes[0]))
+        if isinstance(row.founders, int) and row.founders >= count != row.sizes[0][index]:
+            row = replace(row, founders=None)
+        restrictions = format_restrictions(protocol, row) if is_bounded else []
+        return ", ".join((*(f"{size} {name}" for size, name in zip(sizes, names, strict=True)), *restrictions))
 
-    row, sizes = min(candidates, key=rank) if candidates else (None, (1,) * len(names))
-    numbers = [", ".join(map(str, counts)) if position == index else str(size) for position, size in enumerate(sizes)]
-    parts = [f"{number} {name}" for number, name in zip(numbers, names, strict=True)]
-    if row is not None and is_bounded:
-        # The spare nodes of a row only make sense for its own size.
-        parts += format_restrictions(protocol, row if {*counts} == {sizes[index]} else replace(row, founders=None))
-    return ", ".join(parts)
+    return tuple(dict.fromkeys(format_row(row, count) for count in counts for row in _select(checks, index, count)))
+
+
+def _select(checks: Sequence[Check], index: int, count: int) -> Iterator[Row]:
+    """Yield the rows whose size is closest to `count`, starting with the one that excludes the fewest faults.
+
+    A row of another check is left out if it adds neither founders nor faults, because it usually only raises the bounds.
+    """
+    rows = [(check, replace(row, sizes=(sizes,))) for check in checks for row in check.rows for sizes in row.sizes]
+
+    def rank(row: Row) -> tuple[int, int, int]:
+        size = row.sizes[0][index]
+        return abs(size - count), len(row.without) + len(row.kept), -size
+
+    rows.sort(key=lambda entry: rank(entry[1]))
+    first_check, first_row = rows[0]
+    chosen: list[Row] = []
+    for check, row in rows:
+        is_sibling = check is first_check and row.sizes[0][index] == first_row.sizes[0][index]
+        is_covered = any(
+            other.founders == row.founders and other.without <= row.without and other.kept <= row.kept
+            for other in chosen
+        )
+        if rank(row)[0] == rank(first_row)[0] and (is_sibling or not is_covered):
+            chosen.append(row)
+            yield row

@@ -24,8 +24,11 @@ from oneleader.spec.typechecking.settings import check_fairness, check_faults, c
 from oneleader.spec.typechecking.timing import read_timing
 
 
-def check_from(text: str, protocol: Protocol, option: str) -> Check:
-    """Parse a check such as `5 nodes, term <= 2`. Raise `SpecError` if it is invalid."""
+def check_from(text: str | tuple[str, ...], protocol: Protocol, option: str) -> Check:
+    """Parse a check such as `5 nodes, term <= 2`, or its rows. Raise `SpecError` if it is invalid."""
+    if isinstance(text, tuple):
+        checks = [check_from(row, protocol, option) for row in text]
+        return replace(checks[0], rows=tuple(row for check in checks for row in check.rows))
     with _parse_option("check command_line", text, option) as file:
         names = _build_symbol_table(file, protocol)
         check = collect_checks(file, names)

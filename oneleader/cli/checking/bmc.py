@@ -13,7 +13,7 @@ from oneleader.api.checking import select_properties
 from oneleader.cli.options.checking import BmcOptions
 from oneleader.cli.output.console import exit_on_error, fail, handle_output_errors, read_checked, save_trace, show_trace
 from oneleader.cli.output.formats import CHART
-from oneleader.cli.shared.nodes_option import resolve_sizes
+from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.bmc.report import Instance, format_bmc_report, list_undecided, to_json
@@ -146,7 +146,7 @@ def _build_settings(
 
 def _select_check(protocol: Protocol, request: BmcOptions) -> Check:
     """Return the check to search. Exit with status 2 if the user has passed bounds."""
-    within = resolve_sizes(protocol, request.nodes, request.within)
+    within = resolve_rows(protocol, request.nodes, request.within)
     if within is None:
         if not protocol.checks:
             fail(f"{request.spec} has no check; pass a size, such as --nodes 3")

@@ -34,7 +34,7 @@ from oneleader.cli.shared.batch import BatchInterruptedError, Emit, run_for_each
 from oneleader.cli.shared.distribution import open_distribution
 from oneleader.cli.shared.given_option import split_given
 from oneleader.cli.shared.memory import parse_memory
-from oneleader.cli.shared.nodes_option import resolve_sizes
+from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.cli.shared.resume import UnfinishedExit, open_run
 from oneleader.modelcheck.analysis.reductions import (
     ALL,
@@ -96,9 +96,6 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
             f"--trace: cannot write to {request.trace}; expected a file in an existing directory"
         )  # fail before the search rather than after it
     protocol = read(request.spec)
-    if request.nodes is not None:
-        within = resolve_sizes(protocol, request.nodes, request.within, request.checks)
-        request = replace(request, nodes=None, within=within, checks=())
     plan = _build_plan(protocol, request)
     printed_remarks: set[str] = set()
     remark = make_remark_printer(printed_remarks)
@@ -203,6 +200,7 @@ def _parse_extra_seconds(text: str | None) -> float:
 
 def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
     """Translate the command-line options into a plan, or exit with status 2."""
+    within = resolve_rows(protocol, request.nodes, request.within, request.checks)
     if request.within is not None and request.checks:
         fail("--within cannot be combined with --check, because it replaces the spec's checks")
     threads = request.threads if request.threads is not None else os.cpu_count() or 1
@@ -220,8 +218,8 @@ def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
     with exit_on_error():
         plan = plan_checks(
             protocol,
-            request.checks,
-            request.within,
+            request.checks if request.nodes is None else (),
+            within,
             request.properties,
             network=request.network,
             faults=request.faults,

@@ -12,7 +12,7 @@ from click.exceptions import Exit
 
 from oneleader.cli.options.comparing import DiffOptions
 from oneleader.cli.output.console import exit_on_error, fail, handle_output_errors, read_checked, show_report
-from oneleader.cli.shared.nodes_option import resolve_sizes
+from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits, Status
@@ -131,7 +131,7 @@ def _build_model_pairs(
 
     A variable that only the old spec has takes its bound from the first check of the old spec.
     """
-    within = resolve_sizes(new, request.nodes, request.within)
+    within = resolve_rows(new, request.nodes, request.within)
     if within is None and not new.checks:
         fail(f"{request.new} has no check; pass one, such as --within '3 nodes'")
     rows = new.checks[0].rows if within is None else check_from(within, new, "--within").rows

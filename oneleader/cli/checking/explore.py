@@ -50,7 +50,7 @@ def run(request: ExploreOptions) -> None:
         text = read_spec_text(file)
     within = request.within
     if request.nodes is not None:  # Otherwise the page itself shows the errors of a spec that does not load.
-        within = resolve_sizes(read(request.spec), request.nodes, within, is_single=True)
+        within = resolve_sizes(read(request.spec), request.nodes, within)
     settings = Settings(name=str(request.spec), text=text, within=within or "")
     loaded = _load_traces(settings, request.traces) if request.traces else None
     if request.save is not None:

@@ -20,7 +20,7 @@ def run(request: GraphOptions) -> None:
         fail("--limit: expected 1 or more")
     protocol = read_checked(request.spec)
     with exit_on_error():
-        model = build_model(protocol, resolve_sizes(protocol, request.nodes, request.within, is_single=True))
+        model = build_model(protocol, resolve_sizes(protocol, request.nodes, request.within))
     try:
         graph = build_state_graph(model, request.limit)
     except (TooManyStatesError, ValueError) as error:

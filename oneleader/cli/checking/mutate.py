@@ -19,7 +19,7 @@ from oneleader.cli.output.console import (
     show_report,
 )
 from oneleader.cli.shared.distribution import count_cluster_cores
-from oneleader.cli.shared.nodes_option import resolve_sizes
+from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.cli.shared.resume import UnfinishedExit, open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits
@@ -45,7 +45,7 @@ def run(request: MutateOptions) -> None:
     core_path = None if request.properties else find_abstract_spec(request.spec, protocol)
     core = None if core_path is None else read_checked(core_path)
     with exit_on_error():
-        within = resolve_sizes(protocol, request.nodes, request.within, request.checks)
+        within = resolve_rows(protocol, request.nodes, request.within, request.checks)
         checks = select_checks(protocol, request.checks if request.nodes is None else (), within)
         only = select_properties(protocol, request.properties)
     options = Options(

@@ -15,7 +15,7 @@ def run(request: ExportOptions) -> None:
         result = export(
             protocol,
             request.to,  # type: ignore[arg-type]  # the parser has checked the choice
-            within=resolve_sizes(protocol, request.nodes, request.within, is_single=True),
+            within=resolve_sizes(protocol, request.nodes, request.within),
             faults=request.faults,
             timed=request.timed,
             symmetry=request.symmetry,

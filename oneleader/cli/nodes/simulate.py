@@ -140,7 +140,7 @@ def build_world(protocol: Protocol, request: SimulateOptions, both: MixedCluster
         request.late,
         in_order=not network.reordering,
     )
-    within = resolve_sizes(protocol, request.nodes, request.within, is_bounded=False, is_single=True)
+    within = resolve_sizes(protocol, request.nodes, request.within, is_bounded=False)
     row = parse_cluster_row(request.spec, protocol, within)
     sizes, founders = row.sizes[0], row.founders
     assert not isinstance(founders, frozenset)  # a parsed row holds a count, not a set

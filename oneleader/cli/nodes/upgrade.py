@@ -30,7 +30,7 @@ from oneleader.cli.output.console import (
     show_report,
     write,
 )
-from oneleader.cli.shared.nodes_option import resolve_sizes_for_both
+from oneleader.cli.shared.nodes_option import resolve_rows_for_both
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
@@ -72,7 +72,7 @@ def run(request: UpgradeOptions) -> None:
         world = World(
             None if request.network is None else parse_network(request.network, new, "--network"),
             None if request.faults is None else parse_faults(request.faults, new, "--faults"),
-            resolve_sizes_for_both(old, new, request.nodes, request.within),
+            resolve_rows_for_both(old, new, request.nodes, request.within),
             parse_initializers(request.begin, old, new),
         )
     with open_run(request, "upgrade", old.source.sha256, new.source.sha256) as context:

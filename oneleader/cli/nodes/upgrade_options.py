@@ -12,7 +12,7 @@ from oneleader.cli.nodes.preflight import print_warnings
 from oneleader.cli.nodes.upgrade import choose_display_names, choose_search_options, exit_if_incompatible, show_summary
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.output.console import exit_on_error, fail, read_checked
-from oneleader.cli.shared.nodes_option import resolve_sizes_for_both
+from oneleader.cli.shared.nodes_option import resolve_rows_for_both
 from oneleader.cli.shared.resume import open_run
 from oneleader.codegen.python.package import Follows
 from oneleader.modelcheck.base.run import RunContext
@@ -72,7 +72,7 @@ def _require_safe_upgrade(
 ) -> VerifiedUpgrade:
     with exit_on_error():
         world = World(
-            within=resolve_sizes_for_both(old, new, request.nodes, request.within),
+            within=resolve_rows_for_both(old, new, request.nodes, request.within),
             begun=parse_initializers(request.begin, old, new),
         )
         change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=False))

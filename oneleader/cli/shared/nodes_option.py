@@ -6,32 +6,55 @@ from collections.abc import Sequence
 
 from oneleader.api.checking import select_checks
 from oneleader.cli.output.console import exit_on_error, fail
+from oneleader.spec.analysis.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.configuration import format_bounds
-from oneleader.spec.lowering.resizing import resize_check
+from oneleader.spec.lowering.resizing import resize_checks
 from oneleader.spec.protocol import Protocol
 
 
-def resolve_sizes(
-    protocol: Protocol,
-    nodes: str | None,
-    within: str | None,
-    checks: Sequence[str] = (),
-    *,
-    is_bounded: bool = True,
-    is_single: bool = False,
-) -> str | None:
-    """Return the value of `--within` that `--nodes` stands for, or `within` itself. Exit with status 2 on bad input.
+def resolve_rows(
+    protocol: Protocol, nodes: str | None, within: str | None, checks: Sequence[str] = ()
+) -> str | tuple[str, ...] | None:
+    """Return the rows of a check that `--nodes` stands for, or `within` itself. Exit with status 2 on bad input.
 
-    Args:
-        protocol: The spec whose checks provide the bounds.
-        nodes: The value of `--nodes`.
-        within: The value of `--within`.
-        checks: The names of the checks that may provide the bounds. By default, all of them may.
-        is_bounded: Whether the command takes a whole row of a check, and not only sizes.
-        is_single: Whether the command takes only one size.
+    `checks` names the checks that may provide the bounds. By default, all of them may.
     """
     if nodes is None:
         return within
+    counts = _parse_counts(protocol, nodes, within, is_single=False)
+    with exit_on_error():
+        selected = select_checks(protocol, checks, None) if checks else protocol.checks
+    return resize_checks(protocol, counts, selected, is_bounded=True)
+
+
+def resolve_sizes(protocol: Protocol, nodes: str | None, within: str | None, *, is_bounded: bool = True) -> str | None:
+    """Return the first row of `resolve_rows`, for a command that takes one model, or only its sizes."""
+    if nodes is None:
+        return within
+    counts = _parse_counts(protocol, nodes, within, is_single=True)
+    return resize_checks(protocol, counts, protocol.checks, is_bounded=is_bounded)[0]
+
+
+def resolve_rows_for_both(
+    old: Protocol, new: Protocol, nodes: str | None, within: str | None
+) -> str | tuple[str, ...] | None:
+    """Resolve the rows of a mixed cluster, which also needs bounds for the variables that only `old` has."""
+    rows = resolve_rows(new, nodes, within)
+    if not isinstance(rows, tuple):
+        return rows
+    bounds = format_bounds(old, old.checks[0].rows[0]) if old.checks else []
+
+    def adapt(row: str) -> str:
+        parts = [part for part in row.split(", ") if part != "without restart"]  # An upgrade consists of restarts.
+        if not find_founder_variables(old):  # All existing nodes become the founders.
+            parts = [part for part in parts if not part.endswith(f" {FOUNDERS}")]
+        bounded = {part.partition(" <= ")[0] for part in parts}
+        return ", ".join([*parts, *(bound for bound in bounds if bound.partition(" <= ")[0] not in bounded)])
+
+    return tuple(dict.fromkeys(map(adapt, rows)))
+
+
+def _parse_counts(protocol: Protocol, nodes: str, within: str | None, *, is_single: bool) -> list[int]:
     if within is not None:
         fail("--nodes cannot be combined with --within, which also sets the cluster size")
     words = nodes.replace(",", " ").split()
@@ -41,17 +64,4 @@ def resolve_sizes(
         fail("--nodes: this command takes only one size")
     if len(protocol.kinds) > 1 and protocol.leader is None:
         fail("--nodes: the spec has several process types and no `leader`; pass the size of each with --within")
-    with exit_on_error():
-        selected = select_checks(protocol, checks, None) if checks else protocol.checks
-    return resize_check(protocol, list(dict.fromkeys(map(int, words))), selected, is_bounded=is_bounded)
-
-
-def resolve_sizes_for_both(old: Protocol, new: Protocol, nodes: str | None, within: str | None) -> str | None:
-    """Like `resolve_sizes` for a mixed cluster, which also needs bounds for the variables that only `old` has."""
-    text = resolve_sizes(new, nodes, within)
-    if nodes is None or text is None:
-        return text
-    parts = [part for part in text.split(", ") if part != "without restart"]  # An upgrade consists of restarts.
-    bounded = {part.partition(" <= ")[0] for part in parts}
-    bounds = format_bounds(old, old.checks[0].rows[0]) if old.checks else []
-    return ", ".join([*parts, *(bound for bound in bounds if bound.partition(" <= ")[0] not in bounded)])
+    return list(dict.fromkeys(map(int, words)))

@@ -207,7 +207,7 @@ def _parse_pauses(text: str) -> Pauses | None:
 
 
 def _parse_sizes(protocol: Protocol, request: TuneOptions) -> dict[str, int]:
-    within = resolve_sizes(protocol, request.nodes, request.within, is_bounded=False, is_single=True)
+    within = resolve_sizes(protocol, request.nodes, request.within, is_bounded=False)
     counts = parse_cluster_sizes(request.spec, protocol, within)
     sizes = {kind.name: size for kind, size in zip(protocol.kinds, counts, strict=True)}
     assert protocol.leader is not None

@@ -8,7 +8,7 @@ import pytest
 
 from oneleader import api
 from oneleader.cli.main import ACTIVITIES, app
-from oneleader.cli.shared.nodes_option import resolve_sizes
+from oneleader.cli.shared.nodes_option import resolve_rows, resolve_rows_for_both, resolve_sizes
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.overrides import check_from
 from tests.support.commands import BAD_INPUT, HOLDS, run_cli
@@ -60,8 +60,8 @@ def test_nodes_with_the_size_of_the_first_check_reproduces_it(name: str) -> None
     protocol = api.load(list_builtin_specs()[name])
     row = protocol.checks[0].rows[0]
     index = [kind.name for kind in protocol.kinds].index(protocol.leader.kind)
-    (resized,) = check_from(
-        resolve_sizes(protocol, str(row.sizes[0][index]), None, [protocol.checks[0].name]), protocol, "--within"
+    resized, *_ = check_from(
+        resolve_rows(protocol, str(row.sizes[0][index]), None, [protocol.checks[0].name]), protocol, "--within"
     ).rows
     assert resized.sizes == row.sizes[:1]
     for field in ("bounds", "channel", "without", "kept", "founders"):
@@ -99,3 +99,20 @@ def test_nodes_sets_the_type_of_that_name():
 def test_invalid_nodes_are_rejected(arguments: tuple[str, ...]) -> None:
     result = run_cli(*arguments)
     assert (result.returncode, result.stdout, "--nodes" in result.stderr) == (BAD_INPUT, "", True)
+
+
+@pytest.mark.parametrize("command", [("check", "--engine", "python"), ("bmc", "--induction")], ids=["check", "bmc"])
+@pytest.mark.parametrize(("nodes", "status"), [("1", 0), ("3", 1), ("4", 1), ("3,9", 1)])
+@pytest.mark.parametrize("separator", ["    ", "check grown: "], ids=["row", "check"])
+def test_nodes_keeps_every_number_of_founders(command, nodes, status, separator, tmp_path):
+    (tmp_path / "my.elect").write_text(
+        "protocol p\nprocess node:\n    durable members: set of node = founders\nsafety all_in: self in members\n"
+        f"check small:\n    3, 9 nodes\n{separator}3 nodes, 1 founders\n"
+    )
+    assert run_cli(*command, "my.elect", "--nodes", nodes, cwd=tmp_path).returncode == status
+
+
+def test_upgrade_to_changing_members_makes_every_node_a_founder():
+    fixed, changing = api.load("production"), api.load("production_members")
+    assert not any("founders" in row for row in resolve_rows_for_both(fixed, changing, "3", None))
+    assert any("founders" in row for row in resolve_rows_for_both(changing, changing, "3", None))
