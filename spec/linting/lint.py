@@ -120,6 +120,8 @@ def _check_unread_variables(protocol: Protocol) -> Iterator[Diagnostic]:
             place = (kind.name, variable.name)
             if place not in anywhere:
                 yield Diagnostic("W0604", f"`{variable.name}` is never read", variable.span, "unused variable")
+            elif variable.founders:
+                continue  # Such a variable must be durable.
             elif variable.durable and place not in by_handlers and (place in by_leader or not may_restart):
                 label = "needlessly written to disk"
                 hint = "changing a durable variable costs a disk write; remove `durable` if only properties read it"

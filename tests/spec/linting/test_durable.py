@@ -21,3 +21,8 @@ safety has_reason: sealed implies was_asked
 def test_unread_durable_variable_is_reported_only_without_restarts(faults, codes):
     _, warnings = check(Source("p.elect", f"{SPEC}faults: {faults}\n"))
     assert [warning.code for warning in warnings] == codes
+
+
+def test_initial_members_must_stay_durable():
+    text = "protocol p\nprocess node:\n    durable members: set of node = founders\nsafety all_in: self in members\n"
+    assert not check(Source("p.elect", text))[1]
