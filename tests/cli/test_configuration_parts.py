@@ -1,5 +1,6 @@
 """Every command uses each part of a `Configuration`, or refuses it by name."""
 
+import json
 from dataclasses import fields
 
 import pytest
@@ -194,3 +195,8 @@ def test_causes_leave_out_the_network_faults_that_the_check_excludes():
     protocol = api.parse(write_specs("network")[0])
     causes = find_minimal_faults(protocol, protocol.checks[0], PYTHON, "claim")
     assert (causes.possible, causes.smallest) == (("loss", "reordering"), ())
+
+
+def test_bmc_names_the_founders_in_json(tmp_path):
+    results = run_on_both("founders", tmp_path, "bmc", "--depth", "1", "--json")
+    assert [json.loads(result.stdout)["founders"] for result in results] == [["node1", "node2"], ["node1"]]

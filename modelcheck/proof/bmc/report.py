@@ -38,6 +38,7 @@ from oneleader.modelcheck.semantics.properties import (
     property_names,
     quorum_definitions,
 )
+from oneleader.spec.analysis.founders import founders_among
 from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -203,6 +204,7 @@ class BoundedFile(Part):
         ),
     ]
     sizes: Sizes
+    founders: Annotated[list[str], with_description("The initial members; empty if the spec has no `founders`.")]
     network: NetworkPart
     faults: list[FaultPart]
     time: TimeInWords
@@ -237,6 +239,9 @@ def to_json(instance: Instance) -> dict[str, Any]:
             reason=describe_verdict(instance),
             exit_status=instance.status,
             sizes=sizes_of(model),
+            founders=[
+                f"{kind}{number + 1}" for kind in model.kinds for number in sorted(founders_among(protocol, kind) or ())
+            ],
             network=network_part(model.network),
             faults=[fault_part(fault) for fault in model.faults],
             time=time_to_json(protocol.clocks, model.faults),
