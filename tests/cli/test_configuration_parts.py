@@ -15,6 +15,8 @@ from oneleader.spec.analysis.founders import founders_among
 from oneleader.spec.configuration import Configuration, configure_row, format_restrictions
 from oneleader.spec.protocol import Row
 from oneleader.spec.typechecking.overrides import check_from
+from oneleader.tools.compare.result import ProofStatus
+from oneleader.tools.compare.sizes import check_after
 from oneleader.tools.explorer.settings import Settings, build_setup, format_sizes_field
 from tests.support.commands import run_cli
 
@@ -200,3 +202,9 @@ def test_causes_leave_out_the_network_faults_that_the_check_excludes():
 def test_bmc_names_the_founders_in_json(tmp_path):
     results = run_on_both("founders", tmp_path, "bmc", "--depth", "1", "--json")
     assert [json.loads(result.stdout)["founders"] for result in results] == [["node1", "node2"], ["node1"]]
+
+
+def test_compare_tries_the_founders_of_every_row():
+    protocol = api.parse(write_specs("founders")[0] + "check grown: 2 nodes, 1 founders\n")
+    summary = check_after(None, protocol, protocol.checks[0].rows[0], 3, PYTHON, ProofStatus())
+    assert (summary.answer, summary.safety) == (Answer.VIOLATED, None)

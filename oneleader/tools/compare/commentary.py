@@ -88,7 +88,10 @@ def _list_size_warnings(protocol: Protocol, size: SizeResult) -> Iterator[str]:
 
 
 def _list_examples(protocol: Protocol, cases: Sequence[ScenarioResult]) -> str:
-    examples = join_words([describe_scenario(protocol, case.scenario) for case in cases[:3]])
+    examples = ", or with ".join(
+        ("the partition " if len(case.scenario.sides) > 1 else "") + describe_scenario(protocol, case.scenario)
+        for case in cases[:3]
+    )
     return examples + (f" (and {len(cases) - 3} more)" if len(cases) > 3 else "")
 
 

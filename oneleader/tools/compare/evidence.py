@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.tools.compare.number_format import join_words
 from oneleader.tools.compare.result import PROVED, Comparison, SizeResult
 
@@ -30,10 +31,15 @@ def describe_safety_evidence(comparison: Comparison) -> str:
 
 
 def list_evidence_notes(comparison: Comparison) -> Iterator[str]:
-    """Yield what a test leaves open, and what is proved about recovery where the fault tolerance is not."""
+    """Yield what the evidence leaves open, and what is proved about recovery where the fault tolerance is not."""
     if tested := [str(size.nodes) for size in comparison.of_sizes if size.tolerance.tested_states]:
         sizes = f"size{'s' if len(tested) > 1 else ''} {join_words(tested)}"
         yield f"For {sizes}, fault tolerance is only tested on random states, which can miss a rare dead end."
+    if find_founder_variables(comparison.protocol):
+        yield (
+            "Failover is simulated with every node as a founder. The same applies to a checked or tested result, "
+            "unless its bounds name a number of founders."
+        )
     unproved = [size for size in comparison.of_sizes if not size.tolerance.is_proved]
     for name in dict.fromkeys(name for size in unproved for name in size.proof.recovers):
         proved = [str(size.nodes) for size in unproved if name in size.proof.recovers]

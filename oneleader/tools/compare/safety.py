@@ -12,6 +12,7 @@ from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.checks import explore, plan_models, recall_check
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions, Options, build_default_options
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.spec.diagnostics import SpecError
@@ -39,7 +40,7 @@ def add_safety(
     row = replace(row, sizes=(sizes,))
     if _has_held_before(protocol, row):
         return replace(summary, safety=SafetyScope())
-    safety_only = replace(protocol, properties=tuple(p for p in protocol.properties if p.kind not in LIVENESS_KINDS))
+    safety_only = _drop_liveness(protocol)
     reducing = replace(options, choice=EngineOptions(reduced_after=CHECK_THRESHOLD_STATES), checkpoint_directory=None)
     for lower in _list_rising_rows(protocol, row) if widest.steps is None else ():
         searches = _search(safety_only, lower, reducing, must_finish=True)
@@ -59,6 +60,23 @@ def add_safety(
         return _report_violation(summary, searches[-1])
     steps = min((_count_checked_steps(search) for search in searches if search.answer is Answer.UNKNOWN), default=None)
     return summary if steps == 0 else replace(summary, safety=SafetyScope(steps=steps))
+
+
+def try_other_founders(
+    summary: CheckSummary, protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options
+) -> CheckSummary:
+    """Look briefly for a violation with each other number of founders in the spec's checks. Raises like `add_safety`."""
+    others = {own.founders: own for check in reversed(protocol.checks) for own in reversed(check.rows)}
+    for own in (own for founders, own in others.items() if founders != row.founders):
+        plain = replace(options, checkpoint_directory=None)
+        last = _search(_drop_liveness(protocol), replace(own, sizes=(sizes,)), plain, must_finish=False)[-1]
+        if last.answer is Answer.VIOLATED:
+            return replace(_report_violation(summary, last), reason=f"{last.reason}, with {describe_sizes(last.model)}")
+    return summary
+
+
+def _drop_liveness(protocol: Protocol) -> Protocol:
+    return replace(protocol, properties=tuple(p for p in protocol.properties if p.kind not in LIVENESS_KINDS))
 
 
 def _has_held_before(protocol: Protocol, row: Row) -> bool:

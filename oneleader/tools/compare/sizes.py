@@ -11,7 +11,7 @@ from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare.check_results import BRIEF_SEARCH_STATES, CheckSummary, SafetyScope, check_size
 from oneleader.tools.compare.quorums import compute_quorum
 from oneleader.tools.compare.result import PROVED, Assumptions, ProofStatus, SizeResult
-from oneleader.tools.compare.safety import add_safety
+from oneleader.tools.compare.safety import add_safety, try_other_founders
 from oneleader.tools.compare.tolerance import Tolerance, compute_availability, evaluate_tolerance
 from oneleader.tools.compare.write_latency import writes_of
 
@@ -88,6 +88,8 @@ def check_after(
     summary = check_size(
         protocol, row, sizes, options.with_limits(max_states=BRIEF_SEARCH_STATES) if is_brief else options
     )
+    if not is_proved and summary.answer is not Answer.VIOLATED:
+        summary = try_other_founders(summary, protocol, row, sizes, options)
     if is_proved or summary.answer is not Answer.UNKNOWN or summary.safety is not None:
         return summary
     return add_safety(summary, protocol, row, sizes, options, (smaller and smaller.safety) or SafetyScope())
