@@ -35,7 +35,7 @@ def resize_checks(
 def _select(checks: Sequence[Check], index: int, count: int) -> Iterator[Row]:
     """Yield the rows whose size is closest to `count`, starting with the one that excludes the fewest faults.
 
-    A row of another check is left out if it adds neither founders nor faults, because it usually only raises the bounds.
+    A row of another check is left out if it adds neither founders nor faults, because it only has other bounds.
     """
     rows = [(check, replace(row, sizes=(sizes,))) for check in checks for row in check.rows for sizes in row.sizes]
 

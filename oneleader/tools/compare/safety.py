@@ -65,7 +65,7 @@ def add_safety(
 def try_other_founders(
     summary: CheckSummary, protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options
 ) -> CheckSummary:
-    """Look briefly for a violation with each other number of founders in the spec's checks. Raises like `add_safety`."""
+    """Look briefly for a violation with each other number of founders in the checks. Raises like `add_safety`."""
     others = {own.founders: own for check in reversed(protocol.checks) for own in reversed(check.rows)}
     for own in (own for founders, own in others.items() if founders != row.founders):
         plain = replace(options, checkpoint_directory=None)
