@@ -6,29 +6,29 @@ import json
 import zlib
 from collections.abc import Iterator, Mapping
 from dataclasses import field
-from functools import lru_cache
+from itertools import islice
 from pathlib import Path
 
 from oneleader.modelcheck.base.earlier_runs import RESULTS, is_reuse_enabled
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.search.clause_fitting import fit_clauses, parse_clauses
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.trusted.encode.obligations import Uses
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
-from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Source
-from oneleader.spec.typechecking.typecheck import check
 
 TEMPLATES = ("production", "raft", "prevote")
 """The specs that users copy and edit. Their invariants are also tried for a spec with another name."""
 
 
 def list_stored_invariants(protocol: Protocol) -> Iterator[tuple[str, tuple[ClauseDeclaration, ...]]]:
-    """Yield each stored invariant that is well-typed for a spec, with the name of its built-in spec."""
-    for name in sorted(TEMPLATES, key=lambda template: template != protocol.name):
-        if clauses := _parse_clauses(protocol, _locate(name).read_text(encoding="utf-8")):
-            yield name, clauses
+    """Yield each stored invariant that is well-typed for a spec, or else one that nearly is, with its spec's name."""
+    names = sorted(TEMPLATES, key=lambda template: template != protocol.name)
+    texts = {name: _locate(name).read_text(encoding="utf-8") for name in names}
+    yield from ((name, clauses) for name in names if (clauses := parse_clauses(protocol, texts[name])))
+    if not any(parse_clauses(protocol, text) for text in texts.values()):
+        yield from islice(((name, clauses) for name in names if (clauses := fit_clauses(protocol, texts[name]))), 1)
 
 
 def is_unedited_template(protocol: Protocol) -> bool:
@@ -49,9 +49,9 @@ def was_proved(protocol: Protocol) -> bool:
 
 
 def load_previous_invariant(protocol: Protocol) -> tuple[ClauseDeclaration, ...]:
-    """Return the clauses that were saved for an earlier version of a spec, if they are well-typed for this one."""
+    """Return the clauses that were saved for an earlier version of a spec, as far as they fit this one."""
     text = RESULTS.load(_make_key(protocol))
-    return () if text is None else _parse_clauses(protocol, text)
+    return () if text is None else fit_clauses(protocol, text)
 
 
 def save_invariant(protocol: Protocol, text: str) -> None:
@@ -89,17 +89,6 @@ def load_hints(protocol: Protocol) -> SolverHints:
 
 def _make_key(protocol: Protocol) -> str:
     return f"invariant of {protocol.name} in {Path(protocol.source.name).absolute()}"
-
-
-@lru_cache(maxsize=4)
-def _parse_clauses(protocol: Protocol, text: str) -> tuple[ClauseDeclaration, ...]:
-    try:
-        extended, _ = check(Source(protocol.source.name, f"{protocol.source.text}\n\n{text}"))
-    except SpecError:
-        return ()
-    own_names = {claim.name for claim in protocol.properties}
-    clauses = (claim for claim in extended.properties if claim.name not in own_names)
-    return tuple(ClauseDeclaration(claim.name, claim.description, claim.expression) for claim in clauses)
 
 
 def _locate(name: str) -> Path:
