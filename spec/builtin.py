@@ -8,6 +8,8 @@ from difflib import get_close_matches
 from functools import cache
 from pathlib import Path
 
+from oneleader.spec.source import Source
+
 PROTOCOLS, BROKEN = "protocols", "broken"
 """The directories of the correct specs and of the deliberately broken ones, each of which shows a common mistake."""
 DESCRIPTION = re.compile(r'^protocol \w+\n\s*"(.*)"$', re.MULTILINE)
@@ -36,3 +38,16 @@ def locate_spec(spec: Path) -> Path:
 def suggest_spec_names(spec: Path) -> tuple[str, ...]:
     """Return up to three built-in spec names that resemble the name of a missing file."""
     return tuple(get_close_matches(spec.stem, list_builtin_specs(), n=3, cutoff=0.7))
+
+
+def is_edited_copy(protocol_name: str, source: Source) -> bool:
+    """Return whether a spec file has the protocol name of a built-in spec, but another text."""
+    original = list_builtin_specs().get(protocol_name)
+    return original is not None and source.name != protocol_name and source.text != original.read_text(encoding="utf-8")
+
+
+def name_spec(protocol_name: str, source: Source) -> str:
+    """Return a protocol's name, and also its file if it could otherwise be mistaken for a built-in spec."""
+    if not is_edited_copy(protocol_name, source):
+        return protocol_name
+    return f"{protocol_name} ({''.join(filter(str.isprintable, Path(source.name).name))})"

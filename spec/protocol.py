@@ -14,6 +14,7 @@ from dataclasses import field, replace
 from enum import Enum
 from typing import assert_never
 
+from oneleader.spec.builtin import name_spec
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.immutable import immutable
 from oneleader.spec.source import NOWHERE, Source, Span
@@ -1058,6 +1059,11 @@ class Protocol:
     """The original protocol, if this one was derived from it by adding clocks."""
     refines: Refines | None = None
     assumptions: tuple[Assumption, ...] = ()
+
+    @property
+    def title(self) -> str:
+        """The name for people to read, which includes the file of an edited copy of a built-in spec."""
+        return name_spec(self.name, self.source)
 
     @property
     def timed(self) -> bool:

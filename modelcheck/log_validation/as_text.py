@@ -14,14 +14,14 @@ MAX_LISTED = 5
 MAX_PATTERN_CHARACTERS = 70
 
 
-def describe_outcome(outcome: LogValidationResult) -> Iterator[str | Trace]:
+def describe_outcome(outcome: LogValidationResult, title: str = "") -> Iterator[str | Trace]:
     """Yield the lines of the report, and the trace to draw among them. Control characters are made visible."""
     verdict = outcome.verdict
     if outcome.trace is not None and outcome.trace.steps and verdict.rejection is not None:
         yield outcome.trace
         yield from map(to_single_line, _describe_sources(verdict.rejection.run_lines))
         yield ""
-    yield from map(to_single_line, _describe_verdict(verdict))
+    yield from map(to_single_line, _describe_verdict(verdict, title or verdict.protocol))
 
 
 def _describe_sources(lines: list[LogLine | None]) -> Iterator[str]:
@@ -55,27 +55,25 @@ def _quote(line: LogLine) -> str:
     return f"{line.file}:{line.line}: {line.text}"
 
 
-def _describe_verdict(verdict: LogVerdict) -> Iterator[str]:
+def _describe_verdict(verdict: LogVerdict, title: str) -> Iterator[str]:
     if verdict.rejection is not None:
         yield from _describe_rejection(verdict.rejection, verdict.counter)
     nodes = _count(len(verdict.nodes), "node")
     progress = f"{verdict.explained_events:,} of {_count(verdict.events, 'event')} explained"
     if verdict.explanation is not None:
         caveat = _describe_assumptions(verdict.explanation)
-        yield f"{verdict.protocol}: a run explains all {_count(verdict.events, 'event')} of {nodes}{caveat}"
+        yield f"{title}: a run explains all {_count(verdict.events, 'event')} of {nodes}{caveat}"
         if not verdict.explanation.shows_leader:
             yield "  warning: no line shows a leader. If a node led, check the rule that should match its line."
     elif verdict.rejection is not None and verdict.reason is None:
         line = verdict.rejection.line
         place = f"{line.file}:{line.line} in {verdict.counter} {verdict.rejection.counter}"
-        yield f"{verdict.protocol}: no run of {nodes} explains {place}" + (
-            f" ({progress})" if verdict.explained_events else ""
-        )
+        yield f"{title}: no run of {nodes} explains {place}" + (f" ({progress})" if verdict.explained_events else "")
         yield f"  {verdict.rejection.rule}"
         if verdict.later is not None:
             yield from _describe_later_lines(verdict.later, verdict.counter)
     else:
-        yield f"{verdict.protocol}: unknown: {verdict.reason}" + (f" ({progress})" if verdict.events else "")
+        yield f"{title}: unknown: {verdict.reason}" + (f" ({progress})" if verdict.events else "")
     for node in verdict.nodes:
         identity = f" ({node.identity})" if node.identity else ""
         yield f"  {node.name}{identity}: {_abridge(node.files) or 'no log, so nothing is checked about this node'}"

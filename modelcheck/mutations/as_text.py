@@ -39,7 +39,7 @@ def report(survey: Survey) -> Iterator[str | Trace]:
         counts.append(f"{len(survey.untried)} not tested")
     total = len(survey.results) + len(survey.untried)
     protocol = survey.protocol
-    yield f"{protocol.name}: {total} mutants: {', '.join(counts)}"
+    yield f"{protocol.title}: {total} mutants: {', '.join(counts)}"
     yield "  a mutant is killed if it violates a property, and survives if it changes the behaviour but violates none"
     yield f"  spec {protocol.source.sha256[:12]}; {survey.seconds:.0f} s"
     for asked in survey.candidate_checks:

@@ -7,6 +7,7 @@ import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import PurePath
 
+from oneleader.spec.builtin import is_edited_copy
 from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import Protocol
 
@@ -17,9 +18,10 @@ UNBREAKABLE = re.compile(r"`oneleader [^`]*`| <= \d|\[[\d.][^]]{,30}\]|\d (?:ms|
 
 
 def format_heading(protocol: Protocol) -> str:
-    """Return the first line of a result. It names the file if the protocol has another name, as a copy does."""
+    """Return the first line of a result. It names the file of a copy that was renamed or edited."""
     file = PurePath(protocol.source.name)
-    origin = f"{sanitize_line(file.name)}, " if file.suffix == ".elect" and file.stem != protocol.name else ""
+    is_copy = file.stem != protocol.name or is_edited_copy(protocol.name, protocol.source)
+    origin = f"{sanitize_line(file.name)}, " if file.suffix == ".elect" and is_copy else ""
     return f"{protocol.name} ({origin}spec {protocol.source.sha256[:12]})"
 
 

@@ -37,7 +37,7 @@ def report(verdict: Verdict) -> str:
 def _format_verdict(verdict: Verdict) -> Iterator[str]:
     protocol = verdict.protocol
     answer = qualify(verdict.answer.value, verdict)
-    yield f"{protocol.name}: {answer} (check {verdict.check}; spec {protocol.source.sha256[:12]})"
+    yield f"{protocol.title}: {answer} (check {verdict.check}; spec {protocol.source.sha256[:12]})"
     outcomes = (search.outcome for search in verdict.explorations if search.outcome is not None)
     if verdict.answer is not Answer.HOLDS or bound_omission_probability(outcomes) is not None:
         yield f"  {verdict.reason}"

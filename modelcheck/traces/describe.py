@@ -196,7 +196,7 @@ def format_title(model: Model) -> str:
         f"{size} {kind.name}{'' if size == 1 else 's'}"
         for kind, size in zip(model.protocol.kinds, model.sizes, strict=True)
     )
-    return f"{model.protocol.name}, {', '.join(sizes)}"
+    return f"{model.protocol.title}, {', '.join(sizes)}"
 
 
 # Scenes --------------------------------------------------------------------------------------------------------------

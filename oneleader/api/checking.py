@@ -321,7 +321,7 @@ def select_checks(protocol: Protocol, names: Sequence[str], within: str | tuple[
     for name in names:
         if name not in declared:
             raise InputError(
-                f"{protocol.name} has no check `{name}`; it has: {', '.join(declared) or 'none'}", "checks"
+                f"{protocol.title} has no check `{name}`; it has: {', '.join(declared) or 'none'}", "checks"
             )
     if not declared:
         raise InputError(f"{protocol.source.name} has no check; add `check quick: 3 nodes, ...`, or pass --within")

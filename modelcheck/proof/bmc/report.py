@@ -153,7 +153,7 @@ def format_bmc_report(instances: list[Instance]) -> str:
 def _describe_instance(instance: Instance) -> Iterator[str]:
     model, outcome = instance.model, instance.outcome
     protocol = model.protocol
-    yield f"{protocol.name}: {describe_verdict(instance)} (spec {protocol.source.sha256[:12]})"
+    yield f"{protocol.title}: {describe_verdict(instance)} (spec {protocol.source.sha256[:12]})"
     yield f"  {describe_sizes(model)}; no bound on terms or other numbers"
     yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
     if protocol.clocks is not None:

@@ -107,7 +107,7 @@ def get_cached_package(protocol: Protocol) -> Path:
         directory = cache / f"{protocol.name}-{_hash_package(protocol)}"
         if _pin_package(directory):
             return directory
-        print(f"oneleader: generating and verifying the node for {protocol.name} (first run only)", file=sys.stderr)
+        print(f"oneleader: generating and verifying the node for {protocol.title} (first run only)", file=sys.stderr)
         staging = Path(tempfile.mkdtemp(prefix=".new-", dir=cache))
         try:
             for name, text in emit(protocol, PACKAGE).files.items():

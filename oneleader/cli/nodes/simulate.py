@@ -213,8 +213,9 @@ def _format_summary(protocol: Protocol, result: CampaignResult) -> str:
     runs = f"{len(counted):,} run{'s' if len(counted) != 1 else ''}"
     ids = f"spec {protocol.source.sha256[:12]}, first seed {counted[0].seed}"
     faults = f"{total.faults:,} faults ({', '.join(world.faults) or 'none'})"
+    duration = f"{total.seconds:,.1f} simulated seconds in {result.seconds:.1f} s"
     lines = [
-        f"{protocol.name}: {runs} of {sizes}, {total.seconds:,.1f} simulated seconds in {result.seconds:.1f} s ({ids})",
+        f"{protocol.title}: {runs} of {sizes}, {duration} ({ids})",
         f"  {faults}; {total.messages:,} messages; {total.elections:,} leaders elected",
     ]
     if world.given:

@@ -140,7 +140,7 @@ def print_upgrade_advice(found: VerifiedUpgrade | None) -> None:
     method = "only by a full-cluster restart: stop all old nodes first"
     if is_rolling:
         method = "by a rolling upgrade" + ("; rollback is safe" if found.back else "; do not roll back")
-    print(f"  replaces {succession.old.name} and keeps its state, {method}")
+    print(f"  replaces {succession.old.title} and keeps its state, {method}")
     for line in describe_timing(succession, "the old spec", "the new spec", checks_rollback=False):
         print(line)
     for line in describe_constants(succession):

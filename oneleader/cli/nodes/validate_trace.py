@@ -83,7 +83,7 @@ def _validate_logs(protocol: Protocol, log_map: str, request: ValidateTraceOptio
         if request.as_json:
             print(json.dumps(result.to_json(), indent=2))
         else:
-            show_report(describe_outcome(result.outcome))
+            show_report(describe_outcome(result.outcome, protocol.title))
     raise Exit(result.exit_status)
 
 
@@ -110,7 +110,7 @@ def _print_result(result: ValidationResult, traces: tuple[Path, ...]) -> None:
     protocol = result.model.protocol
     subject = ", ".join(map(str, traces)) if len(traces) <= MAX_NAMED_FILES else f"{len(traces)} traces"
     processes = f"{result.processes} process{'es' if result.processes != 1 else ''}"
-    summary = f"{subject}: {result.steps:,} steps of {processes} conform to {protocol.name}"
+    summary = f"{subject}: {result.steps:,} steps of {processes} conform to {protocol.title}"
     caveat = "" if result.refusal is None else ", but the step above does not"
     print(f"{summary}{caveat} (spec {protocol.source.sha256[:12]})")
     for place in result.cut:

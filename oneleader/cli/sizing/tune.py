@@ -103,7 +103,7 @@ def _tune(
     if request.plot is not None and (form := _validate_plot_format(request.plot)) is not None:
         from oneleader.tools.tune.plot import draw
 
-        title = f"{protocol.name}, {_format_sizes(ground)}: {describe_world(ground.world)}"
+        title = f"{protocol.title}, {_format_sizes(ground)}: {describe_world(ground.world)}"
         write_bytes(request.plot, draw(title, measurements, pareto_front, chosen, request.false_elections, form))
     with handle_output_errors():
         if request.as_json:
@@ -304,7 +304,7 @@ def _format_report(
     windows = sum(measurement.windows for measurement in measurements)
     done = f"{failovers:,} failovers and {windows:,} samples of rare faults simulated in {elapsed:.1f} s"
     lines = [
-        f"{protocol.name}: {len(measurements)} settings on {_format_sizes(ground)}, {done}",
+        f"{protocol.title}: {len(measurements)} settings on {_format_sizes(ground)}, {done}",
         f"  spec {protocol.source.sha256[:12]}, seed {ground.seed}; {describe_world(ground.world)}",
         f"  {describe_crash_detection(ground.world)}",
         f"  the election timer is `{ground.roles.election}`: {ground.roles.reason}",

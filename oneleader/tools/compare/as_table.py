@@ -59,7 +59,7 @@ def render_table(comparison: Comparison, width: int) -> RenderableType:
 
 def _render_figures(comparison: Comparison) -> Table:
     grid = Table(box=None, padding=(0, 2, 0, 0), show_edge=False, header_style="bold")
-    grid.add_column(comparison.protocol.name, no_wrap=True)
+    grid.add_column(comparison.protocol.title, no_wrap=True)
     for size in comparison.of_sizes:
         grid.add_column(format_size(comparison.protocol, size), justify="right", no_wrap=True)
     for line in list_rows(comparison):

@@ -35,7 +35,7 @@ def render_figure(comparison: Comparison, form: str) -> bytes:
         canvas = Figure(figsize=FIGURE_INCHES, layout="constrained")
         axes: list[Axes] = list(canvas.subplots(2, 3).flat)
         inputs = comparison.assumptions
-        canvas.suptitle(f"{comparison.protocol.name}: fault tolerance and cost by cluster size")
+        canvas.suptitle(f"{comparison.protocol.title}: fault tolerance and cost by cluster size")
         _plot_crashes(axes[0], comparison)
         _plot_unavailability(axes[1], comparison)
         _plot_failover(axes[2], comparison)

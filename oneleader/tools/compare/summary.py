@@ -72,7 +72,7 @@ def format_tolerance(comparison: Comparison) -> Iterator[str]:
     if condition := describe_condition(comparison):
         tolerance += f", {condition}"
     uptime = f"assuming {100 * assumptions.each:.10g} % node uptime"
-    yield format_row(comparison.protocol.name, lambda column: column.title, "evidence")
+    yield format_row(comparison.protocol.title, lambda column: column.title, "evidence")
     yield format_row("quorum", _format_quorum, "from the spec")
     yield format_row(
         "failures tolerated",
@@ -124,7 +124,7 @@ def _format_row(comparison: Comparison, title: str, cell: Callable[[Column], str
         cell(column).rjust(max(MIN_COLUMN_WIDTH, len(column.title), len(column.availability)))
         for column in _list_columns(comparison)
     )
-    return "  ".join((title.ljust(max(TITLE_WIDTH, len(comparison.protocol.name))), *cells, f" {evidence}"))
+    return "  ".join((title.ljust(max(TITLE_WIDTH, len(comparison.protocol.title))), *cells, f" {evidence}"))
 
 
 def _format_quorum(column: Column) -> str:
