@@ -158,3 +158,8 @@ def describe_given_values(given: GivenValues) -> str:
 
 def _format_value(value: GivenValue) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
+
+
+def format_given(given: Beginning) -> tuple[str, ...]:
+    """Return the arguments of `--given` for some constants."""
+    return tuple(f"{name}={','.join(map(_format_value, values))}" for (_, name), values in given)

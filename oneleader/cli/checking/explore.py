@@ -13,6 +13,7 @@ from oneleader.cli.output.console import exit_on_error, fail, read, resolve_spec
 from oneleader.cli.shared.nodes_option import resolve_sizes
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.parsing.parser import read_spec_text
 from oneleader.spec.parsing.tokens import (
     BUILT_IN_WORDS,
@@ -28,7 +29,7 @@ from oneleader.spec.text_file import TextDecodeError, decode_text, read_text
 from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.explorer.saved_page import render_saved_page
 from oneleader.tools.explorer.schema import Run
-from oneleader.tools.explorer.settings import Settings, build_setup
+from oneleader.tools.explorer.settings import GIVEN, Settings, build_setup
 from oneleader.tools.explorer.tasks import check_setup
 from oneleader.tools.explorer.trace_files import LoadedRun, UnreadableTraceError, load_trace_files
 
@@ -51,12 +52,26 @@ def run(request: ExploreOptions) -> None:
     within = request.within
     if request.nodes is not None:  # Otherwise the page itself shows the errors of a spec that does not load.
         within = resolve_sizes(read(request.spec), request.nodes, within)
-    settings = Settings(name=str(request.spec), text=text, within=within or "")
+    settings = Settings(name=str(request.spec), text=text, within=within or "", given=" ".join(request.given))
+    if request.given:
+        _validate_given(settings, request)
     loaded = _load_traces(settings, request.traces) if request.traces else None
     if request.save is not None:
         _save_page(settings, loaded, request.save)
         return
     _serve(request, settings, loaded, file)
+
+
+def _validate_given(settings: Settings, request: ExploreOptions) -> None:
+    if request.traces:
+        fail("--given cannot be combined with a trace, which has its own constants")
+    with exit_on_error(settings.name):
+        try:
+            build_setup(settings)
+        except SpecError as error:
+            if error.source.name == GIVEN:
+                fail(f"--given: {error.diagnostics[0].message}")
+            raise
 
 
 def _load_traces(settings: Settings, traces: tuple[Path, ...]) -> LoadedRun:

@@ -56,6 +56,15 @@ class ExploreOptions:
             shown="the spec's first check",
         ),
     ] = None
+    given: Annotated[
+        tuple[str, ...],
+        Option(
+            "Explore the cluster whose nodes have these values of a `given` constant, for example weight=2,1,1 "
+            "(repeatable).",
+            metavar="NAME=VALUES",
+            shown="check all values",
+        ),
+    ] = ()
     save: Annotated[
         Path | None,
         Option("Write the run as a self-contained HTML page, and exit.", metavar="FILE.html", shown="start a server"),

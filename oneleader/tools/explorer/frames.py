@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import lru_cache
 
 from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State, Successor
@@ -29,7 +28,8 @@ from oneleader.spec.analysis import constants
 from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.formatting.show import show, show_duration, show_value
 from oneleader.spec.lowering.clocks import hidden_variables
-from oneleader.spec.protocol import LIVENESS_KINDS, ProcessKind, Property, PropertyKind, Read
+from oneleader.spec.protocol import LIVENESS_KINDS, ProcessKind, Property, PropertyKind, Protocol, Read
+from oneleader.spec.traversal import find_reads
 from oneleader.spec.types import EnumType, NatType
 from oneleader.tools.explorer.executed_lines import Lines, find_executed_lines, map_points_to_lines
 from oneleader.tools.explorer.schema import (
@@ -146,12 +146,11 @@ def _list_past_packets(trace: Trace, number: int) -> frozenset[Packet]:
 # Processes -----------------------------------------------------------------------------------------------------------
 
 
-@lru_cache(maxsize=64)
-def _find_key_variables(kind: ProcessKind, token: str | None) -> tuple[str | None, str | None]:
-    """Return the names of the variables that summarize a process: its role, and its token or first `nat`."""
-    role = next((variable.name for variable in kind.variables if isinstance(variable.type, EnumType)), None)
-    number = next((variable.name for variable in kind.variables if isinstance(variable.type, NatType)), None)
-    return role, token if token is not None else number
+def find_role_variable(protocol: Protocol, kind: ProcessKind) -> str | None:
+    """Return the enumeration that decides whether a process leads, or else its first one. A constant is no role."""
+    names = [variable.name for variable in kind.variables if isinstance(variable.type, EnumType) and not variable.given]
+    deciding = set() if protocol.leader is None else find_reads(protocol, protocol.leader.condition)
+    return min(names, key=lambda name: (kind.name, name) not in deciding, default=None)
 
 
 def describe_process(model: Model, state: State, name: Name) -> ProcessStatus:
@@ -161,11 +160,17 @@ def describe_process(model: Model, state: State, name: Name) -> ProcessStatus:
     leader = model.protocol.leader
     own = leader is not None and leader.kind == name.kind
     read = leader.token if leader is not None and own else None
-    role, number = _find_key_variables(kind, read.variable if isinstance(read, Read) else None)
+    numbers = (
+        variable.name for variable in kind.variables if isinstance(variable.type, NatType) and not variable.given
+    )
+    role = find_role_variable(model.protocol, kind)
+    number = read.variable if isinstance(read, Read) else next(numbers, None)
     timed = model.protocol.clocks is not None
     hidden = hidden_variables(kind) if timed else ()
     values = {
-        variable.name: Value(name=variable.name, text=show_value(value, variable.type), first=value == first)
+        variable.name: Value(
+            name=variable.name, text=show_value(value, variable.type), first=value == first and not variable.given
+        )
         for variable, value, first in zip(kind.variables, process.values, _initial_values(model, kind), strict=True)
         if variable.name not in hidden
     }

@@ -23,6 +23,8 @@ class Position(Part, frozen=True):
     network: str = ""
     faults: str = ""
     timed: str = ""
+    given: str = ""
+    run_given: str = ""
     keys: tuple[str, ...] = ()
     at: int = 0
 
@@ -50,4 +52,4 @@ def decode_permalink(address: str) -> Position:
         raise InvalidLinkError(f"this link is invalid: {problem}") from None
 
 
-_SETTING_FIELDS = ("within", "network", "faults", "timed")
+_SETTING_FIELDS = ("within", "network", "faults", "timed", "given", "run_given")

@@ -10,7 +10,7 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Value(Part, frozen=True):
-    """The value of a variable. `first` is true if it equals the initial value."""
+    """The value of a variable. `first` is true if it equals the initial value, which a constant does not have."""
 
     name: str
     text: str
@@ -168,7 +168,7 @@ class SearchResult(Part, frozen=True, tag="found", tag_field="what"):
     """The result of a search.
 
     `run` is its trace, if any. `keys` are the trace's steps if they can be replayed with the current settings and the
-    sizes `within`.
+    sizes `within`, and the constants `run_given`.
     """
 
     answer: str
@@ -177,6 +177,7 @@ class SearchResult(Part, frozen=True, tag="found", tag_field="what"):
     run: Run | None = None
     keys: tuple[str, ...] | None = None
     within: str = ""
+    run_given: str = ""
     property: str = ""
 
 

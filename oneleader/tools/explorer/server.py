@@ -28,7 +28,13 @@ from oneleader.tools.explorer.frames import convert_trace
 from oneleader.tools.explorer.permalink import InvalidLinkError, decode_permalink, encode_permalink
 from oneleader.tools.explorer.saved_page import render_saved_page
 from oneleader.tools.explorer.schema import EnabledStep, Part, Problem, Rejection, Run
-from oneleader.tools.explorer.settings import Settings, build_setup, format_default_fields, format_sizes_field
+from oneleader.tools.explorer.settings import (
+    Settings,
+    build_setup,
+    format_constants_field,
+    format_default_fields,
+    format_sizes_field,
+)
 from oneleader.tools.explorer.steps import Replayer, list_next_steps
 from oneleader.tools.explorer.tasks import convert_problem, convert_problems
 from oneleader.tools.explorer.trace_files import LoadedRun, load_trace_files
@@ -66,6 +72,8 @@ class Spec(Part, frozen=True):
     rows: tuple[str, ...] = ()
     within: str = ""
     """The effective sizes and bounds, or an empty string if they are invalid."""
+    given: str = ""
+    """An example of the field for the constants, or an empty string if the spec has none."""
     own: Mapping[str, str] = msgspec.field(default_factory=dict)
     properties: tuple[tuple[str, str], ...] = ()
     fault_descriptions: Mapping[str, str] = msgspec.field(default_factory=dict)
@@ -258,15 +266,17 @@ def analyze_spec(settings: Settings) -> Spec:
     defaults = build_setup(Settings(name=settings.name, text=settings.text)) if protocol.checks else None
     try:
         setup = build_setup(settings)
-        within = format_sizes_field(setup.model)
+        within, given = format_sizes_field(setup.model), format_constants_field(setup.model)
         selected_faults = setup.options.faults or ()
     except SpecError:
         within, selected_faults = "", ()  # the error is reported when a run is requested
+        given = "" if defaults is None else format_constants_field(defaults.model)
     return Spec(
         sha256=source.sha256,
         problems=tuple(convert_problem(settings.name, item) for item in warnings),
         rows=() if defaults is None else defaults.rows,
         within=within,
+        given=given,
         own=format_default_fields(protocol),
         properties=tuple((item.name, item.kind.value) for item in protocol.properties),
         fault_descriptions={

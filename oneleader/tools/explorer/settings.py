@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache
 
 from oneleader.api.loading import parse
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.configuration import format_restrictions
@@ -19,13 +22,18 @@ from oneleader.spec.source import NOWHERE, Source
 from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network, parse_timing
 from oneleader.spec.types import kind_of
 from oneleader.tools.explorer.schema import Part
+from oneleader.tools.given import GivenValuesError, choose_given_values, format_given
 
-WITHIN, NETWORK, FAULTS, TIMED = "sizes", "network", "faults", "time"
+WITHIN, NETWORK, FAULTS, TIMED, GIVEN = "sizes", "network", "faults", "time", "constants"
 """The names of the page's fields, as used in error messages."""
 
 
 class Settings(Part, frozen=True):
-    """The page's inputs. `within`, `network`, `faults` and `timed` use spec syntax, and default to the spec's."""
+    """The page's inputs. `within`, `network`, `faults` and `timed` use spec syntax, and default to the spec's.
+
+    `given` fixes constants, as in `zone=east,west weight=2,1`. `run_given` has those of the run that a check found. It
+    applies only while it suits the other inputs, and does not restrict later checks.
+    """
 
     name: str
     text: str
@@ -33,6 +41,8 @@ class Settings(Part, frozen=True):
     network: str = ""
     faults: str = ""
     timed: str = ""
+    given: str = ""
+    run_given: str = ""
 
 
 @immutable
@@ -67,13 +77,50 @@ def build_setup(settings: Settings) -> Setup:
         first = protocol.checks[0].rows[0]
         more = (replace(row, bounds=first.bounds, channel=row.channel or first.channel) for row in asked.rows)
         asked = replace(asked, rows=tuple(more))
+    try:
+        lists = _split_constants(settings.given)
+        if lists:
+            asked = replace(asked, rows=(_fit_row(protocol, asked.rows[0], {} if settings.within else lists),))
+        given = _parse_constants(protocol, asked.rows[0], lists)
+    except GivenValuesError as error:
+        raise SpecError(Source(GIVEN, settings.given), (Diagnostic("E0101", str(error), NOWHERE, ""),)) from None
     options = Options(
+        given=given,
         network=parse_network(settings.network, protocol, NETWORK) if settings.network else None,
         faults=parse_faults(settings.faults, protocol, FAULTS) if settings.faults else None,
         timing=parse_timing(settings.timed, protocol, TIMED) if settings.timed else None,
     )
     row = asked.rows[0]
-    return Setup(protocol, tuple(warnings), build_model(protocol, row, row.sizes[0], options), asked, options, rows)
+    with suppress(GivenValuesError):
+        given = _parse_constants(protocol, row, _split_constants(settings.run_given) | lists)
+    model = build_model(protocol, row, row.sizes[0], replace(options, given=given))
+    return Setup(protocol, tuple(warnings), model, asked, options, rows)
+
+
+def _split_constants(text: str) -> dict[str, str]:
+    entries = re.sub(r" ?([=,]) ?", r"\1", " ".join(text.split())).split()
+    if not all("=" in entry for entry in entries):
+        raise GivenValuesError("expected NAME=VALUES, such as priority=3,1,2")
+    return {name: values for name, _, values in (entry.partition("=") for entry in entries)}
+
+
+def _fit_row(protocol: Protocol, row: Row, lists: dict[str, str]) -> Row:
+    """Return the row with a single size, which has one process for each value in `lists`."""
+    sizes = (
+        next((lists[item.name].count(",") + 1 for item in kind.variables if item.name in lists), size)
+        for kind, size in zip(protocol.kinds, row.sizes[0], strict=True)
+    )
+    return replace(row, sizes=(tuple(sizes),))
+
+
+def _parse_constants(protocol: Protocol, row: Row, lists: dict[str, str]) -> Beginning:
+    limits = {bound.variable: bound.limit for bound in row.bounds}
+    chosen = choose_given_values(protocol, row.sizes[0], lists, limits) if lists else ()
+    return tuple(entry for entry in chosen if entry[0][1] in lists)
+
+
+def format_constants_field(model: Model) -> str:
+    return " ".join(format_given(model.given))
 
 
 def format_sizes_field(model: Model, faults: tuple[Fault, ...] = ()) -> str:

@@ -30,7 +30,7 @@ from oneleader.spec.protocol import LIVENESS_KINDS, Not, Property, PropertyKind
 from oneleader.spec.source import Source
 from oneleader.tools.explorer.frames import convert_trace
 from oneleader.tools.explorer.schema import Part, Problem, Rejection, SearchResult, WorkerMessage
-from oneleader.tools.explorer.settings import Settings, Setup, build_setup, format_sizes_field
+from oneleader.tools.explorer.settings import Settings, Setup, build_setup, format_constants_field, format_sizes_field
 from oneleader.tools.explorer.state_map import FOLDS, build_state_map
 from oneleader.tools.explorer.steps import Replayer, keys_of
 
@@ -136,6 +136,7 @@ def check_setup(chosen: Setup, notify: ProgressCallback) -> SearchResult:
         run=None if trace is None else convert_trace(trace),
         keys=None if trace is None else _get_replay_keys(chosen, trace),
         within="" if trace is None else format_sizes_field(trace.model, chosen.model.faults),
+        run_given="" if trace is None else format_constants_field(trace.model),
         property="" if trace is None or trace.violation is None else trace.violation.property,
     )
 
@@ -166,7 +167,7 @@ def _find_goal(chosen: Setup, task: Task, notify: ProgressCallback) -> SearchRes
     never = replace(declared, name=GOAL, kind=PropertyKind.SAFETY, expression=Not(declared.expression))
     protocol = replace(chosen.protocol, properties=(never,))
     faults = chosen.model.faults
-    options = replace(_use_all_cores(chosen.options), only=frozenset({GOAL}), faults=faults)
+    options = replace(_use_all_cores(chosen.options), only=frozenset({GOAL}), faults=faults, given=chosen.model.given)
     # Search only the displayed size, because another size may have a shorter run.
     row = replace(chosen.check.rows[0], sizes=(chosen.model.sizes,))
     notify("compiling")
@@ -182,6 +183,7 @@ def _find_goal(chosen: Setup, task: Task, notify: ProgressCallback) -> SearchRes
         run=convert_trace(trace),
         keys=_verify_keys(chosen.model, keys_of(trace)),
         within=format_sizes_field(trace.model, faults),
+        run_given=format_constants_field(trace.model),
     )
 
 
@@ -204,7 +206,9 @@ def _search_for_goal(model: Model, options: Options, notify: ProgressCallback) -
                     else "such a state exists, but there is not enough memory to reconstruct the run",
                 )
             if outcome.status is Status.EXHAUSTED or (not stop and outcome.status is Status.VIOLATION):
-                constants = f" for {describe_sizes(model)}; other constants were not tried" if model.given else ""
+                constants = (
+                    f" for {describe_sizes(model)}; to try other constants, change the settings" if model.given else ""
+                )
                 return None, f"there is no such state within these bounds{constants}"
             if outcome.status is not Status.VIOLATION:
                 break

@@ -16,7 +16,7 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.explorer.frames import convert_trace
 from oneleader.tools.explorer.schema import Conclusion, Part, Run
-from oneleader.tools.explorer.settings import Settings, format_network, format_sizes_field
+from oneleader.tools.explorer.settings import Settings, format_constants_field, format_network, format_sizes_field
 from oneleader.tools.explorer.steps import keys_of
 
 SAVED = re.compile(rb'\W*"format"\s*:\s*"oneleader-trace"')
@@ -61,6 +61,7 @@ def _load_saved(protocol: Protocol, text: bytes) -> LoadedRun:
         name=source.name,
         text=source.text,
         within=format_sizes_field(model),
+        run_given=format_constants_field(model),
         network=format_network(model.network),
         faults=", ".join(map(str, model.faults)) or "none",
         timed="" if model.protocol.timing is None else str(model.protocol.timing),
@@ -74,7 +75,7 @@ def _load_recorded(protocol: Protocol, texts: Sequence[tuple[str, bytes]]) -> Ru
     trace: Trace = build_merged_trace(whole, MAX_FRAMES)
     run = convert_trace(trace, frozenset(list_unchecked_properties(protocol)), recorded=True)
     if refusal is None:
-        verdict = f"all {len(whole.taken):,} recorded steps conform to {protocol.name}"
+        verdict = f"all {len(whole.taken):,} recorded steps conform to {protocol.title}"
         return _with_ending(run, Conclusion(violation=False, verdict=verdict, text="", reasons=()))
     place = f"{refusal.place.file}:{refusal.place.line}"
     reasons = [f"recorded: {refusal.recorded}"]

@@ -212,6 +212,7 @@ async function check() {
 
 // Play the run that a search found, from its first step.
 function watch(found, at = 0) {
+    if (found.keys !== null) settings = { ...settings, run_given: found.run_given };
     if (found.keys !== null && found.within && found.within !== (settings.within || spec?.rows[0])) {
         settings = { ...settings, within: found.within };
         if (spec) chosen.shown(spec, settings);
@@ -312,8 +313,8 @@ async function visit() {
         tell(why(found), true);
         return false;
     }
-    const { within, network, faults, timed } = found;
-    settings = { ...settings, within, network, faults, timed };
+    const { within, network, faults, timed, given, run_given } = found;
+    settings = { ...settings, within, network, faults, timed, given, run_given };
     keys = found.keys;
     own = true;
     await follow(found.keys, found.at);

@@ -1,8 +1,9 @@
 // The stage: the processes on a circle, with the messages in flight between them.
-import { draw, pressed } from "./elements.js";
+import { draw, make, pressed } from "./elements.js";
 
 const RADIUS = 44, EDGE_X = 96, TOP = 58, BOTTOM = 126;
 const LABEL_HEIGHT = 13, LABEL_CHARACTER_WIDTH = 6.2, MESSAGE_HEIGHT = 20;
+const MAX_DRAWN_MESSAGES = 6;  // more would cover each other, so they are listed beside the picture
 
 function fitted(values, least, most) {
     const low = Math.min(...values), high = Math.max(...values);
@@ -37,7 +38,7 @@ function placeLabels(process, at, { width, height, narrow }) {
         ...(process.paused ? ["paused"] : []),
         ...process.values.filter((value) => !value.first).map((value) => `${value.name} ${value.text}`),
         ...process.timers.filter((timer) => timer.includes(" ")),
-    ].slice(0, narrow ? 2 : 4);
+    ].slice(0, narrow ? 3 : 5);
     const most = narrow ? 20 : 30;
     const box = {
         lines, most,
@@ -147,6 +148,19 @@ function drawnMessages(messages, at, occupied, size, picked, pick) {
     });
 }
 
+// List the messages by link.
+function listMessages(messages, picked, pick) {
+    const nameLink = (message) => `${message.sender} → ${message.receiver}`;
+    const chip = (message) => make(pick ? "button" : "span", {
+        class: ["message", message.old ? "old" : "", picked === message.id ? "picked" : ""].join(" ").trim(),
+        ...(pick ? { type: "button", role: "button", "aria-label": `${message.text} from ${message.sender} to ${message.receiver}`, onclick: () => pick(message.id) } : {}),
+    }, message.text);
+    return make("div", { class: "flight", tabindex: 0, role: "group", "aria-label": "messages in flight" },
+        make("p", { class: "title" }, `${messages.length} messages in flight`),
+        ...[...new Set(messages.map(nameLink))].map((link) =>
+            make("p", {}, make("span", { class: "small" }, link), ...messages.filter((message) => nameLink(message) === link).map(chip))));
+}
+
 function drawnArrow(arrow, at) {
     if (!arrow || arrow.sender === arrow.receiver) return null;
     const from = at.get(arrow.sender), to = at.get(arrow.receiver);
@@ -159,13 +173,14 @@ function drawnArrow(arrow, at) {
 // `shown` draws a frame; `pick` is called with the name of a process or the id of a message that the user selects.
 export function stage(root, names, pick = null) {
     const narrow = root.clientWidth < 520;
-    const width = narrow ? 430 : 700, height = narrow ? 460 : 440;
-    const at = places(names, width, height);
     return {
         shown(frame, { picked = "", old = false } = {}) {
-            const focused = document.activeElement?.closest?.(".stage [role=button]")?.getAttribute("aria-label");
+            const focused = document.activeElement?.closest?.(".scene [role=button]")?.getAttribute("aria-label");
             const messages = frame.messages.filter((message) => old || !message.old);
             const hidden = frame.messages.length - messages.length;
+            const isCrowded = messages.length > MAX_DRAWN_MESSAGES;
+            const width = narrow ? 430 : isCrowded ? 500 : 700, height = narrow ? 460 : 440;
+            const at = places(names, width, height);
             const size = { width, height, narrow };
             const labels = new Map(names.map((name) => [name, placeLabels(frame.processes[name], at.get(name), size)]));
             const circles = [...at.values()].map((center) => ({ ...center, width: 2 * RADIUS, height: 2 * RADIUS }));
@@ -175,10 +190,11 @@ export function stage(root, names, pick = null) {
                 ...drawnLinks(names, at, frame.processes, pick),
                 drawnArrow(frame.arrow, at),
                 ...names.map((name) => drawnProcess(name, frame.processes[name], at.get(name), labels.get(name), frame.actor === name, picked === name, pick)),
-                ...drawnMessages(messages, at, [...circles, ...labels.values()], size, picked, pick),
+                ...drawnMessages(isCrowded ? [] : messages, at, [...circles, ...labels.values()], size, picked, pick),
                 hidden ? draw("text", { class: "hidden", x: 8, y: height - 8 }, `${hidden} delivered messages are hidden; they may be delivered again`) : null,
             );
-            root.replaceChildren(picture);
+            root.classList.toggle("crowded", isCrowded && !narrow);
+            root.replaceChildren(picture, isCrowded ? listMessages(messages, picked, pick) : "");
             if (focused) [...root.querySelectorAll("[role=button]")].find((one) => one.getAttribute("aria-label") === focused)?.focus();
         },
     };

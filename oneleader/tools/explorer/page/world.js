@@ -1,4 +1,4 @@
-// Checkboxes for the fault model. They produce settings in the spec's syntax.
+// The controls for the sizes, the constants and the fault model. They produce settings in the spec's syntax.
 import { make } from "./elements.js";
 
 const NETWORK = ["loss", "duplication", "reordering"];
@@ -25,7 +25,7 @@ function same(words, others) {
 export function world(form, summary, changed) {
     const network = form.querySelector("#network"), faults = form.querySelector("#faults"), timed = form.querySelector("#timed");
     let within = "", descriptions = {};
-    let own = { network: "", faults: "", time: "" }, now = { within: "", network: "", faults: "", timed: "" };
+    let own = { network: "", faults: "", time: "" }, now = { within: "", network: "", faults: "", timed: "", given: "" };
 
     function ticked(fieldset) {
         return [...fieldset.querySelectorAll("input:checked")].map((input) => input.name);
@@ -37,6 +37,7 @@ export function world(form, summary, changed) {
         const chosenFaults = ticked(faults).map((name) => known.find((fault) => kind(fault) === name) ?? name).join(", ") || "none";
         now = {
             within: form.within.value.trim(),
+            given: form.given.value.trim(),
             network: same(chosenNetwork, own.network) ? "" : chosenNetwork,
             faults: same(chosenFaults, own.faults) ? "" : chosenFaults,
             timed: form.timed.value.trim() === own.time ? "" : form.timed.value.trim(),
@@ -49,12 +50,14 @@ export function world(form, summary, changed) {
     function tell() {
         const sizes = within || now.within || form.within.placeholder;
         const faultTexts = parts(now.faults || own.faults).map((fault) => descriptions[fault] ?? fault);
-        const settings = [sizes, now.network || own.network, `faults: ${faultTexts.join(", ") || "none"}`];
+        const constants = now.given || (form.given.placeholder && "all constants");
+        const settings = [sizes, constants, now.network || own.network, `faults: ${faultTexts.join(", ") || "none"}`];
         summary.textContent = settings.filter(Boolean).join(" · ");
     }
 
     form.addEventListener("submit", (event) => event.preventDefault());
     form.within.addEventListener("change", read);
+    form.given.addEventListener("change", read);
     form.timed.addEventListener("change", read);
     return {
         get now() { return now; },
@@ -70,6 +73,9 @@ export function world(form, summary, changed) {
             const there = parts(now.network || own.network), wrong = parts(now.faults || own.faults).map(kind);
             network.replaceChildren(make("legend", {}, "Network"), ...NETWORK.map((name) => box(name, there.includes(name), read)));
             faults.replaceChildren(make("legend", {}, "Faults"), ...FAULTS.map((name) => box(name, wrong.includes(name), read)));
+            form.querySelector("#constants").hidden = !spec.given && !now.given;
+            form.given.placeholder = spec.given;
+            form.given.value = now.given;
             timed.hidden = !own.time;
             form.timed.value = now.timed || own.time;
             tell();
