@@ -58,7 +58,7 @@ class ReportOptions:
         tuple[str, ...],
         Option(
             "Add the comparison for the cluster whose nodes have these values of a `given` constant, for example "
-            "weight=2,1,1 (repeatable). The simulation uses them too. Checks and proofs still cover all values.",
+            "weight=2,1,1 (repeatable). The other sections use them too. Checks and proofs still cover all values.",
             metavar="NAME=VALUES",
             shown="consecutive values",
         ),
@@ -75,8 +75,8 @@ class ReportOptions:
     config: Annotated[
         Path | None,
         Option(
-            "Say whether the results cover this node configuration. The report includes only its member names, "
-            "founders, timers, constants, `clock-drift`, `cleanup` and `exclusive`.",
+            "Say whether the results cover this node configuration. The report includes only the settings "
+            "on which a claim depends, and never an address, a path or a secret.",
             metavar="FILE",
             shown="none",
         ),

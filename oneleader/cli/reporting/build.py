@@ -13,18 +13,23 @@ from oneleader.api.generating import GeneratedPackage
 from oneleader.cli.output.console import exit_on_error, fail
 from oneleader.cli.reporting.sections import (
     compute_optional_sections,
+    find_comparison_obstacle,
     find_unavailable_sections,
     try_generate_node,
     validate_given,
 )
+from oneleader.cli.shared.given_option import split_given
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import Protocol
-from oneleader.tools.report.build import CHECKS, report_of
+from oneleader.tools.given import format_given
+from oneleader.tools.report.build import CHECKS, COMPARISON, report_of
 from oneleader.tools.report.collect import Certify, collect_inputs
+from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.model import (
+    FIRST_FORMAT_WITH_SUBJECT,
     FORMAT,
     NO_INPUTS,
     AuthorInputs,
@@ -34,6 +39,7 @@ from oneleader.tools.report.model import (
 )
 from oneleader.tools.report.node_settings import Deployment, resolve_deployment
 from oneleader.tools.report.optional_sections import Extras
+from oneleader.tools.report.subject import Subject
 
 EXIT_UNKNOWN = 3
 
@@ -50,27 +56,32 @@ def build_report(
     author: AuthorInputs = NO_INPUTS,
     *,
     predates_tests: bool = False,
+    restrict: Callable[[Evidence], Evidence] = lambda evidence: evidence,
 ) -> tuple[Report, bytes, tuple[StepDuration, ...]]:
     """Return a report, its certificate if any, and its timings. Exit on failure. `given` is as in `--given`.
 
-    `predates_tests` repeats the work of a release that had no tests of random states.
+    `predates_tests` repeats the work of a release that had no tests of random states. `restrict` may discard results.
 
     Raises:
         ConfigError: The author's settings are invalid for the spec.
     """
     if not protocol.checks:
         fail(f"{protocol.source.name} has no check; add `check quick: 3 nodes, ...`")
-    sizes = validate_given(protocol, given)
+    chosen = validate_given(protocol, given)
     with exit_on_error():
         try:
             context.report("validating the generated code")
             emitted = generate(protocol)
             deployment = None if author.settings is None else _resolve_settings(author.settings, protocol, emitted)
             impossible = find_unavailable_sections(protocol, emitted, report_format, predates_tests=predates_tests)
+            subject = Subject(protocol, deployment if report_format >= FIRST_FORMAT_WITH_SUBJECT else None, chosen)
+            _require_same_constants(subject, given)
+            if subject.deployment is not None and (obstacle := find_comparison_obstacle(subject)):
+                impossible.setdefault(COMPARISON, obstacle)
             parts = requested_parts - set(impossible)
 
             def extras() -> Extras:
-                return compute_optional_sections(protocol, emitted, parts, context, given, sizes)
+                return compute_optional_sections(subject, emitted, parts, context, given)
 
             inputs = collect_inputs(protocol, CHECKS in parts, certify, extras, context, predates_tests=predates_tests)
         except EngineUnavailableError as error:
@@ -78,9 +89,17 @@ def build_report(
         except MissingSolverError as error:
             print(f"oneleader: {error}", file=sys.stderr)
             raise Exit(EXIT_UNKNOWN) from None
-    inputs = replace(inputs, evidence=replace(inputs.evidence, deployment=deployment))
+    inputs = replace(inputs, evidence=restrict(replace(inputs.evidence, deployment=deployment, chosen=chosen)))
     certificate = b"" if inputs.certified is None else inputs.certified.content
-    return report_of(inputs, parts, impossible, version, given, author), certificate, inputs.measured
+    report = report_of(inputs, parts, impossible, version, given, author, report_format, context)
+    return report, certificate, inputs.measured
+
+
+def _require_same_constants(subject: Subject, given: tuple[str, ...]) -> None:
+    """Raise `ConfigError` if `--given` and the configuration describe different clusters."""
+    chosen, names = dict(subject.chosen.given if subject.chosen else ()), split_given(given)
+    if other := tuple((key, values) for key, values in subject.given if key[1] in names and chosen[key] != values):
+        raise ConfigError(f"it has {' and '.join(format_given(other))}, but --given has other values; omit --given")
 
 
 def _resolve_settings(settings: NodeSettings, protocol: Protocol, emitted: GeneratedPackage | str) -> Deployment:

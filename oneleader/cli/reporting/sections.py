@@ -17,10 +17,12 @@ from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.requirements import find_objection
+from oneleader.tools.given import format_given
 from oneleader.tools.report.build import COMPARISON, MISTAKES, NODE, SIMULATION
 from oneleader.tools.report.model import FORMAT, Report
 from oneleader.tools.report.mutations import run_mutation_testing
 from oneleader.tools.report.optional_sections import Extras, Node
+from oneleader.tools.report.subject import MAX_COMPARED_NODES, NODE_COUNTS, Cluster, Subject
 
 ProgressCallback = Callable[[str], None]
 FIRST_FORMAT_WITH_CONSTANTS = 3
@@ -72,40 +74,54 @@ def find_unavailable_sections(
     return reasons
 
 
-def validate_given(protocol: Protocol, given: tuple[str, ...]) -> tuple[int, ...]:
-    """Return the sizes of the cluster that the values of `--given` describe, if any. Exit if they are invalid."""
+def validate_given(protocol: Protocol, given: tuple[str, ...]) -> Cluster | None:
+    """Return the cluster that the values of `--given` describe, if any. Exit if they are invalid."""
     if not given:
-        return ()
+        return None
     from oneleader.cli.shared.simulation_options import parse_given_values
     from oneleader.tools.compare.sizes import sizes_of
 
     sizes = sizes_of(protocol, max(len(values.split(",")) for values in split_given(given).values()))
-    parse_given_values(protocol, sizes, given)
-    return sizes
+    return Cluster(sizes, parse_given_values(protocol, sizes, given))
+
+
+def find_comparison_obstacle(subject: Subject) -> str:
+    """Return the reason why `compare` cannot take the author's constants, or an empty string."""
+    if subject.cluster is None or not subject.given:
+        return ""
+    if not 2 <= max(subject.cluster.counts) <= MAX_COMPARED_NODES:
+        return f"`compare` supports only clusters of 2 to {MAX_COMPARED_NODES} nodes"
+    is_within_bounds = subject.row == subject.protocol.checks[0].rows[0]
+    return "" if is_within_bounds else "the constants exceed the bounds of the spec's first check"
 
 
 def compute_optional_sections(
-    protocol: Protocol,
+    subject: Subject,
     emitted: GeneratedPackage | str,
     parts: frozenset[str],
     run: RunContext,
     given: tuple[str, ...] = (),
-    sizes: tuple[int, ...] = (),
 ) -> Extras:
     """Run the simulation, comparison and mutation tests that `parts` requests. Exit if one cannot be run.
 
-    If there are values in `given`, the simulation and the comparison are for those, and for a cluster of `sizes`.
+    The simulation and the comparison are for the subject's cluster and timers. `given` is as the author wrote it.
     """
+    protocol, cluster = subject.protocol, subject.cluster
     if isinstance(emitted, str):
         return Extras(mistakes=run_mutation_testing(protocol, run) if MISTAKES in parts else None)
     spec = Path(protocol.source.name)
+    given = given if subject.deployment is None else format_given(subject.given)
+    timers = tuple(f"{name}={duration}" for name, duration in subject.timers.items())
+    within = None if cluster is None else describe_cluster(protocol, cluster.counts)
+    nodes = [max(cluster.counts)] if cluster is not None and 2 <= max(cluster.counts) <= MAX_COMPARED_NODES else []
+    nodes = sorted({*nodes, *NODE_COUNTS}) if nodes and not given and not protocol.assumptions else nodes
     simulation = comparison = None
     # The simulator and the comparison are slow to import, and most reports have neither.
     if SIMULATION in parts:
         from oneleader.cli.nodes import simulate
         from oneleader.tools.simulate.campaign import run_campaign
 
-        options = SimulateOptions(spec=spec, given=given, within=describe_cluster(protocol, sizes) if given else None)
+        options = SimulateOptions(spec=spec, given=given, within=within, timers=timers)
         seeds = range(options.seed, options.seed + options.runs)
         world = simulate.build_world(protocol, options)
         simulation = run_campaign(protocol, emitted.files, world, seeds, run.labelled("simulation"))
@@ -114,10 +130,21 @@ def compute_optional_sections(
 
         comparison = compare(
             protocol,
-            nodes=[max(sizes)] if given else None,
+            nodes=nodes or None,
+            timers=subject.timers,
             given=split_given(given),
             context=run,
             progress=run.labelled("comparison").report,
         ).comparison
     mutants = run_mutation_testing(protocol, run) if MISTAKES in parts else None
-    return Extras(Node(emitted.sizes, emitted.solver, emitted.seconds), comparison, simulation, mutants)
+    shared = tuple(
+        word for flag, texts in (("--given", given), ("--timer", timers)) for text in texts for word in (flag, text)
+    )
+    return Extras(
+        Node(emitted.sizes, emitted.solver, emitted.seconds),
+        comparison,
+        simulation,
+        mutants,
+        comparison_options=("--nodes", ",".join(map(str, nodes)), *shared) if nodes else shared,
+        simulation_options=("--within", within, *shared) if within else shared,
+    )

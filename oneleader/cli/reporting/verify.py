@@ -21,6 +21,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.spec.builtin import name_spec
 from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
@@ -29,7 +30,7 @@ from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.report.archive import InvalidArchiveError
 from oneleader.tools.report.certificates import RecheckSummary, recheck_archive
 from oneleader.tools.report.claims import HASH_DIGITS
-from oneleader.tools.report.model import FIRST_FORMAT_WITH_DESIGN, NO_INPUTS, Report
+from oneleader.tools.report.model import FIRST_FORMAT_WITH_DESIGN, FIRST_FORMAT_WITH_SUBJECT, NO_INPUTS, Report
 from oneleader.tools.report.properties import TESTED_REMARK
 from oneleader.tools.report.summary import format_list, summarize_report
 from oneleader.tools.report.verify import (
@@ -39,6 +40,7 @@ from oneleader.tools.report.verify import (
     find_evident_faults,
     parse_report,
 )
+from oneleader.tools.report.weaker_results import restrict_evidence
 
 WRONG, OPEN = 1, 3
 SECONDS = 120.0
@@ -114,6 +116,7 @@ def _compute_again(
             stored.given or (),
             stored.author_inputs if stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS,
             predates_tests=TESTED_REMARK not in received.wording.phrases,
+            restrict=partial(restrict_evidence, stored),
         )[0]
     except ConfigError as problem:
         _reject(stored, [f"deployment: a node would refuse these settings: {problem}"])
@@ -156,6 +159,10 @@ def _recheck_certificate(received: ReceivedReport, protocol: Protocol, context: 
         raise Exit(OPEN) from None
 
 
+def _name_spec(stored: Report) -> str:
+    return sanitize_line(name_spec(stored.spec.protocol, Source(stored.spec.name, stored.spec.text)))
+
+
 def _reject(stored: Report, reasons: Sequence[str]) -> NoReturn:
     _print_findings(stored, "the report is WRONG in the following points", reasons)
     raise Exit(WRONG)
@@ -163,7 +170,7 @@ def _reject(stored: Report, reasons: Sequence[str]) -> NoReturn:
 
 def _print_findings(stored: Report, verdict: str, findings: Sequence[str]) -> None:
     with handle_output_errors():
-        print(f"{sanitize_line(stored.spec.protocol)}: {verdict}")
+        print(f"{_name_spec(stored)}: {verdict}")
         for line in findings[:MAX_PRINTED_DIFFERENCES]:
             print(f"  - {sanitize_line(line)}")
         if len(findings) > MAX_PRINTED_DIFFERENCES:
@@ -176,7 +183,7 @@ def _describe_success(
     """Yield the verdict. The gaps are those of this version, so they include any that an earlier one omitted."""
     stored = received.report
     caveat = ", except for details that were not verified" if differing else ""
-    yield f"{sanitize_line(stored.spec.protocol)}: the report holds{caveat}"
+    yield f"{_name_spec(stored)}: the report holds{caveat}"
     yield f"  {sanitize_line(received.wording.format(stored.claims[0].text))}"
     yield from summarize_report(computed)
     yield from format_list("Verified", _list_verified(stored, rechecked))
@@ -207,5 +214,7 @@ def _list_unverifiable(received: ReceivedReport) -> Iterator[str]:
         yield "the author's notes"
     if inputs.settings is not None:
         yield "that the nodes run with the configuration"
+        if received.report.format < FIRST_FORMAT_WITH_SUBJECT:
+            yield "that it lists the spec's `actions`, or any other key that this format does not record"
     if inputs.baseline is not None and not inputs.baseline.is_built_in:
         yield "that the baseline is an earlier version"

@@ -10,20 +10,10 @@ from oneleader.modelcheck.search.verdict import Result
 from oneleader.modelcheck.semantics.initial_states import Beginning, close_gaps
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.founders import find_founder_variables
-from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import ProcessKind, Protocol
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.model import ClaimStatus
-from oneleader.tools.report.phrases import Sizes
-
-
-@immutable
-class Cluster:
-    """The sizes of a cluster, its constants if they are known, and its number of founders unless all nodes are."""
-
-    sizes: Sizes
-    given: Beginning = ()
-    founders: int | None = None
+from oneleader.tools.report.subject import Cluster
 
 
 def find_status(evidence: Evidence, name: str, cluster: Cluster) -> ClaimStatus:

@@ -12,9 +12,9 @@ from importlib.metadata import version as installed
 import msgspec
 
 from oneleader.build_id import describe_build
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.trusted.solvers import z3_version
 from oneleader.modelcheck.render.layout import count
-from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.tools.report.archive import ENDING
 from oneleader.tools.report.assumptions import define_terms, describe_trusted_base, list_assumptions
 from oneleader.tools.report.changes import build_changes_section
@@ -22,10 +22,13 @@ from oneleader.tools.report.checks import build_check_section
 from oneleader.tools.report.claims import build_claims, list_exclusions
 from oneleader.tools.report.clauses import ClauseJustification
 from oneleader.tools.report.collect import CertificateArchive, ReportInputs, build_trace_section
+from oneleader.tools.report.crashes import evaluate_crashes
 from oneleader.tools.report.deployment import build_deployment_section
 from oneleader.tools.report.evidence import Evidence
+from oneleader.tools.report.format_4 import draw_earlier_chart, remove_later_settings, tabulate_earlier_clusters
 from oneleader.tools.report.guarantees import list_lease_terms, list_runtime_assumptions
 from oneleader.tools.report.model import (
+    FIRST_FORMAT_WITH_SUBJECT,
     FORMAT,
     NO_INPUTS,
     Attachment,
@@ -60,11 +63,14 @@ def report_of(
     version: str,
     given: tuple[str, ...] = (),
     author: AuthorInputs = NO_INPUTS,
+    report_format: int = FORMAT,
+    run: RunContext = DEFAULT_RUN,
 ) -> Report:
     """Build the report.
 
     `wanted` names the requested sections, and `impossible` maps unavailable ones to the reason. `given` holds the
-    arguments of `--given`. The settings in `author` must be those of the evidence's deployment.
+    arguments of `--given`. The settings in `author` must be those of the evidence's deployment. The settings, the chart
+    and the table of fault tolerance are those of `report_format`.
     """
     evidence, extras = inputs.evidence, inputs.extras
     protocol = evidence.protocol
@@ -73,7 +79,15 @@ def report_of(
     claims = build_claims(evidence, version)
     holds = claims[0].standing.holds
     deployment = build_deployment_section(evidence, holds=holds)
+    if deployment is not None and report_format < FIRST_FORMAT_WITH_SUBJECT:
+        deployment = remove_later_settings(deployment)
     gaps = () if deployment is None else tuple(row.name for row in deployment.gaps)
+    scenario = tolerance = None
+    if holds and report_format < FIRST_FORMAT_WITH_SUBJECT:
+        scenario, tolerance = draw_earlier_chart(protocol), tabulate_earlier_clusters(evidence)
+    elif holds:
+        scenario = build_scenario_section(evidence.subject)
+        tolerance = build_tolerance_section(evidence, evaluate_crashes(evidence, extras.comparison, run))
     return Report(
         format=FORMAT,
         definitions=define_terms(protocol),
@@ -106,8 +120,8 @@ def report_of(
         certificate=None if inputs.certified is None else _describe_attachment(inputs.certified, protocol.name),
         changes=None if author.baseline is None else build_changes_section(author.baseline, source.text),
         deployment=deployment,
-        scenario=build_scenario_section(protocol) if holds else None,
-        tolerance=build_tolerance_section(evidence) if holds else None,
+        scenario=scenario,
+        tolerance=tolerance,
         notes=author.notes,
     )
 
@@ -203,16 +217,10 @@ def _list_commands(
     elif not gathered.evidence.refuted:
         yield Fact(about=state("command.no_proof"), text=_format_command("prove", name))
     constants = tuple(word for values in given for word in ("--given", values))
-    nodes: tuple[str, ...] = ()
-    within: tuple[str, ...] = ()
-    if given and extras.comparison is not None:
-        nodes = ("--nodes", str(max(extras.comparison.of_sizes[0].model.sizes)))
-    if given and extras.simulation is not None:
-        within = ("--within", describe_cluster(gathered.evidence.protocol, extras.simulation.world.sizes))
     for part, command, options in (
         (extras.node, "generate", ("--out", "elector")),
-        (extras.comparison, "compare", (*nodes, *constants)),
-        (extras.simulation, "simulate", (*within, *constants)),
+        (extras.comparison, "compare", extras.comparison_options),
+        (extras.simulation, "simulate", extras.simulation_options),
         (extras.mistakes, "mutate", ("--check", checks[0].name)),
     ):
         if part is not None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from difflib import SequenceMatcher
-from itertools import chain
+from itertools import pairwise
 from typing import Literal, NamedTuple
 
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
@@ -14,8 +14,9 @@ from oneleader.spec.text_file import read_text
 from oneleader.tools.report.model import Baseline, ChangesSection, DiffLine
 
 MIN_SIMILARITY = 0.6
-"""The fraction of their lines that two specs must share for one to count as a copy of the other."""
+"""The fraction that two specs or two handlers must share for one to count as a copy of the other."""
 CONTEXT_LINES = 1
+GAP = DiffLine(mark="@", line=0, text="")
 CODE = re.compile(r'(?:"[^"]*"|[^#])*')
 """The part of a line before its comment."""
 TITLE = re.compile(r"protocol\b|leader\b|on (?:timeout )?\w+|\w+(?: \w+)?")
@@ -28,6 +29,9 @@ class _CodeLine(NamedTuple):
     number: int
     text: str
     title: str
+
+
+_Declaration = list[_CodeLine]
 
 
 def find_built_in_baseline(text: str) -> Baseline | None:
@@ -52,18 +56,64 @@ def _load_built_in(name: str) -> Baseline:
     return Baseline(name=name, text=read_text(list_builtin_specs()[name]), is_built_in=True)
 
 
-def build_changes_section(baseline: Baseline, text: str) -> ChangesSection:
-    """Compare the spec `text` with its baseline, ignoring comments, blank lines and the order of declarations."""
-    old, new = _group_by_title(_list_code(baseline.text)), _group_by_title(_list_code(text))
-    lines = {title: tuple(_diff_lines(old.get(title, []), new.get(title, []))) for title in (*new, *old)}
+def build_changes_section(baseline: Baseline, text: str, *, joins_handlers: bool = False) -> ChangesSection:
+    """Compare the spec `text` with its baseline, ignoring comments, blank lines and the order of declarations.
+
+    `joins_handlers` compares all handlers of an event as one declaration, as format 4 does.
+    """
+    code = _list_code(text)
+    old, new = _group_by_title(_list_code(baseline.text)), _group_by_title(code)
+    titles: dict[tuple[bool, bool], list[str]] = {}
+    lines: list[DiffLine] = []
+    for title in dict.fromkeys((*new, *old)):
+        whole = old.get(title, []), new.get(title, [])
+        pairs = [whole] if joins_handlers else _pair_declarations(*map(_split_declarations, whole))
+        for before, after in pairs:
+            if changed := list(_diff_lines(before, after)):
+                name = title if len(pairs) == 1 else (after or before)[0].text.removesuffix(":")
+                titles.setdefault((bool(before), bool(after)), []).append(name)
+                lines += changed if joins_handlers else [GAP, *_mark_gaps(changed, code)]
     return ChangesSection(
         baseline=baseline,
         sha256=Source(baseline.name, baseline.text).sha256,
-        added=tuple(title for title in new if title not in old),
-        changed=tuple(title for title in new if title in old and lines[title]),
-        removed=tuple(title for title in old if title not in new),
-        lines=tuple(chain.from_iterable(lines.values())),
+        added=tuple(titles.get((False, True), ())),
+        changed=tuple(titles.get((True, True), ())),
+        removed=tuple(titles.get((True, False), ())),
+        lines=tuple(lines if joins_handlers else lines[1:]),
     )
+
+
+def _split_declarations(lines: _Declaration) -> list[_Declaration]:
+    starts = [index for index, line in enumerate(lines) if index == 0 or TITLE.match(line.text)]
+    return [lines[start:end] for start, end in pairwise([*starts, len(lines)])]
+
+
+def _pair_declarations(old: list[_Declaration], new: list[_Declaration]) -> list[tuple[_Declaration, _Declaration]]:
+    """Pair the most similar handlers of an event. Their order matters, so one that has moved is removed and added."""
+    if len(old) == len(new) == 1:
+        return [(old[0], new[0])]
+    scores = {(i, j): _measure_likeness(before, after) for i, before in enumerate(old) for j, after in enumerate(new)}
+    if max(scores.values(), default=0) < MIN_SIMILARITY:
+        return [*((before, []) for before in old), *(([], after) for after in new)]
+    i, j = max(scores, key=scores.__getitem__)
+    return [*_pair_declarations(old[:i], new[:j]), (old[i], new[j]), *_pair_declarations(old[i + 1 :], new[j + 1 :])]
+
+
+def _measure_likeness(old: _Declaration, new: _Declaration) -> float:
+    """Return the fraction of their words that two handlers share, plus 1 if they start with the same line."""
+    before, after = ([word for line in lines for word in line.text.split()] for lines in (old, new))
+    return SequenceMatcher(None, before, after, autojunk=False).ratio() + (old[0].text == new[0].text)
+
+
+def _mark_gaps(lines: Sequence[DiffLine], code: Sequence[_CodeLine]) -> Iterator[DiffLine]:
+    """Yield the lines of one declaration, with a `GAP` wherever some of its code is left out."""
+    following = {line.number: successor.number for line, successor in pairwise(code)}
+    previous = 0
+    for line in lines:
+        if line.line and previous and following[previous] != line.line:
+            yield GAP
+        previous = line.line or previous
+        yield line
 
 
 def _list_code(text: str) -> list[_CodeLine]:
@@ -79,7 +129,7 @@ def _list_code(text: str) -> list[_CodeLine]:
 
 
 def _group_by_title(lines: Sequence[_CodeLine]) -> dict[str, list[_CodeLine]]:
-    """Return the lines of each declaration. The handlers of one event count as one, because their order matters."""
+    """Return the lines of each declaration. The handlers of one event share a title."""
     groups: dict[str, list[_CodeLine]] = {}
     for line in lines:
         groups.setdefault(line.title, []).append(line)

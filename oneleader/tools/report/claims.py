@@ -17,6 +17,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import (
     split_goal,
 )
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
+from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.search.verdict import Exploration, Result, collect_needs
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,
@@ -30,19 +31,22 @@ from oneleader.spec.environment import (
     covers_partitions,
     find_state_losses,
 )
+from oneleader.spec.formatting.show import show
 from oneleader.spec.linting.writes import WRITES_FOLLOW_TOKENS
 from oneleader.spec.protocol import IN_EVERY_STATE, LIVENESS_KINDS, FaultKind, PropertyKind, Protocol
-from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProperties, RefutedProperty
-from oneleader.tools.report.guarantees import claim_exclusivity, claim_rejoining
+from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, RefutedProperty
+from oneleader.tools.report.guarantees import claim_exclusivity, claim_rejoining, is_exclusivity_deployed
 from oneleader.tools.report.model import ClaimStatus, QuotableClaim, Statement, state
 from oneleader.tools.report.phrases import (
     NETWORK_FAULTS,
+    Sizes,
     describe_bounded_sizes,
     describe_conditions,
     describe_count,
     describe_environment,
     describe_recovery_sizes,
     describe_sizes,
+    join_statements,
     name_fault,
     name_leadership,
     quote_names,
@@ -67,10 +71,12 @@ def build_claims(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:
     violations, proofs = list(_describe_violations(evidence)), list(_describe_proofs(evidence))
     checks = [] if proofs else list(_describe_checks(evidence))
     recovery, exclusivity = list(_describe_fault_tolerance(evidence)), list(claim_exclusivity(evidence))
-    # The first claim is the report's verdict, so one about the runtime leads only if the spec itself is proved.
+    # The first claim is the report's verdict, so one about the runtime leads only if the spec itself is proved,
+    # and only if it applies to the author's nodes.
+    proved = exclusivity + proofs if is_exclusivity_deployed(evidence) else proofs + exclusivity
     groups = (
         (ClaimStatus.REFUTED, violations),
-        (ClaimStatus.PROVED, proofs and exclusivity + proofs),
+        (ClaimStatus.PROVED, proofs and proved),
         (ClaimStatus.CHECKED, checks),
         (ClaimStatus.UNKNOWN, [] if violations or proofs or checks or recovery else [_describe_unknown(evidence)]),
         (ClaimStatus.PROVED, [*(() if proofs else exclusivity), *recovery, *claim_rejoining(evidence)]),
@@ -78,8 +84,19 @@ def build_claims(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:
     return tuple(
         QuotableClaim(standing=standing, text=state("claim.stamped", claim=text, version=version, spec=spec))
         for standing, texts in groups
-        for text in texts
+        for text in (_add_assumptions(evidence.protocol, texts) if standing.holds else texts)
     )
+
+
+def _add_assumptions(protocol: Protocol, claims: Iterable[Statement]) -> Iterator[Statement]:
+    """Qualify each claim with the `assume` declarations. A certificate is valid only if it records exactly these."""
+    conditions = tuple(
+        state("condition.described", condition=show(item.expression), description=item.description)
+        if item.description
+        else f"`{show(item.expression)}`"
+        for item in protocol.assumptions
+    )
+    return (state("claim.assuming", claim=claim, conditions=conditions) if conditions else claim for claim in claims)
 
 
 # Violations ----------------------------------------------------------------------------------------------------------
@@ -143,6 +160,8 @@ def _describe_fault_tolerance(evidence: Evidence) -> Iterator[Statement]:
         goal, inputs = split_goal(name)
         if goal in ELECTION_GOALS and (sizes := evidence.list_recovery_sizes(name)):
             guarantee = state(f"guarantee.{goal}")
+            if actions := evidence.list_recovery_actions(name):
+                guarantee = state("guarantee.with_actions", guarantee=guarantee, names=quote_names(actions))
             main = evidence.believed[0]
             yield state(
                 "claim.recovers",
@@ -259,17 +278,20 @@ def _disclaim_proofs(evidence: Evidence) -> Iterator[Statement]:
 
 
 def _disclaim_sizes(evidence: Evidence) -> Iterator[Statement]:
-    protocol = evidence.protocol
-    main = next((result for result in evidence.believed if result.sizes and not result.without), None)
-    if main is None:
-        if any(_holding_names(result) for result in evidence.explorations):
-            yield state("not_claimed.beyond_bounds")
-    elif not _is_unbounded(main):
-        yield state("not_claimed.other_sizes", sizes=describe_sizes(protocol, main.sizes))
-
-
-def _is_unbounded(proof: ProvedProperties) -> bool:
-    return any(None in sizes for sizes in proof.sizes)
+    """Yield the limits on the cluster size, each with the properties that it applies to."""
+    proofs = [proof for proof in evidence.believed if proof.sizes and not proof.without]
+    if not proofs and any(_holding_names(result) for result in evidence.explorations):
+        yield state("not_claimed.beyond_bounds")
+    by_sizes: dict[tuple[Sizes, ...], list[str]] = {}
+    for name in dict.fromkeys(name for proof in proofs for name in proof.properties):
+        sizes = tuple(size for proof in proofs if name in proof.properties for size in proof.sizes)
+        if not any(None in size for size in sizes):
+            by_sizes.setdefault(sizes, []).append(name)
+    for sizes, names in by_sizes.items():
+        first, *others = quote_names(map(name_property, sorted(names, key=lambda name: name != ONE_LEADER_PER_TOKEN)))
+        rest = [state("count.other_properties", count=len(others))] if len(others) > 2 else others
+        properties = join_statements("and", [first, *rest])
+        yield state("not_claimed.property_sizes", properties=properties, sizes=describe_sizes(evidence.protocol, sizes))
 
 
 def _disclaim_exclusivity(evidence: Evidence) -> Iterator[Statement]:

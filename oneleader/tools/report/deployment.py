@@ -7,13 +7,15 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
+from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.search.verdict import collect_needs
 from oneleader.runtime.configuration.durations import format_duration_range
 from oneleader.spec.protocol import FaultKind, PropertyKind, Protocol
-from oneleader.tools.report.applicability import Cluster, find_status
+from oneleader.tools.report.applicability import find_status
 from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence
+from oneleader.tools.report.guarantees import is_exclusivity_deployed
 from oneleader.tools.report.model import ClaimStatus, Coverage, DeploymentSection, SettingRow, Statement, Text, state
 from oneleader.tools.report.node_settings import Deployment
 from oneleader.tools.report.phrases import (
@@ -24,6 +26,7 @@ from oneleader.tools.report.phrases import (
     quote_names,
 )
 from oneleader.tools.report.properties import INVARIANT, REACHABLE, list_property_results
+from oneleader.tools.report.subject import Cluster
 
 MAX_NAMED_PROPERTIES = 3
 
@@ -40,10 +43,10 @@ def build_deployment_section(evidence: Evidence, *, holds: bool) -> DeploymentSe
         cluster, lease = (
             tuple(replace(row, coverage=Coverage.NONE, reason=reason) for row in rows) for rows in (cluster, lease)
         )
-    rows = (*cluster, *timers, *lease)
+    rows = (*cluster, *_describe_actions(evidence), *timers, *lease, *_describe_operation(evidence, deployment))
     if not holds:
         rows = tuple(replace(row, coverage=Coverage.NONE, reason=state("covered.no_verdict")) for row in rows)
-    return DeploymentSection(settings=deployment.settings, rows=rows)
+    return DeploymentSection(settings=deployment.settings, rows=rows, warnings=deployment.warnings)
 
 
 def _describe_cluster(evidence: Evidence, deployment: Deployment) -> Iterator[SettingRow]:
@@ -77,6 +80,44 @@ def _describe_cluster(evidence: Evidence, deployment: Deployment) -> Iterator[Se
             coverage=coverage,
             reason=state("covered.constant"),
         )
+
+
+def _describe_actions(evidence: Evidence) -> Iterator[SettingRow]:
+    """Yield the row for `actions`. A step that is never taken preserves safety, but not liveness."""
+    actions, idle = evidence.subject.actions, evidence.subject.idle_actions
+    if not actions:
+        return
+    goals = filter(evidence.list_recovery_sizes, ELECTION_GOALS)
+    if not idle:
+        coverage, reason = Coverage.FULL, state("covered.all_actions")
+    elif any(set(idle).isdisjoint(evidence.list_recovery_actions(goal)) for goal in goals):
+        coverage, reason = Coverage.PARTIAL, state("covered.spare_actions", names=quote_names(idle))
+    else:
+        coverage, reason = Coverage.NONE, state("covered.idle_actions", names=quote_names(idle))
+    value = ", ".join(name for name in actions if name not in idle) or state("setting.none")
+    yield SettingRow(name=state("setting.key", key="actions"), value=value, coverage=coverage, reason=reason)
+
+
+def _describe_operation(evidence: Evidence, deployment: Deployment) -> Iterator[SettingRow]:
+    """Yield the rows for the settings about founding, changing, securing and using the cluster."""
+    settings = deployment.settings
+
+    def build_row(key: str, value: Text, coverage: Coverage, reason: str) -> SettingRow:
+        name = state("setting.key", key=key)
+        return SettingRow(name=name, value=value, coverage=coverage, reason=state(f"covered.{reason}"))
+
+    if evidence.has_guarantee_for(Guarantee.REJOIN, max(size or 0 for size in deployment.sizes)):
+        yield build_row("bootstrap", settings.bootstrap, Coverage.FULL, f"bootstrap_{settings.bootstrap}")
+    elif not settings.uses_lock_service:
+        yield build_row("bootstrap", settings.bootstrap, Coverage.FULL, "bootstrap_unused")
+    if settings.wanted_members:
+        yield build_row("wanted-members", ", ".join(settings.wanted_members), Coverage.PARTIAL, "wanted_members")
+    if settings.tokens_above:
+        yield build_row("tokens-above", str(settings.tokens_above), Coverage.PARTIAL, "tokens_above")
+    if settings.grants_locks:
+        yield build_row("locks", state("setting.set"), Coverage.PARTIAL, "locks")
+    if settings.is_unauthenticated:
+        yield build_row("insecure", "true", Coverage.PARTIAL, "insecure")
 
 
 def _name_properties(names: list[str]) -> Text:
@@ -120,10 +161,9 @@ def _describe_lease(evidence: Evidence, deployment: Deployment) -> Iterator[Sett
     terms, settings, leader = deployment.lease_terms, deployment.settings, evidence.protocol.leader
     if terms is None or leader is None:
         return
-    size = deployment.sizes[[kind.name for kind in evidence.protocol.kinds].index(leader.kind)]
     if settings.exclusive is False:
         coverage, reason = Coverage.NONE, state("covered.exclusive_off")
-    elif not evidence.has_guarantee_for(Guarantee.EXCLUSIVE, size):
+    elif not is_exclusivity_deployed(evidence):
         coverage, reason = Coverage.NONE, state("covered.exclusive_unproved")
     else:
         coverage, reason = Coverage.FULL, state("covered.exclusive" if settings.exclusive else "covered.by_default")

@@ -14,6 +14,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Property, PropertyKind, Protocol
 from oneleader.tools.report.node_settings import Deployment
 from oneleader.tools.report.phrases import Sizes
+from oneleader.tools.report.subject import Cluster, Subject
 
 SOMEBODY_LEADS = "somebody leads"
 """A reachability property added to every spec, because one that never elects a leader is vacuously safe.
@@ -94,6 +95,7 @@ class Evidence:
         uses_membership_theorem: Whether the certificate relies on the model of membership change.
         largest_sizes: The most nodes that the proof of each guarantee covers, or None for any number.
         deployment: The author's node configuration, if there is one.
+        chosen: The cluster that `--given` describes, if there is one.
     """
 
     protocol: Protocol
@@ -108,6 +110,11 @@ class Evidence:
     uses_membership_theorem: bool = False
     largest_sizes: tuple[tuple[Guarantee, int | None], ...] = ()
     deployment: Deployment | None = None
+    chosen: Cluster | None = None
+
+    @property
+    def subject(self) -> Subject:
+        return Subject(self.protocol, self.deployment, self.chosen)
 
     def has_guarantee(self, guarantee: Guarantee) -> bool:
         return guarantee in self.guarantees and not self.contradicted and not self.failed
@@ -120,6 +127,12 @@ class Evidence:
     def list_recovery_sizes(self, goal: str) -> list[int | None]:
         """Return the sizes for which a recovery goal is proved. None stands for every size from two upward."""
         return [] if self.contradicted else [proof.size for proof in self.recovery if proof.goal == goal]
+
+    def list_recovery_actions(self, goal: str) -> list[str]:
+        """Return the actions that the proofs of a recovery goal take."""
+        strategies = (strategy for proof in self.recovery if proof.goal == goal for strategy in proof.strategies)
+        steps = (step for strategy in strategies for schedule in strategy.schedules for step in schedule)
+        return sorted({step.name for step in steps if step.kind == "action"})
 
     @property
     def explorations(self) -> Iterator[Exploration]:

@@ -34,6 +34,15 @@ def claim_exclusivity(evidence: Evidence) -> Iterator[Statement]:
         )
 
 
+def is_exclusivity_deployed(evidence: Evidence) -> bool:
+    """Return whether the configuration, if there is one, keeps the guarantee of one leader at a time."""
+    deployment, protocol = evidence.deployment, evidence.protocol
+    if deployment is None or protocol.leader is None:
+        return True
+    size = deployment.sizes[[kind.name for kind in protocol.kinds].index(protocol.leader.kind)]
+    return deployment.settings.exclusive is not False and evidence.has_guarantee_for(Guarantee.EXCLUSIVE, size)
+
+
 def claim_rejoining(evidence: Evidence) -> Iterator[Statement]:
     if evidence.has_guarantee(Guarantee.REJOIN):
         sizes = dict(evidence.largest_sizes)
@@ -83,7 +92,8 @@ def list_runtime_assumptions(evidence: Evidence) -> Iterator[Fact]:
     if evidence.has_guarantee(Guarantee.EXCLUSIVE):
         yield Fact(about=state("topic.exclusive"), text=state("assumption.exclusive"))
     if evidence.has_guarantee(Guarantee.REJOIN):
-        for kind in ("first_start", "backup", "one_process"):
+        waits_for_all = evidence.deployment is not None and evidence.deployment.settings.bootstrap == "all"
+        for kind in ("founding" if waits_for_all else "first_start", "backup", "one_process"):
             yield Fact(about=state("topic.rejoin"), text=state(f"assumption.{kind}"))
 
 

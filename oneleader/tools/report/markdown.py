@@ -44,8 +44,10 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
     yield ""
     yield f"{label_spec(report.spec.name, load_wording())}: {format_inline_code(report.spec.name)}"
     yield ""
+    yield f"Written by {escape_text(report.made_by)}"
+    yield ""
     for claim in report.claims:
-        yield f"> **{_label_result(claim.standing.value)}** — {escape_sentence(claim.text)}"
+        yield f"> {escape_sentence(claim.text)}"
         yield ">"
     yield ""
     yield from (
@@ -124,7 +126,10 @@ def _render_design(report: Report) -> Iterator[str]:
         )
         table = _render_table(("setting", "value", "result", "why"), settings)
         caveat = "**Not verified:** that the nodes run with these settings."
-        yield from _render_details("Does this cover our deployment?", (*table, caveat), is_open=True)
+        answer = f"**{load_wording().label('answer', report.deployment.coverage.value)}**"
+        warnings = (f"- **Warning:** {escape_sentence(warning)}" for warning in report.deployment.warnings)
+        lines = (answer, "", *table, caveat, *warnings)
+        yield from _render_details("Does this cover our deployment?", lines, is_open=True)
     if report.scenario is not None:
         yield from _render_details("How does it work?", _render_scenario(report.scenario))
     if (tolerance := report.tolerance) is not None:
@@ -146,13 +151,14 @@ def _render_changes(changes: ChangesSection) -> Iterator[str]:
         yield "**Not verified:** that this file is an earlier version of the spec."
     yield "Comments, blank lines and the order of declarations are ignored."
     if changes.lines:
-        yield from format_code_block("\n".join(f"{line.mark} {line.text}" for line in changes.lines), "diff")
+        lines = ("@@" if line.mark == "@" else f"{line.mark} {line.text}" for line in changes.lines)
+        yield from format_code_block("\n".join(lines), "diff")
     else:
         yield "Nothing else differs."
 
 
 def _render_scenario(scenario: ScenarioSection) -> Iterator[str]:
-    yield escape_text(scenario.caption)
+    yield escape_sentence(scenario.caption)
     yield ""
     for number, row in enumerate(scenario.rows, 1):
         source, targets = scenario.processes[row.source], ", ".join(scenario.processes[index] for index in row.targets)

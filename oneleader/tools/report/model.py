@@ -9,11 +9,13 @@ import msgspec
 
 from oneleader.tools.explorer.schema import Run
 
-FORMAT: Final = 4
+FORMAT: Final = 5
 FIRST_FORMAT_WITH_WORDING = 3
 """Earlier formats hold finished sentences, and their pages do not embed a wording."""
 FIRST_FORMAT_WITH_DESIGN = 4
 """Earlier formats lack the sections that describe the design."""
+FIRST_FORMAT_WITH_SUBJECT = 5
+"""In earlier formats, each section chose its own cluster, and a claim did not quote the spec's assumptions."""
 
 
 class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -34,6 +36,11 @@ Text = Statement | str
 def state(kind: str, /, **values: Text | int | tuple[Text | int, ...]) -> Statement:
     """Return a statement. `kind` is a key of `templates/phrases.toml`."""
     return Statement(kind=kind, values=values)
+
+
+def get_kind(value: object) -> str:
+    """Return the kind of a statement, or an empty string for any other value."""
+    return value.kind if isinstance(value, Statement) else ""
 
 
 class ClaimStatus(Enum):
@@ -101,9 +108,12 @@ class Baseline(Part, frozen=True):
 
 
 class DiffLine(Part, frozen=True):
-    """An added, removed or unchanged line. `line` is its number in the new spec, or 0 if it was removed."""
+    """An added, removed or unchanged line. `line` is its number in the new spec, or 0 if it was removed.
 
-    mark: Literal["+", "-", " "]
+    The mark `@` stands for unchanged lines that are left out.
+    """
+
+    mark: Literal["+", "-", " ", "@"]
     line: int
     text: str
 
@@ -130,6 +140,12 @@ class NodeSettings(Part, frozen=True):
     clock_drift: str | None
     exclusive: bool | None
     uses_lock_service: bool
+    actions: tuple[str, ...] = ()
+    bootstrap: Literal["quorum", "all"] = "quorum"
+    wanted_members: tuple[str, ...] = ()
+    tokens_above: int | Literal["clock"] = 0
+    grants_locks: bool = False
+    is_unauthenticated: bool = False
 
 
 class Coverage(Enum):
@@ -150,6 +166,12 @@ class SettingRow(Part, frozen=True):
 class DeploymentSection(Part, frozen=True):
     settings: NodeSettings
     rows: tuple[SettingRow, ...]
+    warnings: tuple[str, ...] = ()
+
+    @property
+    def coverage(self) -> Coverage:
+        """The coverage of the setting that is covered least."""
+        return max((row.coverage for row in self.rows), key=list(Coverage).index, default=Coverage.NONE)
 
     @property
     def gaps(self) -> tuple[SettingRow, ...]:
@@ -360,7 +382,7 @@ class Report(Part, frozen=True, kw_only=True):
     `lease_terms` give the bounds under which one leader acts at a time.
     """
 
-    format: Literal[1, 2, 3, 4] = 1
+    format: Literal[1, 2, 3, 4, 5] = 1
     made_by: str
     tools: tuple[str, ...]
     asked: tuple[str, ...]
@@ -383,7 +405,7 @@ class Report(Part, frozen=True, kw_only=True):
     simulated: SimulationSection | None = None
     certificate: Attachment | None = None
     given: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The arguments of `--given`, for which the comparison and the simulation ran."""
+    """The arguments of `--given`."""
     changes: ChangesSection | None = None
     deployment: DeploymentSection | None = None
     scenario: ScenarioSection | None = None

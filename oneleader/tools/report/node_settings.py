@@ -23,6 +23,37 @@ from oneleader.tools.report.phrases import Sizes
 
 PLACEHOLDER_HOST = "placeholder.invalid"
 """Stands in for the addresses, which the validation needs but never connects to."""
+RELEVANT_KEYS = {
+    "members": "members",
+    "founders": "founders",
+    "wanted-members": "wanted_members",
+    "coordination": "uses_lock_service",
+    "given": "given",
+    "timers": "timers",
+    "actions": "actions",
+    "exclusive": "exclusive",
+    "cleanup": "cleanup",
+    "clock-drift": "clock_drift",
+    "bootstrap": "bootstrap",
+    "tokens-above": "tokens_above",
+    "locks": "grants_locks",
+    "tls": "is_unauthenticated",
+    "insecure": "is_unauthenticated",
+}
+"""The configuration keys that decide whether a claim applies, each with the field of `NodeSettings` that it sets."""
+IRRELEVANT_KEYS = {
+    "cluster": "It only keeps clusters apart.",
+    "node": "The claims are about all members.",
+    "state": "The claims assume a durable file, wherever it is.",
+    "previous-spec": "It only identifies the spec that wrote a state file.",
+    "listen": "The claims hold for any addresses.",
+    "lock": "The claims hold for a lock of any name.",
+    "http": "It adds no step that the spec lacks.",
+    "trace": "It only records the steps.",
+    "hints": "It only shortens timers that the spec lets fire at any moment.",
+    "longest-lease": "It applies only to `locks`, which no claim covers.",
+}
+"""All other configuration keys, each with the reason why no claim depends on it."""
 
 
 @immutable
@@ -33,6 +64,7 @@ class Deployment:
         sizes: The number of processes of each type. It is None for the clients of a lock service.
         timers: The durations of all timers, including those that the settings do not override.
         lease_terms: The terms for one leader at a time, or None if the spec does not confirm its leadership.
+        warnings: The warnings that a node prints about these settings.
     """
 
     settings: NodeSettings
@@ -40,10 +72,11 @@ class Deployment:
     given: Beginning
     timers: Mapping[str, Timer]
     lease_terms: LeaseTerms | None
+    warnings: tuple[str, ...]
 
 
 def read_node_settings(path: Path) -> NodeSettings:
-    """Return the allowed keys of a configuration file. Raises ConfigError."""
+    """Return what the `RELEVANT_KEYS` of a configuration file say. Raises ConfigError."""
     from oneleader.runtime.config import read_config  # It is slow to import, and most reports have no configuration.
 
     config = read_config(path, node="")
@@ -56,6 +89,12 @@ def read_node_settings(path: Path) -> NodeSettings:
         clock_drift=None if config.clock_drift is None else str(config.clock_drift),
         exclusive=config.exclusive,
         uses_lock_service=config.coordination is not None,
+        actions=config.actions,
+        bootstrap=config.bootstrap,
+        wanted_members=config.wanted_members,
+        tokens_above=config.tokens_above,
+        grants_locks=config.locks is not None,
+        is_unauthenticated=config.insecure and config.tls is None,
     )
 
 
@@ -83,6 +122,11 @@ def resolve_deployment(settings: NodeSettings, protocol: Protocol, files: Mappin
             cleanup=settings.cleanup,
             clock_drift=settings.clock_drift,
             exclusive=settings.exclusive,
+            actions=settings.actions,
+            bootstrap=settings.bootstrap,
+            wanted_members=settings.wanted_members,
+            tokens_above=settings.tokens_above,
+            locks=f"{PLACEHOLDER_HOST}:0" if settings.grants_locks else None,
         )
         validated = settings_of(config, kinds)
         timers = resolve_timers(settings.timers, kinds)
@@ -97,6 +141,7 @@ def resolve_deployment(settings: NodeSettings, protocol: Protocol, files: Mappin
         _convert_given(protocol, validated.given),
         {name: timer for of_kind in timers.values() for name, timer in of_kind.items()},
         validated.lease_terms,
+        validated.warnings,
     )
 
 

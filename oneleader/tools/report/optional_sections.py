@@ -36,12 +36,14 @@ class Node:
 
 @immutable
 class Extras:
-    """The results of the optional analyses. Each is None if it was not run."""
+    """The results of the optional analyses. Each is None if it was not run. The options repeat two of them."""
 
     node: Node | None = None
     comparison: Comparison | None = None
     simulation: CampaignResult | None = None
     mistakes: MutationResults | None = None
+    comparison_options: tuple[str, ...] = ()
+    simulation_options: tuple[str, ...] = ()
 
 
 def iter_violations(extras: Extras) -> Iterator[RefutedProperty]:

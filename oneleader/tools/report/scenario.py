@@ -7,7 +7,8 @@ then all messages arrive in the order in which they were sent. Its budget counts
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import replace
 from itertools import groupby, pairwise
 from typing import NamedTuple
@@ -28,18 +29,21 @@ from oneleader.modelcheck.semantics.reference import (
 from oneleader.modelcheck.traces.step_text import describe_packet
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.show import show_duration
-from oneleader.spec.protocol import Fault, FaultKind, Protocol
-from oneleader.spec.types import EnumType
+from oneleader.spec.protocol import Fault, FaultKind, OnAction, ProcessKind, Protocol
+from oneleader.tools.explorer.frames import find_role_variable
+from oneleader.tools.given import format_given
 from oneleader.tools.report.model import ChartRow, ScenarioSection, Statement, state
-from oneleader.tools.report.phrases import describe_sizes, is_token_a_term
+from oneleader.tools.report.phrases import describe_sizes, is_token_a_term, quote_names
+from oneleader.tools.report.subject import Subject
 
 NODE_COUNT = 3
 MAX_STEPS = 6_000
 """The number of steps that the search for a leader may evaluate."""
 MAX_STEPS_PER_ROUND = 60
-MAX_ROWS = 40
-"""A longer chart would not fit on a page."""
+MAX_ROWS, MAX_COLUMNS = 40, 5
+"""A larger chart would not fit on a page."""
 LOCAL_STEPS = (StepKind.TIMEOUT, StepKind.ACTION, StepKind.INPUT)
+RoleFinder = Callable[[Protocol, ProcessKind], str | None]
 
 
 class _Run(NamedTuple):
@@ -55,15 +59,45 @@ class _Run(NamedTuple):
         return _Run((*self.steps, successor), successor.state, (*pending, *successor.sent))
 
 
-def build_scenario_section(protocol: Protocol) -> ScenarioSection | None:
-    """Return the chart, or None if the spec has no leader. It shows only as much as a short run can."""
-    if protocol.leader is None:
+def build_scenario_section(subject: Subject) -> ScenarioSection | None:
+    """Return the chart, or None if the spec has no leader. It has the subject's constants, and only its actions."""
+    if subject.protocol.leader is None:
         return None
-    model = _build_small_model(protocol, protocol.leader.kind)
+    idle = subject.idle_actions
+    handlers = (h for h in subject.protocol.handlers if not (isinstance(h.event, OnAction) and h.event.name in idle))
+    protocol = replace(subject.protocol, handlers=tuple(handlers))
+    model = _build_own_model(protocol, subject)
+    section = draw_chart(protocol, model)
+    caption = section.caption
+    if model is not None and model.given:
+        kind = "chart.own_constants" if subject.given else "chart.example_constants"
+        caption = state(kind, caption=caption, values=format_given(model.given))
+    if idle:
+        caption = state("chart.idle_actions", caption=caption, names=quote_names(idle))
+    return replace_fields(section, caption=caption)
+
+
+def _build_own_model(protocol: Protocol, subject: Subject) -> Model | None:
+    """Return a model of the author's cluster. A smaller one stands in for it only if it has no constants."""
+    cluster = subject.cluster
+    if cluster is None or not (cluster.given or 2 <= sum(cluster.counts) <= MAX_COLUMNS):
+        small = build_small_model(protocol)
+        cluster = next((other for other in subject.list_clusters() if small and other.sizes == small.sizes), None)
+        if cluster is None or not cluster.given:
+            return small
+    with suppress(SpecError):
+        options = Options(faults=(Fault(FaultKind.CRASH),), given=cluster.given)
+        model = build_model(protocol, replace(subject.row, founders=None), cluster.counts, options)
+        return replace(model, given=cluster.given)
+    return None
+
+
+def draw_chart(protocol: Protocol, model: Model | None, find_role: RoleFinder = find_role_variable) -> ScenarioSection:
+    """Return the chart for a model. It shows only as much as a short run can."""
     runs = [] if model is None else list(_find_runs(model))
     for kind, run in reversed([*zip(("chart.election", "chart.failover"), runs, strict=False)]):
         assert model is not None
-        if 0 < len(rows := _lay_out(model, run)) <= MAX_ROWS:
+        if 0 < len(rows := _lay_out(model, run, find_role)) <= MAX_ROWS:
             return ScenarioSection(
                 caption=state(kind, sizes=describe_sizes(protocol, [model.sizes])),
                 processes=tuple(map(str, _list_names(model))),
@@ -72,9 +106,10 @@ def build_scenario_section(protocol: Protocol) -> ScenarioSection | None:
     return ScenarioSection(caption=state("chart.missing"), processes=(), rows=())
 
 
-def _build_small_model(protocol: Protocol, leading: str) -> Model | None:
+def build_small_model(protocol: Protocol) -> Model | None:
     """Return a model in which a leader can crash, with three nodes or else the smallest checked size that has two."""
-    index = [kind.name for kind in protocol.kinds].index(leading)
+    assert protocol.leader is not None
+    index = [kind.name for kind in protocol.kinds].index(protocol.leader.kind)
     rows = [row for check in protocol.checks for row in check.rows]
     choices = sorted(((row, sizes) for row in rows for sizes in row.sizes), key=lambda choice: choice[1])
     choices.sort(key=lambda choice: choice[1][index] < 2)
@@ -179,11 +214,11 @@ def _deliver_all(model: Model, run: _Run) -> _Run:
 # The chart -----------------------------------------------------------------------------------------------------------
 
 
-def _lay_out(model: Model, run: _Run) -> tuple[ChartRow, ...]:
+def _lay_out(model: Model, run: _Run, find_role: RoleFinder) -> tuple[ChartRow, ...]:
     """Return a row for each step, but only one for a whole broadcast or for consecutive ticks."""
     rows: list[ChartRow] = []
     for is_time, group in groupby(pairwise(run.steps), lambda pair: pair[1].step.kind is StepKind.TICK):
-        steps = [_describe_step(model, previous, successor) for previous, successor in group]
+        steps = [_describe_step(model, previous, successor, find_role) for previous, successor in group]
         if is_time:
             assert model.protocol.timing is not None
             rows.append(replace_fields(steps[-1], label=show_duration(model.protocol.timing.tick * len(steps))))
@@ -201,7 +236,7 @@ def _lay_out(model: Model, run: _Run) -> tuple[ChartRow, ...]:
     return tuple(rows)
 
 
-def _describe_step(model: Model, previous: Successor, successor: Successor) -> ChartRow:
+def _describe_step(model: Model, previous: Successor, successor: Successor, find_role: RoleFinder) -> ChartRow:
     assert previous.state is not None
     assert successor.state is not None
     names, step, actor = _list_names(model), successor.step, successor.step.process
@@ -212,7 +247,7 @@ def _describe_step(model: Model, previous: Successor, successor: Successor) -> C
     column = names.index(actor)
     if step.kind is StepKind.CRASH:
         return replace_fields(row, kind="crash", source=column, notes=(state("chart.crashes", name=str(actor)),))
-    row = replace_fields(row, notes=tuple(_describe_change(model, actor, previous.state, successor.state)))
+    row = replace_fields(row, notes=tuple(_describe_change(model, actor, previous.state, successor.state, find_role)))
     if step.packet is None:
         return replace_fields(row, kind="local", label=f"{step.kind.value} {step.name}", source=column)
     return replace_fields(
@@ -225,8 +260,10 @@ def _describe_step(model: Model, previous: Successor, successor: Successor) -> C
     )
 
 
-def _describe_change(model: Model, name: Name, before: State, after: State) -> Iterator[Statement]:
-    """Yield that a process has become leader, or else the new value of its first enumeration, usually its role."""
+def _describe_change(
+    model: Model, name: Name, before: State, after: State, find_role: RoleFinder
+) -> Iterator[Statement]:
+    """Yield that a process has become leader, or else its new role."""
     token = get_leader_token(model, after, name)
     if token is not None and get_leader_token(model, before, name) is None:
         kind = "chart.leads_term" if is_token_a_term(model.protocol) else "chart.leads"
@@ -234,7 +271,5 @@ def _describe_change(model: Model, name: Name, before: State, after: State) -> I
         return
     values = zip(process_state(model, before, name).values, process_state(model, after, name).values, strict=True)
     for variable, (old, new) in zip(model.kinds[name.kind].variables, values, strict=True):
-        if isinstance(variable.type, EnumType):
-            if old != new:
-                yield state("chart.becomes", name=str(name), value=str(new))
-            return
+        if old != new and variable.name == find_role(model.protocol, model.kinds[name.kind]):
+            yield state("chart.becomes", name=str(name), value=str(new))

@@ -26,6 +26,8 @@ def summarize_report(report: Report) -> Iterator[str]:
     if report.standing.holds:
         yield from format_list("Assumed", (fact.text for fact in report.assumptions))
     yield from format_list("Not claimed", report.not_claimed)
+    if report.deployment is not None:
+        yield from format_list("Configuration warnings", report.deployment.warnings)
 
 
 def _count_results(report: Report) -> Iterator[str]:

@@ -1,35 +1,46 @@
 """Tabulate the fault tolerance of small clusters: what their quorums allow, and what is proved or checked for them.
 
-The numbers follow from the quorum definition alone, so they need no search. Whether the remaining nodes can really
-elect a leader is a separate row, which comes from the evidence.
+The rows about quorums follow from their definition alone. Whether the remaining nodes can really elect a leader comes
+from the analysis of `compare`, and from the proofs and checks.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import combinations
 
+from msgspec.structs import replace
+
+from oneleader.modelcheck.liveness.models.needs import merge_needs
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
-from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
-from oneleader.modelcheck.semantics.initial_states import find_given_values
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, are_quorums_counted, meets_definition
 from oneleader.modelcheck.semantics.reference import process_at_first
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.analysis.founders import assign_founders
 from oneleader.spec.analysis.own_quorum import QUORUM
+from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Definition, PropertyKind, Protocol
 from oneleader.spec.types import Value, kind_of
-from oneleader.tools.report.applicability import Cluster, find_status, is_tested
+from oneleader.tools.compare.number_format import format_crashes
+from oneleader.tools.compare.tolerance import Tolerance
+from oneleader.tools.given import format_given
+from oneleader.tools.report.applicability import find_status, is_tested
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.model import ClaimStatus, Statement, Text, ToleranceRow, ToleranceSection, state
-from oneleader.tools.report.phrases import describe_sizes, join_statements, name_leadership
+from oneleader.tools.report.phrases import (
+    describe_conditions,
+    describe_sizes,
+    join_statements,
+    name_leadership,
+    quote_names,
+)
+from oneleader.tools.report.subject import Cluster
 
-NODE_COUNTS = (3, 4, 5)
 MAX_ENUMERATED_NODES = 10
 """The size up to which all sets of nodes are tried, if it matters which nodes are in a quorum."""
 
@@ -49,13 +60,51 @@ class _Quorums:
     splits: tuple[tuple[int, int], ...]
 
 
-def build_tolerance_section(evidence: Evidence) -> ToleranceSection | None:
-    """Return the table for 3, 4 and 5 nodes and for the configured cluster.
+def build_tolerance_section(
+    evidence: Evidence, tolerances: Mapping[Cluster, Tolerance] | None = None
+) -> ToleranceSection | None:
+    """Return the table for the subject's clusters, or None if the spec has no leader or excludes all of them."""
+    subject = evidence.subject
+    clusters = subject.list_clusters()
+    if (section := tabulate_clusters(evidence, clusters)) is None:
+        return None
+    rows, remarks = [], []
+    if subject.has_constants:
+        cells = tuple(" ".join(format_given(cluster.given)) or state("tolerance.any") for cluster in clusters)
+        title = state("tolerance.own_constants" if subject.given else "tolerance.example_constants")
+        rows.append(ToleranceRow(title=title, cells=cells))
+    if tolerances:
+        bounds = ", ".join(format_restrictions(evidence.protocol, subject.row))
+        rows += _describe_crashes([tolerances.get(cluster) for cluster in clusters], bounds)
+        remarks.append(state("tolerance.from_compare"))
+        if needs := merge_needs(need for tolerance in tolerances.values() for need in tolerance.needs):
+            remarks.append(state("tolerance.needs", conditions=describe_conditions(needs)))
+    if subject.actions:
+        kind = "tolerance.idle_actions" if subject.idle_actions else "tolerance.actions"
+        remarks.append(state(kind, names=quote_names(subject.idle_actions or subject.actions)))
+    # A row that knows nothing about elections would seem to contradict the crashes that are tolerated.
+    blank = ToleranceRow(title=state("tolerance.elects"), cells=(state("tolerance.unchecked"),) * len(clusters))
+    rows += (row for row in section.rows if row != blank or not tolerances)
+    return replace(section, rows=tuple(rows), remarks=(*remarks, *section.remarks))
 
-    Return None if the spec has no leader, or if its assumptions exclude all of these sizes.
-    """
+
+def _describe_crashes(columns: Sequence[Tolerance | None], bounds: str) -> Iterator[ToleranceRow]:
+    def name_evidence(tolerance: Tolerance) -> Statement:
+        if tolerance.evidence == "checked" and bounds:
+            return state("evidence.bounded", bounds=bounds)
+        return state(f"evidence.{tolerance.evidence}")
+
+    unknown = state("tolerance.unknown")
+    figures = (unknown if result is None else format_crashes(result.largest, result.is_exact) for result in columns)
+    yield ToleranceRow(title=state("tolerance.crashes"), cells=tuple(figures))
+    cells = tuple(state("evidence.none") if result is None else name_evidence(result) for result in columns)
+    yield ToleranceRow(title=state("tolerance.evidence"), cells=cells)
+
+
+def tabulate_clusters(evidence: Evidence, clusters: Sequence[Cluster]) -> ToleranceSection | None:
+    """Return the rows that need no further search."""
     protocol = evidence.protocol
-    if protocol.leader is None or not (clusters := _list_clusters(evidence)):
+    if protocol.leader is None or not clusters:
         return None
     definition = _find_quorum(protocol)
     remarks = [state("tolerance.no_quorum" if definition is None else "tolerance.without_quorum")]
@@ -69,21 +118,6 @@ def build_tolerance_section(evidence: Evidence) -> ToleranceSection | None:
     return ToleranceSection(columns=columns, rows=tuple(rows), remarks=tuple(remarks))
 
 
-def _list_clusters(evidence: Evidence) -> list[Cluster]:
-    protocol, deployment = evidence.protocol, evidence.deployment
-    single = find_singleton_kinds(protocol)
-    all_sizes = (tuple(1 if kind.name in single else count for kind in protocol.kinds) for count in NODE_COUNTS)
-    # A proof says nothing about a size that the assumptions exclude, and a node refuses it.
-    allowed = (
-        sizes for sizes in all_sizes if not protocol.assumptions or find_given_values(protocol, sizes) is not None
-    )
-    clusters = {sizes: Cluster(sizes) for sizes in allowed}
-    if deployment is not None and None not in deployment.sizes:
-        sizes = tuple(size or 0 for size in deployment.sizes)
-        clusters[sizes] = Cluster(sizes, deployment.given)
-    return [clusters[sizes] for sizes in sorted(clusters)]
-
-
 # Quorums -------------------------------------------------------------------------------------------------------------
 
 
@@ -95,7 +129,7 @@ def _find_quorum(protocol: Protocol) -> Definition | None:
 
 def _compute_quorums(protocol: Protocol, definition: Definition, cluster: Cluster) -> _Quorums | None:
     """Return None if the quorums depend on unknown constants, the cluster is too large, or it has no quorum."""
-    kind, sizes = kind_of(definition.parameters[0].type), tuple(size or 0 for size in cluster.sizes)
+    kind, sizes = kind_of(definition.parameters[0].type), cluster.counts
     has_constants = any(variable.given for other in protocol.kinds for variable in other.variables)
     reads_constants = find_constant_quorum(protocol) is not None or (definition.kind is not None and has_constants)
     model = Model(

@@ -4,8 +4,8 @@ Nothing in the file is trusted. The page must be the rendering of its embedded d
 no text that the data lacks. The data must agree with a report that is computed again from the embedded spec and the
 report's own list of requested sections.
 
-A report from this build must agree in every detail. Another build may explore a different number of
-states or find other examples, so those details are named as unverified if they differ. Everything else must agree."""
+A solver is free to choose its examples, and another build may explore a different number of states or find other runs,
+so those details are named as unverified if they differ. Everything else must agree."""
 
 from __future__ import annotations
 
@@ -28,9 +28,11 @@ from oneleader.spec.source import Source
 from oneleader.tools.report import earlier_formulas
 from oneleader.tools.report.changes import build_changes_section, is_authentic
 from oneleader.tools.report.format_1 import convert_quotations
+from oneleader.tools.report.format_4 import convert_statements
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import (
     FIRST_FORMAT_WITH_DESIGN,
+    FIRST_FORMAT_WITH_SUBJECT,
     FIRST_FORMAT_WITH_WORDING,
     FORMAT,
     Report,
@@ -38,6 +40,7 @@ from oneleader.tools.report.model import (
     StepDuration,
 )
 from oneleader.tools.report.properties import NEEDS_INPUTS
+from oneleader.tools.report.weaker_results import choose_weaker, restrict_tolerance
 from oneleader.tools.report.wording import Wording, WordingError, load_wording
 
 DATA = re.compile(r'<script type="application/json" id="(report|measured|wording)">([^<]*)</script>')
@@ -67,7 +70,15 @@ ENGINE_DEPENDENT = {
     "simulated": "the simulation results",
 }
 """The fields of a report whose details depend on the engines, with their titles."""
-DESIGN_FIELDS = ("changes", "deployment", "scenario", "tolerance", "notes")
+ILLUSTRATIONS = {ENGINE_DEPENDENT["proofs"]: r"proofs\[\d+\]\.clauses\[\d+\]\.(fails|remark)\b"}
+"""The paths of what a solver chooses freely and under a time limit, by their titles. They never decide the verdict."""
+TOOL_DEPENDENT = {
+    ENGINE_DEPENDENT["checks"]: r"checks\[\d+\]\.explored\[\d+\]\.(figures|reason)\b",
+    ENGINE_DEPENDENT["mistakes"]: r"mistakes\[\d+\]\.(more|shown)\b",
+    "the plot of the comparison": r"compared\.figure$",
+}
+"""The paths of the further details that may differ with another version of a solver or of matplotlib."""
+DESIGN_FIELDS = ("changes", "scenario", "tolerance", "notes")
 """The fields that describe the design. They must agree exactly, whichever build wrote them."""
 EXACT_COMPARISON_ROWS = 2
 """The first rows of a comparison, the smallest quorum and the crashes tolerated, do not depend on the engines."""
@@ -187,6 +198,8 @@ def compare_reports(received: ReceivedReport, made: Report, protocol: Protocol) 
     """Compare a received report with the one that this build computed from `protocol`, under the author's version."""
     if faults := tuple(_list_omitted_conditions(made, received.wording)) or find_evident_faults(received):
         return VerificationResult(faults, ())
+    if received.report.tolerance is not None and made.tolerance is not None:
+        made = msgspec.structs.replace(made, tolerance=restrict_tolerance(received.report.tolerance, made.tolerance))
     try:
         if is_this_build(received.report.made_by):
             return _compare_within_build(received, made)
@@ -197,23 +210,28 @@ def compare_reports(received: ReceivedReport, made: Report, protocol: Protocol) 
 
 def _compare_within_build(received: ReceivedReport, made: Report) -> VerificationResult:
     stored = received.report
-    differing = [*_list_differences("", msgspec.to_builtins(stored), msgspec.to_builtins(made))]
-    other_tools = stored.tools != made.tools
-    open_ = [text for path, text in differing if other_tools and BY_TOOLS.search(path)]
-    wrong = [text for path, text in differing if not (other_tools and BY_TOOLS.search(path))]
-    if open_:
-        tools = f"the report was made with {', '.join(stored.tools)}, but this machine has {', '.join(made.tools)}"
-        open_ = [f"{tools}: {len(open_)} details cannot be compared, such as:", *open_]
-    return VerificationResult(tuple(wrong), tuple(open_))
+    differing = [*_list_differences("", _remove_versions(stored), _remove_versions(made))]
+    has_other_tools = stored.tools != made.tools
+    patterns = ILLUSTRATIONS | TOOL_DEPENDENT if has_other_tools else ILLUSTRATIONS
+    titles = {path: title for path, _ in differing for title, pattern in patterns.items() if re.match(pattern, path)}
+    wrong = tuple(text for path, text in differing if path not in titles)
+    return VerificationResult(wrong, (), tuple(dict.fromkeys(titles.values())))
 
 
-BY_TOOLS = re.compile(r"^tools|^node\b|^compared\.figure$|\.fails\b")
-"""The fields that may differ with another version of a solver or of matplotlib."""
+def _remove_versions(report: Report) -> dict[str, Any]:
+    """Return a report as plain data, without the versions of the tools that made it."""
+    return {**msgspec.to_builtins(report), "tools": (), "node": _remove_solver_version(report)}
+
+
+def _remove_solver_version(report: Report) -> str:
+    return SOLVER_VERSION.sub(r"\1", msgspec.json.encode(report.node).decode())
 
 
 def _compare_across_builds(received: ReceivedReport, computed: Report, protocol: Protocol) -> VerificationResult:
     stored, wording = received.report, received.wording
     is_released = _is_released(received)
+    if stored.format < FIRST_FORMAT_WITH_SUBJECT:
+        computed = convert_statements(computed)
     if stored.format < FIRST_FORMAT_WITH_DESIGN:
         computed = msgspec.structs.replace(computed, scenario=None, tolerance=None)
     wrong, unconfirmed = [*_list_unexplained_sections(stored, computed)], []
@@ -234,6 +252,8 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     unverified = tuple(
         title for name, title in ENGINE_DEPENDENT.items() if getattr(stored, name) != getattr(computed, name)
     )
+    if stored.deployment and computed.deployment and stored.deployment.warnings != computed.deployment.warnings:
+        unverified += ("the warnings about the configuration",)
     if stored.changes is not None and not is_authentic(stored.changes.baseline):
         if is_released:  # The built-in spec may have changed since that release.
             unverified += ("the text of the built-in spec with which it compares",)
@@ -249,15 +269,9 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
 
 def _adopt_weaker_figures(stored: list[Any], computed: list[Any]) -> None:
     """Copy into the rows of a comparison each stored figure that says less, because its build decided less."""
-
-    def choose(old: str, new: str) -> str:
-        least = new.removeprefix("at least ")
-        weaker = ["unknown", *(f"at least {count}" for count in range(int(least) + 1 if least.isdecimal() else 0))]
-        return old if old in weaker else new
-
     for index, (old_row, new_row) in enumerate(zip(stored, computed, strict=False)):
         if len(old_row) == len(new_row):
-            computed[index] = tuple(map(choose, old_row, new_row))
+            computed[index] = tuple(map(choose_weaker, old_row, new_row))
 
 
 def _list_omitted_conditions(computed: Report, wording: Wording) -> Iterator[str]:
@@ -288,7 +302,8 @@ def _extract_claims(report: Report) -> dict[str, Any]:
     claims = {
         **{name: getattr(report, name) for name in (*exact, "left_out", "lease_terms", "again", "certificate")},
         **{name: getattr(report, name) for name in DESIGN_FIELDS},
-        "node": SOLVER_VERSION.sub(r"\1", msgspec.json.encode(report.node).decode()),
+        "deployment": report.deployment and msgspec.structs.replace(report.deployment, warnings=()),
+        "node": _remove_solver_version(report),
         "runs": len(report.runs),
         "compared": compared and [compared.columns, [row.figures for row in compared.rows[:EXACT_COMPARISON_ROWS]]],
         "simulated": report.simulated and {"failed": bool(report.simulated.wrong)},

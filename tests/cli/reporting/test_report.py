@@ -38,8 +38,8 @@ def test_report_check_accepts_original_and_rejects_forgery(tmp_path: Path) -> No
     assert made.returncode == 0, made.stderr
     claim = made.stdout.splitlines()[0]
     assert claim.startswith(
-        "For any number of nodes, under message loss, duplication, reordering and partitions, there is at most one "
-        "leader per "
+        "Proved: for any number of nodes, under message loss, duplication, reordering and partitions, "
+        "there is at most one leader per "
     )
     page = tmp_path / "one_vote-report.html"
 

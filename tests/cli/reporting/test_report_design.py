@@ -15,7 +15,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import render_markdown
-from oneleader.tools.report.model import Report, state
+from oneleader.tools.report.model import DiffLine, Report, state
 from oneleader.tools.report.pdf import render_pdf
 from oneleader.tools.report.verify import ReceivedReport, compare_reports, parse_report
 from tests.golden import assert_golden
@@ -34,7 +34,7 @@ tls = { certificate = "SECRET", key = "SECRET", authority = "SECRET" }
 INPUTS = {
     "one_vote.elect": SPEC,
     "old.elect": f'{SPEC}safety calm "{HOSTILE}": leads or not leads\n',
-    "node.toml": CONFIG,
+    "node.toml": f'{CONFIG}actions = ["stand"]\n',
     "why.txt": f"One vote is\nenough.\n\n- {HOSTILE}\n- It is simple.\n",
 }
 OPTIONS = ("--baseline", "old.elect", "--config", "node.toml", "--notes", "why.txt")
@@ -113,6 +113,33 @@ def test_forged_section_is_not_accepted(received: ReceivedReport, section: str, 
     page = parse_report(render_page(forged, received.certificate, ()))
     result = compare_reports(page, received.report, check(Source("one_vote.elect", SPEC))[0])
     assert any(line.startswith(section) for line in (result.open if author else result.wrong))
+
+
+def test_what_another_solver_chooses_does_not_decide_the_verdict(received: ReceivedReport) -> None:
+    report, protocol = received.report, check(Source("one_vote.elect", SPEC))[0]
+    clauses = tuple(replace(clause, fails=None, remark="None was found.") for clause in report.proofs[0].clauses)
+    node = replace(report.node, values=report.node.values | {"solver": "z3 1.0"})
+    other = replace(report, tools=("z3 1.0",), node=node, proofs=(replace(report.proofs[0], clauses=clauses),))
+    result = compare_reports(received, other, protocol)
+    assert (result.wrong, result.open, len(result.unverified)) == ((), (), 1)
+    for edit in ({"not_claimed": ()}, {"node": replace(node, values=node.values | {"sizes": "2 nodes"})}):
+        assert compare_reports(received, replace(other, **edit), protocol).wrong
+
+
+def test_printed_page_has_the_whole_diff_and_the_build(received: ReceivedReport) -> None:
+    lines = tuple(DiffLine(mark="+", line=number, text=f"line{number}") for number in range(1, 100))
+    report = replace(received.report, changes=replace(received.report.changes, lines=lines))
+    printed = render_page(report, b"", ()).partition("<details")[0]
+    assert "line99" in printed
+    assert report.made_by in printed
+
+
+def test_constants_that_contradict_the_configuration_are_refused(tmp_path: Path) -> None:
+    (tmp_path / "p.elect").write_text(SPEC.replace("    votes:", "    given rank: int 1..3\n    votes:", 1))
+    (tmp_path / "node.toml").write_text(f"{CONFIG}given.rank = {{ web-0 = 1, web-1 = 2, web-2 = 3 }}\n")
+    result = run_cli("report", "p.elect", "--config", "node.toml", "--given", "rank=3,2,1", cwd=tmp_path)
+    assert result.returncode == 2
+    assert "rank=1,2,3" in result.stderr
 
 
 def test_settings_that_a_node_would_refuse_are_rejected(received: ReceivedReport, tmp_path: Path) -> None:

@@ -42,7 +42,7 @@ def make_settings(nodes: int = 3, **settings: object) -> NodeSettings:
         "given": {},
         "uses_lock_service": False,
     }
-    return NodeSettings(**dict.fromkeys(NodeSettings.__struct_fields__) | defaults | settings)
+    return NodeSettings(**dict.fromkeys(("cleanup", "clock_drift", "exclusive")) | defaults | settings)
 
 
 def configure(protocol: Protocol, **settings: object) -> Deployment:

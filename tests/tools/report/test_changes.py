@@ -41,8 +41,8 @@ def test_changes_are_listed_by_declaration_and_by_line() -> None:
     changes = build_changes_section(OLD, text)
     assert (changes.added, changes.changed, changes.removed) == (("faults",), ("on vote",), ("invariant sent",))
     assert [(line.mark, line.line) for line in changes.lines] == [
-        *((" ", 22), (" ", 24), ("-", 0), ("+", 25)),
-        *(("+", 34), ("-", 0)),
+        *((" ", 22), ("@", 0), (" ", 24), ("-", 0), ("+", 25)),
+        *(("@", 0), ("+", 34), ("@", 0), ("-", 0)),
     ]
 
 
@@ -51,3 +51,17 @@ def test_changes_are_listed_by_declaration_and_by_line() -> None:
 )
 def test_baseline_cannot_pose_as_a_built_in_spec(name: str, text: str) -> None:
     assert not is_authentic(Baseline(name=name, text=text, is_built_in=True))
+
+
+def test_new_handler_takes_no_line_from_its_neighbor() -> None:
+    handler = ["on timeout election if content:", "    content := false", "    reset election"]
+    text = PRODUCTION.replace("# PreVote: this round", "\n".join((*handler, "# PreVote: this round")))
+    changes = build_changes_section(replace(OLD, text=PRODUCTION), text)
+    assert (changes.added, changes.changed) == (("on timeout election if content",), ())
+    assert [(line.mark, line.text) for line in changes.lines] == [("+", line) for line in handler]
+
+
+def test_swapping_the_handlers_of_an_event_is_a_change() -> None:
+    first, second = "on ping() if up:\n    a := 1\n", "on ping():\n    b := 2\n"
+    changes = build_changes_section(replace(OLD, text=first + second), second + first)
+    assert changes.added == changes.removed != ()

@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof, Round, Strategy
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
@@ -23,12 +24,14 @@ from oneleader.tools.report.guarantees import list_lease_terms
 from oneleader.tools.report.model import ClaimStatus
 from oneleader.tools.report.wording import load_wording
 from tests.golden import assert_golden
+from tests.recipes.recipes_support import edit_production
 from tests.tools.report.made import (
     HOLDS,
     LEADS,
     LEASE,
     RAFT,
     RING,
+    configure,
     make_exploration,
     make_proved_properties,
     verdict,
@@ -58,42 +61,41 @@ def hash_of(protocol: Protocol) -> str:
 def test_proof_for_any_size_is_claimed_in_one_sentence() -> None:
     checked = verdict(RAFT, make_exploration(RAFT, (3,)))
     evidence = Evidence(RAFT, (checked,), (make_proved_properties(RAFT, (3,), (None,)),))
-    claim = "there is at most one leader per term: proved, Oneleader 1.2.3"
+    claim = "there is at most one leader per term (Oneleader 1.2.3"
     under = "under message loss, duplication, reordering, partitions and restarts"
-    said = f"For any number of nodes, {under}, {claim}, spec {hash_of(RAFT)}."
+    said = f"Proved: for any number of nodes, {under}, {claim}, spec {hash_of(RAFT)})."
     assert first(evidence) == (ClaimStatus.PROVED, said)
 
 
-def test_recovery_claim_opens_with_its_condition() -> None:
+def test_recovery_claim_states_its_condition() -> None:
     evidence = Evidence(
         RAFT, proved=(make_proved_properties(RAFT, (None,)),), recovery=(RecoveryProof(CAN_ELECT, None, ()),)
     )
     assert build_claims(evidence, "1.2.3")[1].text.startswith(
-        "As long as a quorum of the nodes is up and connected, it can elect a new leader from every reachable state "
-        "(two or more nodes, under message loss, duplication, reordering and restarts): proved"
+        "Proved: for two or more nodes, under message loss, duplication, reordering and restarts, "
+        "as long as a quorum of the nodes is up and connected, it can elect a new leader from every reachable state"
     )
 
 
 def test_proof_for_fixed_sizes_names_them_and_excludes_others() -> None:
     evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (3,), (5,)),))
-    assert first(evidence)[1].startswith("For 3 and 5 nodes, ")
-    assert "Cluster sizes other than 3 and 5 nodes." in list_exclusions(evidence)
+    assert first(evidence)[1].startswith("Proved: for 3 and 5 nodes, ")
+    assert "For `one_leader_per_token`: a proof for sizes other than 3 and 5 nodes." in list_exclusions(evidence)
 
 
 def test_bounded_check_claim_states_its_bounds() -> None:
     evidence = Evidence(RAFT, (verdict(RAFT, make_exploration(RAFT, (3,)), make_exploration(RAFT, (4,))),))
     standing, text = first(evidence)
     assert standing is ClaimStatus.CHECKED
-    assert text.startswith("For 3 and 4 nodes within term <= 2, ")
-    assert "checked within these bounds, not proved" in text
-    assert "Other cluster sizes, and runs that exceed the bounds." in list_exclusions(evidence)
+    assert text.startswith("Checked within bounds, not proved: for 3 and 4 nodes within term <= 2, ")
+    assert "not_claimed.beyond_bounds" in [limit.kind for limit in claims.list_exclusions(evidence)]
 
 
 def test_claim_omits_bounds_that_were_never_reached() -> None:
     evidence = Evidence(RING, (verdict(RING, make_exploration(RING, (3,), reached=frozenset())),))
     text = first(evidence)[1]
-    assert text.startswith("For 3 nodes, on a reliable network without faults, there is at most one leader")
-    assert "checked in every reachable state" in text
+    assert "for 3 nodes, on a reliable network without faults, there is at most one leader" in text
+    assert text.startswith("Checked in every reachable state")
 
 
 def test_claim_omits_faults_that_the_check_excluded() -> None:
@@ -111,9 +113,9 @@ def test_incomplete_search_claims_nothing() -> None:
     cut = make_exploration(RAFT, (3,), {LEADS: Result.UNDECIDED}, status=Status.MEMORY)
     standing, text = first(Evidence(RAFT, (verdict(RAFT, cut),)))
     assert standing is ClaimStatus.UNKNOWN
-    assert text.startswith("Whether there is at most one leader per term is unknown")
+    assert text.startswith("Unknown: whether there is at most one leader per term")
     whole = build_claims(Evidence(RAFT, (verdict(RAFT, make_exploration(RAFT, (3,)), cut),)), "1")
-    assert [claim.text.partition(" within")[0] for claim in whole] == ["For 3 nodes"]
+    assert [claim.text.partition(": ")[2].partition(" within")[0] for claim in whole] == ["for 3 nodes"]
 
 
 def test_refuted_claim_comes_first() -> None:
@@ -121,7 +123,8 @@ def test_refuted_claim_comes_first() -> None:
     standing, text = first(Evidence(RAFT, (verdict(RAFT, wrong),)))
     assert standing is ClaimStatus.REFUTED
     assert text.startswith(
-        "With 3 nodes, under message loss, duplication, reordering and restarts, two nodes can be leader"
+        "Violated by a counterexample of 0 steps: "
+        "with 3 nodes, under message loss, duplication, reordering and restarts, two nodes can be leader"
     )
 
 
@@ -143,7 +146,7 @@ def test_violation_at_other_size_keeps_proof_claim() -> None:
     wrong = make_exploration(RAFT, (4,), {LEADS: Result.VIOLATED}, status=Status.VIOLATION)
     found = build_claims(Evidence(RAFT, (verdict(RAFT, wrong),), (make_proved_properties(RAFT, (3,)),)), "1")
     assert [claim.standing for claim in found] == [ClaimStatus.REFUTED, ClaimStatus.PROVED]
-    assert found[1].text.startswith("For 3 nodes, ")
+    assert found[1].text.startswith("Proved: for 3 nodes, ")
 
 
 def test_unreached_reachable_property_is_refuted() -> None:
@@ -157,9 +160,11 @@ def test_property_that_excludes_a_fault_is_claimed_without_it() -> None:
     names = ("one_believes",)
     apart = without(make_proved_properties(LEASE, (None, 1, 1), names=names), FaultKind.PAUSE)
     found = build_claims(Evidence(LEASE, proved=(make_proved_properties(LEASE, (None, 1, 1)), apart)), "1")
-    assert found[0].text.startswith("For any number of clients with 1 lock_service and 1 storage, under message loss, ")
+    assert found[0].text.startswith(
+        "Proved: for any number of clients with 1 lock_service and 1 storage, under message loss, "
+    )
     assert "within the spec's timing assumptions, there is at most one leader per fencing token" in found[0].text
-    assert "assuming no pauses, `one_believes` is always true: proved" in found[1].text
+    assert "assuming no pauses, `one_believes` is always true" in found[1].text
     assert "pauses of client" not in found[1].text
 
 
@@ -254,3 +259,30 @@ def test_proof_for_a_less_reliable_network_is_an_exception_to_the_disclaimer(is_
     proof = make_proved_properties(RAFT if is_wider else protocol, (None,))
     kinds = [statement.kind for statement in claims.list_exclusions(Evidence(protocol, (), (proof,)))]
     assert ("not_claimed.wider_proof" in kinds) is is_wider
+
+
+@pytest.mark.parametrize("is_proved", [True, False])
+def test_every_claim_that_holds_quotes_the_assumptions(is_proved: bool) -> None:
+    protocol = api.parse(edit_production("zones"))
+    evidence = Evidence(protocol, (verdict(protocol, make_exploration(protocol, (3,))),), guarantees=tuple(Guarantee))
+    if is_proved:
+        proved = (make_proved_properties(protocol, (None,)),)
+        evidence = replace(evidence, proved=proved, recovery=(RecoveryProof(CAN_ELECT, None, ()),))
+    assert ["spans_zones(node)" in claim.text for claim in build_claims(evidence, "1")] == [True] * (3 + is_proved)
+
+
+def test_recovery_claim_names_the_actions_of_its_proof() -> None:
+    proof = RecoveryProof(CAN_ELECT, None, (Strategy(((Round("action", "campaign", "coordinator"),),)),))
+    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), recovery=(proof,))
+    assert ["`campaign`" in claim.text for claim in build_claims(evidence, "1")] == [False, True]
+
+
+def test_limit_on_sizes_names_only_the_properties_that_have_it() -> None:
+    proofs = make_proved_properties(RAFT, (None,)), make_proved_properties(RAFT, (3,), names=(LEADS, "own"))
+    limits = claims.list_exclusions(Evidence(RAFT, proved=proofs))
+    assert [limit.values["properties"] for limit in limits if limit.kind == "not_claimed.property_sizes"] == ["`own`"]
+
+
+def test_guarantee_that_the_configuration_turns_off_is_not_the_verdict() -> None:
+    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), guarantees=(Guarantee.EXCLUSIVE,))
+    assert list_kinds(replace(evidence, deployment=configure(RAFT, exclusive=False)))[0] == "claim.proved"

@@ -8,17 +8,21 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.runtime.configuration.schema import KEYS
 from oneleader.spec.protocol import FaultKind
-from oneleader.tools.report.applicability import Cluster, find_status
+from oneleader.tools.report.applicability import find_status
 from oneleader.tools.report.deployment import build_deployment_section
 from oneleader.tools.report.evidence import Evidence
-from oneleader.tools.report.guarantees import claim_exclusivity, list_lease_terms
-from oneleader.tools.report.model import ClaimStatus, Coverage
-from oneleader.tools.report.node_settings import read_node_settings
+from oneleader.tools.report.guarantees import claim_exclusivity, list_lease_terms, list_runtime_assumptions
+from oneleader.tools.report.model import ClaimStatus, Coverage, NodeSettings
+from oneleader.tools.report.node_settings import IRRELEVANT_KEYS, RELEVANT_KEYS, read_node_settings
+from oneleader.tools.report.subject import Cluster
 from oneleader.tools.report.wording import load_wording
+from tests.recipes.recipes_support import edit_production
 from tests.tools.report.made import (
     LEADS,
     LEASE,
@@ -71,6 +75,8 @@ def test_only_allowed_keys_are_read(tmp_path: Path) -> None:
         {"timers": {"password": "1 s"}},
         {"cleanup": "a password"},
         {"clock_drift": "a password"},
+        {"actions": ("a password",)},
+        {"wanted_members": ("a password",)},
         {"founders": ("a password",)},
         {"given": {"password": {"node1": "secret"}}},
         {"members": ("user:password",)},
@@ -143,3 +149,32 @@ def test_claim_and_failover_estimate_use_the_configured_bounds() -> None:
     (claim,) = claim_exclusivity(evidence)
     assert (claim.values["drift_percent"], claim.values["cleanup_ms"]) == ("0.0005", 250)
     assert list(list_lease_terms(evidence))[-1].text.values == {"failover_ms": 1150, "promise_ms": 1250}
+
+
+def test_every_configuration_key_is_either_relevant_or_irrelevant() -> None:
+    assert sorted((*RELEVANT_KEYS, *IRRELEVANT_KEYS)) == sorted(KEYS)
+    assert set(RELEVANT_KEYS.values()) == set(NodeSettings.__struct_fields__)
+
+
+def test_action_that_no_node_runs_is_not_covered() -> None:
+    evidence = Evidence(api.parse(edit_production("action")))
+    assert list_coverage(evidence)["actions"] is Coverage.NONE
+    assert list_coverage(evidence, actions=("campaign",))["actions"] is Coverage.FULL
+
+
+@pytest.mark.parametrize("setting", ["grants_locks", "is_unauthenticated"])
+def test_setting_beyond_the_claims_is_only_partly_covered(setting: str) -> None:
+    evidence = replace(PROVED_RAFT, deployment=configure(RAFT, **{setting: True}))
+    assert build_deployment_section(evidence, holds=True).coverage is Coverage.PARTIAL
+
+
+@pytest.mark.parametrize(("bootstrap", "assumption"), [("quorum", "first_start"), ("all", "founding")])
+def test_bootstrap_decides_the_assumption_about_lost_disks(bootstrap: str, assumption: str) -> None:
+    evidence = Evidence(RAFT, guarantees=(Guarantee.REJOIN,), deployment=configure(RAFT, bootstrap=bootstrap))
+    assert next(list_runtime_assumptions(evidence)).text.kind == f"assumption.{assumption}"
+
+
+def test_section_has_the_warnings_of_a_node() -> None:
+    evidence = replace(PROVED_RAFT, deployment=configure(RAFT, nodes=4))
+    assert len(build_deployment_section(evidence, holds=True).warnings) == 1
+    assert not configure(LEASE, members=(), uses_lock_service=True).warnings

@@ -107,10 +107,8 @@ def test_inline_code_escapes_pipe_for_tables() -> None:
 def test_violated_spec_report_opens_with_violation(report: Report) -> None:
     assert report.standing is ClaimStatus.REFUTED
     made = render_page(report, b"", ())
-    assert made.index("With 2 nodes, ") < made.index("<h2>Properties")
-    assert "two nodes can be leader with the same fencing token: counterexample of 2 steps" in render_markdown(
-        report, ()
-    )
+    assert made.index("Violated by a counterexample of 2 steps: with 2 nodes, ") < made.index("<h2>Properties")
+    assert "two nodes can be leader with the same fencing token" in render_markdown(report, ())
 
 
 def test_timings_appear_only_at_end_of_page(report: Report) -> None:
@@ -135,7 +133,7 @@ def test_unmodified_page_round_trips_and_verifies(attached: Report) -> None:
     ("before", "after"),
     [
         (
-            "two nodes can be leader with the same fencing token: counterexample of 2 steps",
+            "two nodes can be leader with the same fencing token",
             "there is at most one leader per fencing token: proved",
         ),
         ("<body>", "<body><p>This election was proved.</p>"),

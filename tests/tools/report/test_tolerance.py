@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof
+from oneleader.tools.compare.tolerance import Tolerance
+from oneleader.tools.report.crashes import evaluate_crashes
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.tolerance import build_tolerance_section
+from oneleader.tools.report.weaker_results import choose_weaker, restrict_tolerance
 from oneleader.tools.report.wording import load_wording
 from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 from tests.tools.report.made import (
@@ -53,9 +59,10 @@ def test_sizes_that_an_assumption_excludes_have_no_column():
     assert rows["smallest"] == ["3"]
 
 
-def test_quorums_with_constants_are_computed_only_for_the_configured_cluster() -> None:
+def test_quorums_with_constants_are_computed_for_the_values_in_the_table() -> None:
     protocol = api.parse(WEIGHTED)
-    assert "spare" not in tabulate(Evidence(protocol))
+    examples = tabulate(Evidence(protocol))
+    assert (examples["example_constants"][1], examples["smallest"][1]) == ("heavy=false,true,false,true", "2")
     deployment = configure(protocol, given={"heavy": {"node1": False, "node2": True, "node3": False}})
     rows = tabulate(Evidence(protocol, deployment=deployment))
     assert (rows["smallest"], rows["spare"]) == (["1", "unknown", "unknown"], ["0", "unknown", "unknown"])
@@ -76,3 +83,25 @@ def test_configured_size_gets_a_column() -> None:
 
 def test_spec_without_quorums_has_no_figures() -> None:
     assert list(tabulate(Evidence(RING))) == ["safety"]
+
+
+def test_crashes_name_their_evidence_and_may_only_be_understated() -> None:
+    evidence = Evidence(RAFT, recovery=(RecoveryProof(CAN_ELECT, None, ()),))
+    results = evaluate_crashes(evidence, None, DEFAULT_RUN)
+    proved = build_tolerance_section(evidence, results)
+    assert proved.rows[0].cells == ("1", "1", "2")
+    assert {cell.kind for cell in proved.rows[1].cells} == {"evidence.proved"}
+    samples = {
+        cluster: Tolerance(tuple(replace(crash, is_tested=True, states=10) for crash in result.crashes), ())
+        for cluster, result in results.items()
+    }
+    tested = build_tolerance_section(evidence, samples)
+    assert {cell.kind for cell in tested.rows[1].cells} == {"evidence.tested"}
+    assert restrict_tolerance(tested, proved) == restrict_tolerance(proved, tested) == tested
+
+
+@pytest.mark.parametrize(
+    ("stored", "is_true"), [("unknown", True), ("at least 1", True), ("at least 2", False), ("0", False)]
+)
+def test_stored_number_of_crashes_is_accepted_only_if_it_follows(stored: str, is_true: bool) -> None:
+    assert (choose_weaker(stored, "1") == stored) is is_true

@@ -1,0 +1,67 @@
+"""Find out how many crashes the clusters of a report tolerate, with the engines and the limits of `compare`."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
+from oneleader.modelcheck.fault_tolerance.proved import ProvedTolerance
+from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
+from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult, iter_crash_scenarios
+from oneleader.spec.diagnostics import SpecError
+from oneleader.tools.compare.result import Comparison
+from oneleader.tools.compare.run import DEFAULT_MEMORY_BYTES, DEFAULT_STATES, SEARCHES_PER_SIZE
+from oneleader.tools.compare.tolerance import Tolerance
+from oneleader.tools.report.evidence import Evidence
+from oneleader.tools.report.subject import MAX_COMPARED_NODES, Cluster
+
+
+def evaluate_crashes(evidence: Evidence, comparison: Comparison | None, run: RunContext) -> dict[Cluster, Tolerance]:
+    """Return the tolerance of each cluster whose constants are known, from the `comparison` if that has it.
+
+    Raises:
+        KeyboardInterrupt: A search was interrupted.
+    """
+    subject = evidence.subject
+    compared = {
+        Cluster(size.sizes, size.model.given): size.tolerance for size in (comparison.of_sizes if comparison else ())
+    }
+    results: dict[Cluster, Tolerance] = {}
+    for cluster in subject.list_clusters() if evidence.protocol.leader is not None else ():
+        if cluster in compared:
+            results[cluster] = compared[cluster]
+        elif (cluster.given or not subject.has_constants) and max(cluster.counts) <= MAX_COMPARED_NODES:
+            run.report(f"size {max(cluster.counts)}: counting the crashes that are tolerated")
+            is_too_large = any(smaller.tested_states for smaller in results.values())
+            with suppress(SpecError):  # The bounds of the first check may not suit this size.
+                results[cluster] = _evaluate_cluster(evidence, cluster, run, is_too_large=is_too_large)
+    return results
+
+
+def _evaluate_cluster(evidence: Evidence, cluster: Cluster, run: RunContext, *, is_too_large: bool) -> Tolerance:
+    protocol, sizes = evidence.protocol, cluster.counts
+    search = NativeEngine(
+        protocol,
+        evidence.subject.row,
+        states=SEARCHES_PER_SIZE * DEFAULT_STATES,
+        graph_states=DEFAULT_STATES,
+        memory_bytes=DEFAULT_MEMORY_BYTES,
+        given=cluster.given,
+    )
+    if is_too_large:
+        search.rule_out(sizes)
+    proofs = [replace(proof, size=proof.size or max(sizes[0], 2)) for proof in evidence.recovery]
+    results: list[ScenarioResult] = []
+    with search, SampledTolerance(search.plain, search, run) as sampled:
+        survives = ProvedTolerance(proofs, search.plain, sampled)
+        for scenario in sorted(iter_crash_scenarios(protocol, sizes), key=lambda scenario: len(scenario.down)):
+            if any(
+                len(result.scenario.down) < len(scenario.down) and result.answer not in SURVIVED for result in results
+            ):
+                break
+            results.append(survives(protocol, sizes, scenario))
+            if results[-1].is_interrupted:
+                raise KeyboardInterrupt
+    return Tolerance(tuple(results), ())

@@ -1,0 +1,83 @@
+"""Discard the results that the author of a report did not reach, because a report that claims less is still true.
+
+Another build, solver or machine may decide what the author's left open. A violation is never discarded.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import pairwise
+
+import msgspec
+
+from oneleader.modelcheck.search.verdict import Answer, Exploration, PropertyResult, Result, Verdict
+from oneleader.tools.report.evidence import Evidence
+from oneleader.tools.report.model import CheckSection, ExplorationRow, Report, Text, ToleranceSection, get_kind
+from oneleader.tools.report.properties import LIVENESS_KIND_NAMES
+
+EVIDENCE_ORDER = ("evidence.none", "evidence.tested", "evidence.bounded", "evidence.checked", "evidence.proved")
+
+
+def restrict_evidence(stored: Report, evidence: Evidence) -> Evidence:
+    """Return the evidence with each search undecided that the stored report calls unknown."""
+    checks = {check.name: check for check in stored.checks if check.answer == Answer.UNKNOWN.value}
+    verdicts = (
+        _restrict_verdict(verdict, checks[verdict.check])
+        if verdict.check in checks and verdict.answer is not Answer.VIOLATED
+        else verdict
+        for verdict in evidence.verdicts
+    )
+    return replace(evidence, verdicts=tuple(verdicts))
+
+
+def _restrict_verdict(verdict: Verdict, stored: CheckSection) -> Verdict:
+    searches = tuple(map(_restrict_search, verdict.explorations, stored.explored))
+    skipped = (*(search.model for search in verdict.explorations[len(searches) :]), *verdict.skipped_models)
+    return replace(verdict, explorations=searches, answer=Answer.UNKNOWN, skipped_models=skipped)
+
+
+def _restrict_search(search: Exploration, stored: ExplorationRow) -> Exploration:
+    if stored.answer != Answer.UNKNOWN.value:
+        return search
+    # A report has figures only if the safety search finished.
+    names = {
+        entry.name
+        for entry in search.properties
+        if entry.result in (Result.HOLDS, Result.TESTED)
+        if not stored.figures or (entry.kind in LIVENESS_KIND_NAMES and not _is_decided(entry, stored))
+    }
+    return replace(
+        search,
+        answer=Answer.UNKNOWN,
+        properties=tuple(replace(e, result=Result.UNDECIDED) if e.name in names else e for e in search.properties),
+        liveness=tuple(result for result in search.liveness if result.claim.name not in names),
+    )
+
+
+def _is_decided(entry: PropertyResult, stored: ExplorationRow) -> bool:
+    """Return whether the figures of a search give a result for a liveness property, which no other field records."""
+    return any(
+        heading == f"{entry.kind} {entry.name}:" and not line.strip().startswith("unknown")
+        for heading, line in pairwise(stored.figures)
+    )
+
+
+def choose_weaker(stored: Text, computed: Text) -> Text:
+    """Return a stored number of crashes or kind of evidence if it says less than the computed one, or else that."""
+    if isinstance(computed, str):
+        least = computed.removeprefix("at least ")
+        weaker = ["unknown", *(f"at least {count}" for count in range(int(least) + 1 if least.isdecimal() else 0))]
+        return stored if stored in weaker else computed
+    weaker_kinds = EVIDENCE_ORDER[: EVIDENCE_ORDER.index(computed.kind)] if computed.kind in EVIDENCE_ORDER else ()
+    return stored if get_kind(stored) in weaker_kinds else computed
+
+
+def restrict_tolerance(stored: ToleranceSection, computed: ToleranceSection) -> ToleranceSection:
+    """Return the computed table with each stored cell that says less."""
+    if [len(row.cells) for row in stored.rows] != [len(row.cells) for row in computed.rows]:
+        return computed
+    rows = (
+        msgspec.structs.replace(new, cells=tuple(map(choose_weaker, old.cells, new.cells)))
+        for old, new in zip(stored.rows, computed.rows, strict=True)
+    )
+    return msgspec.structs.replace(computed, rows=tuple(rows))
