@@ -6,6 +6,7 @@ Each claim states what was proved or checked, for which sizes, under which netwo
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from itertools import groupby
 
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
@@ -34,7 +35,7 @@ from oneleader.spec.environment import (
 from oneleader.spec.formatting.show import show
 from oneleader.spec.linting.writes import WRITES_FOLLOW_TOKENS
 from oneleader.spec.protocol import IN_EVERY_STATE, LIVENESS_KINDS, FaultKind, PropertyKind, Protocol
-from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, RefutedProperty
+from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProperties, RefutedProperty
 from oneleader.tools.report.guarantees import claim_exclusivity, claim_rejoining, is_exclusivity_deployed
 from oneleader.tools.report.model import ClaimStatus, QuotableClaim, Statement, state
 from oneleader.tools.report.phrases import (
@@ -144,7 +145,7 @@ def _describe_violation(protocol: Protocol, refuted: RefutedProperty) -> Stateme
 
 def _describe_proofs(evidence: Evidence) -> Iterator[Statement]:
     protocol = evidence.protocol
-    for proof in evidence.believed:
+    for proof in _keep_widest(evidence.believed):
         if not proof.sizes or not (guarantee := _describe_guarantee(protocol, proof.properties)):
             continue
         with_partitions = covers_partitions(protocol, proof.network, proof.without)
@@ -153,6 +154,17 @@ def _describe_proofs(evidence: Evidence) -> Iterator[Statement]:
             excluded = tuple(map(name_fault, _sort_faults(proof.without)))
             world = state("environment.without", environment=world, faults=excluded)
         yield state("claim.proved", sizes=describe_sizes(protocol, proof.sizes), environment=world, guarantee=guarantee)
+
+
+def _keep_widest(proofs: tuple[ProvedProperties, ...]) -> list[ProvedProperties]:
+    """Remove from the proofs for fixed sizes what is also proved for any number, and put one leader per token first."""
+    general = [proof for proof in proofs if any(None in sizes for sizes in proof.sizes)]
+    kept = []
+    for proof in proofs:
+        wider = (other for other in general if other.without == proof.without and proof not in general)
+        subsumed = {name for other in wider for name in other.properties}
+        kept.append(replace(proof, properties=tuple(name for name in proof.properties if name not in subsumed)))
+    return sorted(kept, key=lambda proof: (bool(proof.without), ONE_LEADER_PER_TOKEN not in proof.properties))
 
 
 def _describe_fault_tolerance(evidence: Evidence) -> Iterator[Statement]:

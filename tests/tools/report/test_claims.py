@@ -286,3 +286,10 @@ def test_limit_on_sizes_names_only_the_properties_that_have_it() -> None:
 def test_guarantee_that_the_configuration_turns_off_is_not_the_verdict() -> None:
     evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), guarantees=(Guarantee.EXCLUSIVE,))
     assert list_kinds(replace(evidence, deployment=configure(RAFT, exclusive=False)))[0] == "claim.proved"
+
+
+def test_each_property_is_claimed_once_for_its_widest_sizes() -> None:
+    fixed = make_proved_properties(LEASE, (3, 1, 1), names=(LEADS, "one_believes"))
+    general, own = build_claims(Evidence(LEASE, proved=(fixed, make_proved_properties(LEASE, (None, 1, 1)))), "1")
+    assert all(words in general.text for words in ("any number of clients", "one leader"))
+    assert all(words in own.text for words in ("3 clients", "`one_believes`"))
