@@ -82,10 +82,18 @@ def build_tolerance_section(
     if subject.actions:
         kind = "tolerance.idle_actions" if subject.idle_actions else "tolerance.actions"
         remarks.append(state(kind, names=quote_names(subject.idle_actions or subject.actions)))
-    # A row that knows nothing about elections would seem to contradict the crashes that are tolerated.
-    blank = ToleranceRow(title=state("tolerance.elects"), cells=(state("tolerance.unchecked"),) * len(clusters))
-    rows += (row for row in section.rows if row != blank or not tolerances)
+    rows += _qualify_elections(section.rows) if tolerances else section.rows
     return replace(section, rows=tuple(rows), remarks=(*remarks, *section.remarks))
+
+
+def _qualify_elections(rows: Sequence[ToleranceRow]) -> Iterator[ToleranceRow]:
+    """Keep the row about elections only for its proofs. "Not checked" would contradict the evidence for the crashes."""
+    unchecked, unproved = state("tolerance.unchecked"), state("tolerance.unproved")
+    for row in rows:
+        if row.title != state("tolerance.elects"):
+            yield row
+        elif any(cell != unchecked for cell in row.cells):
+            yield replace(row, cells=tuple(unproved if cell == unchecked else cell for cell in row.cells))
 
 
 def _describe_crashes(columns: Sequence[Tolerance | None], bounds: str) -> Iterator[ToleranceRow]:

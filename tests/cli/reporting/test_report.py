@@ -15,15 +15,18 @@ from msgspec.structs import replace
 from oneleader import api
 from oneleader.cli.options.reporting import ReportOptions
 from oneleader.cli.reporting.report import run as report
-from oneleader.cli.reporting.sections import find_unavailable_sections
+from oneleader.cli.reporting.sections import compute_optional_sections, find_unavailable_sections
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.tools.report.archive import pack_directory, unpack
 from oneleader.tools.report.build import COMPARISON, SIMULATION
 from oneleader.tools.report.html import render_page
+from oneleader.tools.report.subject import Subject
 from oneleader.tools.report.verify import parse_report
 from tests.golden import assert_golden
 from tests.modelcheck.proof.trusted.certificate.write_support import SPEC, changed
 from tests.paths import ROOT
 from tests.support.commands import run_cli
+from tests.tools.report.made import configure
 
 RAFT = Path("raft")
 
@@ -124,3 +127,18 @@ def test_report_check_refuses_a_pdf(tmp_path: Path) -> None:
     refused = run("--check", "report.pdf", cwd=tmp_path)
     assert refused.returncode == 2
     assert_golden(ROOT / "tests/cli/golden/report_check_pdf.txt", refused.stderr)
+
+
+def test_comparison_and_simulation_are_of_the_configured_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("oneleader.api.comparing.build_package", Mock())
+    monkeypatch.setattr("oneleader.api.comparing.precompile_simulator", Mock())
+    monkeypatch.setattr("oneleader.api.comparing.run_comparison", compare := Mock())
+    monkeypatch.setattr("oneleader.tools.simulate.campaign.run_campaign", simulate := Mock())
+    protocol = api.load("priority")
+    given = {"priority": {"node1": 2, "node2": 1, "node3": 1, "node4": 1}}
+    subject = Subject(protocol, configure(protocol, nodes=4, given=given, timers={"election": "1 s .. 2 s"}))
+    compute_optional_sections(subject, Mock(), frozenset({COMPARISON, SIMULATION}), DEFAULT_RUN)
+    request, world = compare.call_args.args[0], simulate.call_args.args[2]
+    assert request.nodes == world.sizes == (4,)
+    assert request.assumptions.given == world.given == subject.given
+    assert request.assumptions.timers == world.timers == {"election": (1.0, 2.0)}
