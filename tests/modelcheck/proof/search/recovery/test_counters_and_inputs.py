@@ -68,6 +68,7 @@ def test_certificate_names_the_input(tmp_path) -> None:
     result.write_certificate(tmp_path / "proof")
     rechecked = api.recheck(tmp_path / "proof", protocol)
     assert rechecked.answer == "holds"
+    assert "`hold`" in result.summarize()[-1]
     for answer in (result, rechecked):
         assert {entry["goal"] for entry in answer.to_json()["recovery"]} == {"finishes-with-hold"}
         assert answer.not_decided == ["finishes"]
