@@ -33,10 +33,10 @@ from oneleader.modelcheck.search.sampling import prepare_sampling_engine
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.initial_states import bounds_of_given
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, CheckedProperty, find_disjoint_quorums
+from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.modelcheck.semantics.reference import take_initial_step
-from oneleader.modelcheck.traces.explain import explain, explain_failure, explain_standard
-from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.modelcheck.traces.explain import explain_violation
+from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import PropertyKind
 
 SearchResult = tuple[Outcome, Trace | None, tuple[str, ...]]
@@ -62,7 +62,7 @@ def search_safety(model: Model, options: Options, on_remark: RemarkCallback) -> 
     outcome = replace(outcome, reached=outcome.reached | bounds_of_given(model.protocol, model.caps))
     hit = next(iter(outcome.violations), None)
     if hit is not None and trace is not None:
-        trace = replace(trace, violation=_explain_violation(trace, hit.checked))
+        trace = replace(trace, violation=explain_violation(trace, hit.checked))
     answer, reason = decide_exploration(model, outcome, hit, trace, disjoint is not None, run)
     python_limit = None
     if engine.is_limited and answer is not Answer.VIOLATED:
@@ -178,18 +178,6 @@ def watch_search(run: RunContext) -> Watch:
         run.report(f"{position}, {search.bytes / 2**20:,.0f} MiB")
 
     return watch
-
-
-def _explain_violation(trace: Trace, item: CheckedProperty) -> Violation:
-    """Explain which condition is false at the end of a trace, and for which processes."""
-    last = trace.steps[-1] if trace.steps else None
-    if last is not None and last.failure is not None:
-        return explain_failure(trace.model, last.failure)
-    if item.declared is None:
-        return explain_standard(trace.model, item.name, trace.states[-1])
-    if item.in_step:
-        return explain(trace.model, item.declared, trace.states[-2], trace.states[-1])
-    return explain(trace.model, item.declared, trace.states[-1])
 
 
 def _invariant_remark(model: Model, hit: Hit | None) -> tuple[str, ...]:

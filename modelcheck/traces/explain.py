@@ -25,7 +25,7 @@ from oneleader.modelcheck.semantics.properties import (
     iter_leaders,
 )
 from oneleader.modelcheck.semantics.reference import get_leader_token
-from oneleader.modelcheck.traces.trace import Violation
+from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.conditions import conjuncts
 from oneleader.spec.formatting.show import merge_quantifiers, show, show_over, show_value
@@ -105,6 +105,18 @@ def explain_conjuncts(model: Model, claim: ir.Property, state: State, after: Sta
         if not holds:
             scopes = []
     return tuple(clauses)
+
+
+def explain_violation(trace: Trace, item: CheckedProperty) -> Violation:
+    """Explain which condition is false at the end of a trace, and for which processes."""
+    last = trace.steps[-1] if trace.steps else None
+    if last is not None and last.failure is not None:
+        return explain_failure(trace.model, last.failure)
+    if item.declared is None:
+        return explain_standard(trace.model, item.name, trace.states[-1])
+    if item.in_step:
+        return explain(trace.model, item.declared, trace.states[-2], trace.states[-1])
+    return explain(trace.model, item.declared, trace.states[-1])
 
 
 def explain_standard(model: Model, name: str, state: State) -> Violation:

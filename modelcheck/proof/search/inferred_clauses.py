@@ -16,6 +16,9 @@ from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE, FaultKind, Network, Protocol
 
+LEARNED_ROLE = "learned for one cluster size"
+"""The description of each clause from the search without templates. They are too many to read, and are only counted."""
+
 
 @immutable
 class ProposedInvariant:
@@ -38,6 +41,10 @@ class FoundClauses:
 
     declarations: tuple[ClauseDeclaration, ...]
     network: Network
+
+
+def count_learned(clauses: Iterable[ClauseDeclaration]) -> int:
+    return sum(clause.role == LEARNED_ROLE for clause in clauses)
 
 
 def merge_clauses(protocol: Protocol, clauses: Iterable[ClauseDeclaration]) -> tuple[ClauseDeclaration, ...]:
