@@ -18,6 +18,7 @@ from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.run import RunContext, is_only_thread
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
 from oneleader.modelcheck.proof.explain.findings import Diagnosis, Finding, Findings
+from oneleader.modelcheck.proof.search.attempts import count_proved_sizes, has_only_fixed_sizes
 from oneleader.modelcheck.proof.trusted.parallel import Mailbox, can_run_ahead
 
 EXAMINE_AFTER_SECONDS, SHOW_AFTER_SECONDS = 20.0, 50.0
@@ -83,18 +84,21 @@ class Handover:
             return
         self._next_poll = now + POLL_SECONDS
         self._collect()
-        if self._findings.proof.proved:
+        if self._findings.proof.proved or has_only_fixed_sizes(self._findings.proof):
             self.close()
+        elif self._findings.is_side_search_running and count_proved_sizes(self._findings.proof):
+            return  # It announces one size after another, and needs no help.
         elif not self._is_started and now >= self._examine_at and self._can_examine():
             self._start(may_block)
         self._show_if_due()
 
     def _can_examine(self) -> bool:
-        """Return whether no solver thread is running, and no candidate invariant is on its way to a proof."""
+        """Return whether no solver or side search is running, and no candidate invariant is on its way to a proof."""
         sizes = [size for part in self._findings.proof.parts for size in part.sizes]
         has_failed = any(size.answers and not size.proved for size in sizes)
         is_promising = any(size.proved for size in sizes) and not has_failed and time.monotonic() < self._show_at
-        return is_only_thread() and not is_promising
+        is_core_busy = self._findings.is_side_search_running and time.monotonic() < self._show_at
+        return is_only_thread() and not is_promising and not is_core_busy
 
     def _start(self, may_block: bool) -> None:
         if can_run_ahead(self._run):

@@ -1,6 +1,7 @@
 """Prove the safety properties of a spec by induction, and infer an invariant if the spec's own is insufficient.
 
 `prove` takes one group of properties at a time, and tries the strategies of `_plan_induction` until one has a result.
+The search without templates runs beside them, as `side_search` describes.
 """
 
 from __future__ import annotations
@@ -8,6 +9,7 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing
 from dataclasses import replace
 from functools import partial
 
@@ -26,6 +28,8 @@ from oneleader.modelcheck.proof.search.attempts import (
 from oneleader.modelcheck.proof.search.changing_members import add_own_clauses, changes_members, try_theorem
 from oneleader.modelcheck.proof.search.searches import plan_searches
 from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant
+from oneleader.modelcheck.proof.search.stored_proofs import has_stored_proof, repeat_stored_proof
+from oneleader.modelcheck.proof.side_search import SideSearch
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solvers import z3_version
@@ -36,7 +40,9 @@ Refuter = Callable[[RunContext], bool]
 """Looks for a counterexample with more processes, and returns whether it has found one."""
 
 
-def _plan_induction(attempts: Attempts, is_refuted: Refuter | None) -> Iterator[Strategy[Attempts, Proof]]:
+def _plan_induction(
+    attempts: Attempts, side: SideSearch, is_refuted: Refuter | None
+) -> Iterator[Strategy[Attempts, Proof]]:
     """Yield the strategies for one group of properties. `searches` orders the searches for an invariant."""
     options = attempts.options
     if not options.search:
@@ -46,6 +52,7 @@ def _plan_induction(attempts: Attempts, is_refuted: Refuter | None) -> Iterator[
     def search_deadline(_: Attempts) -> float:
         return options.search_deadline
 
+    yield Strategy("trying the clauses that an earlier run has learned", repeat_stored_proof, has_stored_proof)
     yield Strategy("checking that the encoding supports the spec", own_clauses.stop_if_hopeless)
     yield Strategy("trying the spec's own clauses", own_clauses.try_own_invariant, own_clauses.has_own_invariant)
     yield Strategy("applying the theorem about membership change", try_theorem, changes_members)
@@ -60,11 +67,18 @@ def _plan_induction(attempts: Attempts, is_refuted: Refuter | None) -> Iterator[
     for search in plan_searches(attempts.protocol, attempts.assumptions) if attempts.is_searchable else ():
         if search.is_slow and is_refuted is not None:
             stop = partial(_stop_if_refuted, is_refuted)
-            yield Strategy("running the spec's checks with one more process", stop, deadline=search_deadline)
+            yield Strategy(
+                "running the spec's checks with one more process", stop, lambda _: not side.is_complete, search_deadline
+            )
             is_refuted = None
+        if search.is_slow and attempts.has_stalled:
+            continue
         yield Strategy(
-            f"searching for an inductive invariant{search.description}", search.attempt, deadline=search_deadline
+            f"searching for an inductive invariant{search.description}",
+            partial(side.accompany, search),
+            deadline=search_deadline,
         )
+    yield Strategy("turning to the search without templates", side.finish, lambda _: side.is_wanted)
     yield Strategy("trying the clauses that were found", _try_partial_invariant, _needs_explanation, search_deadline)
     yield Strategy(
         f"the search for an invariant reached its limit of {options.search_seconds:g} s",
@@ -114,7 +128,8 @@ def _try_smallest_size(attempts: Attempts, run: RunContext) -> Proof | Reason:
 
 
 def _prove_group(attempts: Attempts, run: RunContext, is_refuted: Refuter | None) -> Proof:
-    result = run_strategies(_plan_induction(attempts, is_refuted), attempts, run)
+    with closing(SideSearch(attempts, run)) as side:
+        result = run_strategies(_plan_induction(attempts, side, is_refuted), attempts, run)
     if isinstance(result, Reason):
         run.check()
     proof = attempts.best if isinstance(result, Reason) else result
@@ -122,7 +137,9 @@ def _prove_group(attempts: Attempts, run: RunContext, is_refuted: Refuter | None
     proof = max(proof, attempts.own or proof, key=count_proved_sizes)
     # A verdict names one network, and the reduced proof does not cover a weaker one.
     if not proof.proved and proof.assumptions == attempts.assumptions:
-        proof = replace(proof, reduced=attempts.reduced)
+        proof = replace(proof, reduced=proof.reduced or attempts.reduced)
+    elif proof.proved:
+        proof = replace(proof, reduced=None)
     return replace(proof, search_limits=tuple(attempts.limits), is_searchable=attempts.is_searchable)
 
 

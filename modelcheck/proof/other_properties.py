@@ -10,13 +10,10 @@ from dataclasses import replace
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes, make_unattempted_proof
 from oneleader.modelcheck.proof.search.observer import Observer
+from oneleader.modelcheck.proof.trusted.clauses import omit_properties
 from oneleader.modelcheck.proof.trusted.result import Proof
-from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import PropertyKind, Protocol
-from oneleader.spec.source import Source
-from oneleader.spec.typechecking.typecheck import check
 
 MAX_SECONDS = 60.0
 """The time limit of the second proof, which only adds detail to a verdict that stays unknown."""
@@ -54,19 +51,20 @@ def prove_without(
 
     def record(proof: Proof) -> None:
         nonlocal best
-        proof = _keep_proved_sizes(proof)
+        proof = keep_proved_sizes(proof)
         if len(proof.sizes) > (0 if best is None else len(best.sizes)):
             best = proof
             whole = replace(make_unattempted_proof(protocol, options), reduced=proof) if names else proof
             options.observer.on_proof(whole)
 
     with suppress(SpecError, OutOfTimeError):
-        smaller = _omit_properties(protocol, names) if names else protocol
-        record(prove(smaller, replace(options, search_deadline=run.deadline, observer=Observer(record)), run))
+        smaller = omit_properties(protocol, names) if names else protocol
+        brief = replace(options, search_deadline=run.deadline, observer=Observer(record), learns_clauses=False)
+        record(prove(smaller, brief, run))
     return best
 
 
-def _keep_proved_sizes(proof: Proof) -> Proof:
+def keep_proved_sizes(proof: Proof) -> Proof:
     """Keep the sizes that are proved in every part of a proof."""
     proved = set.intersection(*({size.size for size in part.sizes if size.proved} for part in proof.parts))
     first, *others = (
@@ -74,14 +72,3 @@ def _keep_proved_sizes(proof: Proof) -> Proof:
         for part in proof.parts
     )
     return replace(first, restricted=tuple(others))
-
-
-def _omit_properties(protocol: Protocol, names: Collection[str]) -> Protocol:
-    """Remove declarations from the text of a spec, to which a proof appends its clauses. Raises SpecError."""
-    source = protocol.source
-    lines, items = list(source.lines), parse(source).items
-    ends = [*(item.span.line for item in items[1:]), len(lines) + 1]
-    for item, end in zip(items, ends, strict=True):
-        if isinstance(item, syntax.PropertyItem) and item.name.text in names:
-            lines[item.span.line - 1 : end - 1] = [""] * (end - item.span.line)
-    return check(Source(source.name, "\n".join(lines) + "\n"))[0]

@@ -28,7 +28,8 @@ from oneleader.modelcheck.proof.induction import prove as prove
 from oneleader.modelcheck.proof.other_properties import prove_other_properties
 from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import ProofOptions as ProofOptions
-from oneleader.modelcheck.proof.search.attempts import count_proved_sizes, make_unattempted_proof
+from oneleader.modelcheck.proof.search.attempts import count_proved_sizes, has_only_fixed_sizes, make_unattempted_proof
+from oneleader.modelcheck.proof.search.inferred_clauses import count_learned
 from oneleader.modelcheck.proof.search.recovery.extend import try_recovery
 from oneleader.modelcheck.proof.search.stored_invariants import (
     SolverHints,
@@ -45,6 +46,8 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import list_recovers
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, require_solvers
 from oneleader.modelcheck.search.verdict import Verdict
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
+from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol
 
@@ -174,13 +177,14 @@ def _prove_safety(task: ProofTask, run: RunContext) -> Conclusion | Reason:
     """Prove the safety properties by induction, unless a check with more processes refutes them on the way."""
     require_solvers()
     violations: list[ProofFailure] = []
-    options = replace(task.options, reuses_invariant=task.use_stored and may_reuse(run))
+    observer = replace(task.options.observer, on_violation=lambda trace: violations.append(_describe_run(trace)))
+    options = replace(task.options, reuses_invariant=task.use_stored and may_reuse(run), observer=observer)
     proof = prove(task.protocol, options, run, partial(_refute_with_more_processes, task, violations))
     has_unused_time = proof.was_out_of_time and time.monotonic() < options.search_deadline
     if not violations:
         task.findings.add(proof)
         proof = task.findings.improve(proof)
-    if proof.proved:
+    if not violations and (proof.proved or has_only_fixed_sizes(proof)):
         task.proof, task.should_save = proof, may_reuse(run)
     elif violations:
         return proof, violations[0]
@@ -188,6 +192,13 @@ def _prove_safety(task: ProofTask, run: RunContext) -> Conclusion | Reason:
         task.proof = replace(_add_found_clauses(task, proof, run), has_unused_time=has_unused_time)
         task.has_failed = True
     return Reason.INCONCLUSIVE
+
+
+def _describe_run(trace: Trace) -> ProofFailure:
+    assert trace.violation is not None
+    name, model = trace.violation.property, trace.model
+    reason = f"{describe_cluster(model.protocol, model.sizes)}: {name}: violated after {len(trace)} steps"
+    return ProofFailure(trace, reason, is_real=True, violated=(name,), sizes=model.sizes)
 
 
 def _refute_with_more_processes(task: ProofTask, violations: list[ProofFailure], run: RunContext) -> bool:
@@ -243,6 +254,9 @@ def _save_invariant(task: ProofTask, _: RunContext) -> Reason:
     """Store the invariant, and the hypotheses that each goal has used, for the next run."""
     proof = task.proof
     assert proof is not None
+    if count_learned(proof.inferred):  # `stored_proofs` has them. They would be of no use after an edit.
+        save_invariant(task.protocol, "")
+        return Reason.INCONCLUSIVE
     # The clauses of the theorem are no invariant by themselves.
     save_invariant(task.protocol, "" if proof.uses_membership_theorem else format_clauses(proof.inferred))
     uses = next((size.uses for size in proof.sizes if size.size is None), {})

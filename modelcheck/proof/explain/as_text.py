@@ -19,8 +19,9 @@ from oneleader.modelcheck.proof.explain.wording import (
     list_recovery,
     name_counters,
 )
-from oneleader.modelcheck.proof.search.attempts import NOT_FINISHED
+from oneleader.modelcheck.proof.search.attempts import NOT_FINISHED, has_only_fixed_sizes
 from oneleader.modelcheck.proof.search.counters.obstacles import find_obstacle
+from oneleader.modelcheck.proof.search.inferred_clauses import LEARNED_ROLE, count_learned
 from oneleader.modelcheck.proof.trusted.clauses import format_clauses
 from oneleader.modelcheck.proof.trusted.recovery.claims import (
     ELECTION_CLAIMS,
@@ -51,6 +52,7 @@ from oneleader.spec.protocol import Compare, Everyone, Protocol, Row, Size
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NAT
 
+FIXED_SIZES_ADVICE = "If the fixed sizes are enough for you, leave out `any` with --nodes."
 OUTCOMES = {"sat": "is false", **dict.fromkeys(UNDECIDED, "timed out")}
 
 
@@ -207,9 +209,9 @@ def _describe_in_full(proof: Proof) -> Iterator[str]:
         yield f"Properties{describe_restriction(part)}:"
         yield from (f"  {line}" for line in describe_proof_claims(part))
         yield ""
-        if part.inferred:
+        if readable := tuple(clause for clause in part.inferred if clause.role != LEARNED_ROLE):
             yield f"Inferred invariant{describe_restriction(part)}:\n"
-            yield format_clauses(part.inferred)
+            yield format_clauses(readable)
     for recovery in proof.recovery:
         claim = describe_goal(recovery.goal)
         yield f"Recovery schedules for {describe_sizes(proof.setting(recovery.size))} ({claim}):"
@@ -251,10 +253,13 @@ def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[st
         yield from _describe_method(replace(proof.reduced, inferred=()), seconds, verbose)  # Its clauses are not shown.
     if has_proved_size:
         yield f"induction, with no bound on terms, steps or messages ({proof.solver}, {seconds:.1f} s)"
-        if inferred := sum(len(part.inferred) for part in proof.parts):
+        learned = count_learned(proof.inferred)
+        if inferred := sum(len(part.inferred) for part in proof.parts) - learned:
             yield f"the prover added {count(inferred, 'clause')} to make the invariant inductive" + (
                 "" if verbose else " (see --verbose)"
             )
+        if learned:
+            yield f"the prover learned {count(learned, 'clause')} for single cluster sizes (--out saves them)"
         if proof.uses_membership_theorem:
             yield THEOREM_TEXT
     if proof.counters is not None and (sets := proof.counters.rewriting.sets):
@@ -274,7 +279,7 @@ def _list_problems(proof: Proof, failure: ProofFailure | None, omitted: str = ""
         for reason in dict.fromkeys(size.refused for size in part.sizes if size.refused not in ("", omitted)):
             yield f"{join_sizes([size.description for size in part.sizes if size.refused == reason])}: {reason}"
         yield from _list_open_obligations(part, settled)
-        if part.unproved:
+        if part.unproved or any(size.refused == NOT_FINISHED for size in part.sizes):
             yield from (f"{limit[0].upper()}{limit[1:]}." for limit in part.search_limits)
 
 
@@ -343,6 +348,13 @@ def _list_ranged_counters(proof: Proof) -> list[VoteCounter]:
 
 
 def _list_next_steps(proof: Proof, failure: ProofFailure | None, found_count: int) -> Iterator[str]:
+    if failure is not None and failure.has_disjoint_quorums:
+        yield "Change `quorum` so that any two quorums intersect, or exclude this case with `assume` or --nodes."
+        return
+    if has_only_fixed_sizes(proof):
+        yield FIXED_SIZES_ADVICE
+        yield "For any number, write further invariant clauses, and run the command again with --clauses FILE."
+        return
     for part in proof.parts:
         if not part.is_part_proved and not part.is_searchable:
             yield "Rewrite the construct. In a sum of two variables, give one a small range, such as `int 1..2`."
@@ -350,7 +362,7 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None, found_count: in
         if not part.is_part_proved and part.original.timed and lacks_invariant(part):
             yield from iter_clock_advice(part)
         if _lacks_only_any_size(part):
-            yield "If the fixed sizes are enough for you, leave out `any` with --nodes."
+            yield FIXED_SIZES_ADVICE
         if any(
             obligation.answer in UNDECIDED
             for size in part.sizes
@@ -406,12 +418,24 @@ def _state_verdict(proof: Proof, failure: ProofFailure | None) -> str:
             + (f"; {exclusive}" if exclusive else "")
             + (f"; {recovery}" if recovery else "")
         )
+    if has_only_fixed_sizes(proof):
+        return "; ".join(filter(None, (f"{name}: {_describe_mixed_result(proof, proved, unknown)}", exclusive)))
+    if failure is not None and failure.has_disjoint_quorums and not proved:
+        return f"{name}: unknown, because two quorums do not intersect"
     partly = f" for {unknown} (proved for {proved})" if proved else ""
     only = f"; the safety properties are not proved, but {exclusive}" if exclusive else ""
     if proof.reduced is not None:
         only = "; only some safety properties are proved"
         only += f", and {exclusive}" if exclusive else ""
     return f"{name}: unknown{partly}{only}"
+
+
+def _describe_mixed_result(proof: Proof, fixed: str, general: str) -> str:
+    settled = list_proved_names(proof)[None]
+    if not settled:
+        return f"unknown for {general} (proved for {fixed})"
+    others = list_property_names([name for name in list_claim_names(proof) if name not in settled])
+    return f"unknown for {general} (proved {others} for {fixed}, and the other safety properties for any number)"
 
 
 def _summarize_exclusivity(results: Sequence[GuaranteeResult]) -> str:

@@ -99,6 +99,8 @@ class ProofFailure:
     """The number of processes of each type with which a check found the violation."""
     is_liveness: bool = False
     """Whether the violated property is a liveness property, so that the safety properties may still hold."""
+    has_disjoint_quorums: bool = False
+    """Whether the reason is that the quorums of two processes do not intersect, which by itself is no violation."""
 
 
 class FailedProof:

@@ -14,7 +14,12 @@ from oneleader.modelcheck.proof.search.attempts import (
     list_unfinished_sizes,
     make_proof,
 )
-from oneleader.modelcheck.proof.search.inferred_clauses import FoundClauses, keep_well_typed, merge_clauses
+from oneleader.modelcheck.proof.search.inferred_clauses import (
+    LEARNED_ROLE,
+    FoundClauses,
+    keep_well_typed,
+    merge_clauses,
+)
 from oneleader.modelcheck.proof.search.observer import Observer
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
@@ -49,6 +54,7 @@ class Findings:
     Attributes:
         diagnosis: The latest explanation of an incomplete proof.
         reduced: The best proof of only some properties.
+        is_side_search_running: Whether the search without templates is running.
     """
 
     def __init__(self, protocol: Protocol, options: ProofOptions, announce: Callable[[Announcement], None]) -> None:
@@ -61,10 +67,11 @@ class Findings:
         self._read_search: Callable[[], FoundClauses] | None = None
         self.diagnosis: Diagnosis | None = None
         self.reduced: Proof | None = None
+        self.is_side_search_running = False
 
     @property
     def observer(self) -> Observer:
-        return Observer(self.add, self._follow_search)
+        return Observer(self.add, self._follow_search, self._follow_side_search)
 
     @property
     def proof(self) -> Proof:
@@ -145,6 +152,9 @@ class Findings:
             self._clauses.append(self._read_search())
         self._read_search = read
 
+    def _follow_side_search(self, is_running: bool) -> None:
+        self.is_side_search_running = is_running
+
     def _add_proof(self, proof: Proof) -> None:
         assert proof.original == self._protocol  # The proof of a derived spec must be converted first.
         self.reduced = max(self.reduced, proof.reduced, key=_measure_reduced)
@@ -182,5 +192,5 @@ def _measure_reduced(reduced: Proof | None) -> tuple[int, int]:
 
 
 def _extract_clauses(proof: Proof) -> FoundClauses:
-    clauses = (clause for part in proof.parts for clause in part.inferred)
+    clauses = (clause for part in proof.parts for clause in part.inferred if clause.role != LEARNED_ROLE)
     return FoundClauses(tuple(clauses) if proof.counters is None else (), proof.network)

@@ -80,6 +80,13 @@ class StatedWithout(Part):
     invariant: Clauses
 
 
+class ReducedPart(Part):
+    """If the answer is `unknown`, properties that are nevertheless proved for each of these sizes."""
+
+    sizes: ProofSizes
+    properties: Annotated[list[str], with_description("The proved properties, as `name: description`.")]
+
+
 class ProofFile(Part):
     """The output of `oneleader prove --json`. Bad input or a missing solver prints only an error message."""
 
@@ -129,6 +136,7 @@ class ProofFile(Part):
         ),
     ]
     assume: Assumed | msgspec.UnsetType = msgspec.UNSET
+    reduced: ReducedPart | msgspec.UnsetType = msgspec.UNSET
 
 
 def proof_to_json(
@@ -175,11 +183,18 @@ def proof_to_json(
                 )
                 for part in proof.restricted
             ],
+            reduced=_build_reduced_part(proof.reduced if answer == UNKNOWN else None),
             solver=proof.solver,
             seconds=round(seconds, 3),
             trace=None if trace is None else trace_to_json(trace),
         )
     )
+
+
+def _build_reduced_part(reduced: Proof | None) -> ReducedPart | msgspec.UnsetType:
+    if reduced is None:
+        return msgspec.UNSET
+    return ReducedPart(sizes=_build_size_parts(reduced), properties=list(describe_proof_claims(reduced)))
 
 
 def _list_timing_assumptions(proof: Proof) -> list[str]:

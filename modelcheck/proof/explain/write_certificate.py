@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from errno import ENOTDIR
 from os import strerror
 from pathlib import Path
@@ -13,7 +13,9 @@ from oneleader.build_id import describe_build
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.search.drup.refutations import refute
+from oneleader.modelcheck.proof.search.inferred_clauses import count_learned
 from oneleader.modelcheck.proof.search.recovery.extend import instantiate
+from oneleader.modelcheck.proof.trusted.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.trusted.certificate.directory import replace_directory_atomically
 from oneleader.modelcheck.proof.trusted.certificate.drup import write_dimacs, write_drup
 from oneleader.modelcheck.proof.trusted.certificate.layout import (
@@ -22,6 +24,7 @@ from oneleader.modelcheck.proof.trusted.certificate.layout import (
     GUARANTEES,
     MANIFEST,
     RECOVERY,
+    REDUCED,
     VERSION,
     digest,
     faults_to_json,
@@ -32,6 +35,7 @@ from oneleader.modelcheck.proof.trusted.certificate.layout import (
     without_to_json,
 )
 from oneleader.modelcheck.proof.trusted.certificate.report import render_report
+from oneleader.modelcheck.proof.trusted.clauses import list_omitted_properties, omit_properties
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.grounding.cnf import TOO_LARGE, estimate_size, obligation_to_cnf
 from oneleader.modelcheck.proof.trusted.encode.obligations import Obligation, Uses
@@ -45,12 +49,13 @@ from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import build_g
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import build_theorem_files
 from oneleader.modelcheck.proof.trusted.scope import format_size
 from oneleader.modelcheck.proof.trusted.solving.size_problem import ObligationResult, SizeProof
-from oneleader.modelcheck.proof.trusted.statements import list_unproved_claims
+from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, list_unproved_claims
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.spec.analysis.constants import describe_assumption
 from oneleader.spec.immutable import immutable
 
+TOO_MANY = "learned clauses have too many goals to refute each"
 MAX_REFUTED_SIZE_WITH_CONSTANTS = 3
 """The most processes for which goals get a SAT proof if `quorum` reads constants."""
 MAX_REFUTED_TERMS = 30_000
@@ -159,9 +164,29 @@ def _build_files(proof: Proof, version: str, run: RunContext, contents: Certific
         }
         lemma = {} if proof.counters.lemma is None else _build_files(proof.counters.lemma, version, run, contents)
         files |= {COUNTERS + name: content for name, content in lemma.items()}
+    if (reduced := _select_reduced(proof)) is not None:
+        manifest["reduced"] = {
+            "omitted": list(list_omitted_properties(proof.original, reduced.original)),
+            "properties": extract_claim_names(describe_proof_claims(reduced)),
+            "sizes": {format_size(size.size): size.description for size in reduced.sizes},
+        }
+        files |= {REDUCED + name: content for name, content in _build_files(reduced, version, run, contents).items()}
     files["report.md"] = render_report(manifest).encode()
     manifest["files"] = {name: digest(content) for name, content in sorted(files.items())}
     return {**files, MANIFEST: (json.dumps(manifest, indent=2) + "\n").encode()}
+
+
+def _select_reduced(proof: Proof) -> Proof | None:
+    """Return the reduced proof for the sizes that it adds, if it has the same assumptions."""
+    reduced, proved = proof.reduced, {size.size for size in proof.sizes if size.proved}
+    if reduced is None or not proved or reduced.counters or reduced.uses_membership_theorem:
+        return None
+    sizes = tuple(size for size in reduced.sizes if size.size not in proved)
+    # This leaves out the clauses that the user has given, which `reduced.original` includes.
+    original = omit_properties(proof.original, list_omitted_properties(proof.original, reduced.original))
+    is_extension = not any(verify_only_invariants_added(original.source.text, reduced.protocol))
+    is_usable = sizes and is_extension and reduced.network == proof.claimed_network
+    return replace(reduced, original=original, sizes=sizes, restricted=()) if is_usable else None
 
 
 def _build_group(
@@ -219,11 +244,11 @@ def _build_refutations(
     Return the CNF hash of each refuted goal, and why others have none.
     """
     setting = proof.setting(size.size)
-    if not contents.refutations:
+    if not contents.refutations or count_learned(proof.inferred):
         scripts = [answer.file for answer in size.answers if answer.file.goals != (QUORUMS_INTERSECT,)]
         scripts = [script for script in scripts if script not in build_theorem_files()]
         names = [f"{script.name}.{goal}" for script in scripts for goal in script.goals if is_propositional(setting)]
-        return {}, dict.fromkeys(names, "no refutation was requested")
+        return {}, dict.fromkeys(names, TOO_MANY if contents.refutations else "no refutation was requested")
     goals = tuple(iter_propositional_goals(setting, proof.clauses, size.uses))
     refuted: dict[str, str] = {}
     left_out: dict[str, str] = {}

@@ -32,6 +32,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, Network, Protocol
 
 NOT_FINISHED = "not finished"
+ONLY_FIXED_SIZES = "the invariant that was found covers only fixed sizes"
 OVERTIME_SHARE = 0.1
 TRIAL_SECONDS = 2.0
 """The time limit of each query in the first trial of an invariant that was inferred at small sizes. Most of these
@@ -58,6 +59,8 @@ class ProofOptions:
     reuses_invariant: bool = False
     """Whether to try the previous invariant on a spec whose counters have become sets."""
     observer: Observer = Observer()
+    learns_clauses: bool = True
+    """Whether the search without templates may run."""
 
     def start_clock(self) -> ProofOptions:
         """Return options whose searches end `search_seconds` from now, unless they already have an earlier end."""
@@ -83,7 +86,9 @@ class Attempts:
         is_searchable: False if the spec has a construct that no search supports.
         theorem: The clauses with which `one_leader_per_token` follows from the theorem about membership change.
             They are added to every invariant.
-        reduced: The proof from that theorem alone, if the spec has further properties.
+        reduced: A proof of only some properties, such as the one from that theorem alone.
+        blamed: The property on which the first search has failed.
+        has_stalled: Whether the short templates have stopped making progress, so that longer ones would too.
     """
 
     protocol: Protocol
@@ -98,6 +103,8 @@ class Attempts:
     is_searchable: bool = True
     theorem: ProposedInvariant | None = None
     reduced: Proof | None = None
+    blamed: str | None = None
+    has_stalled: bool = False
 
     @property
     def is_finished(self) -> bool:
@@ -214,6 +221,11 @@ def list_restricted_groups(protocol: Protocol, assumptions: Assumptions) -> list
 
 def count_proved_sizes(proof: Proof) -> int:
     return sum(size.proved for size in proof.sizes)
+
+
+def has_only_fixed_sizes(proof: Proof) -> bool:
+    """Return whether learned clauses prove every fixed size, and only any number of processes remains open."""
+    return [size.refused for part in proof.parts for size in part.sizes if not size.proved] == [ONLY_FIXED_SIZES]
 
 
 def is_best_possible(proof: Proof) -> bool:

@@ -18,6 +18,7 @@ from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.search.attempts import Attempts, list_open_goals, list_restricted_groups, make_setting
 from oneleader.modelcheck.proof.search.inference.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.search.inference.atom import make_sample
+from oneleader.modelcheck.proof.search.inference.backward_search import StalledError
 from oneleader.modelcheck.proof.search.inference.clause_source import FIRST_SIZE, LARGER_SIZE
 from oneleader.modelcheck.proof.search.inference.pair_tokens import reduce_pair_token
 from oneleader.modelcheck.proof.search.inference.queries import Goal, ProofGoal
@@ -32,8 +33,15 @@ from oneleader.modelcheck.proof.search.inference.sampled_states import sample_in
 from oneleader.modelcheck.proof.search.inference.search import SAMPLED_SIZES, Invariant, InvariantSearch, SourceFactory
 from oneleader.modelcheck.proof.search.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.search.inference.templates.template_clauses import TemplateClauses
-from oneleader.modelcheck.proof.search.inferred_clauses import FoundClauses, phrase_invariant
+from oneleader.modelcheck.proof.search.inferred_clauses import (
+    FoundClauses,
+    ProposedInvariant,
+    keep_well_typed,
+    merge_clauses,
+    phrase_invariant,
+)
 from oneleader.modelcheck.proof.trusted.clauses import append_clauses
+from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import list_state_goals, list_step_goals
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
@@ -49,6 +57,10 @@ from oneleader.spec.traversal import walk_nodes
 
 LONG_CLAUSE_SEARCH_SECONDS = 120.0
 """The time limit of a search with longer clauses."""
+FALLBACK_PATIENCE_SECONDS, LONG_CLAUSE_PATIENCE_SECONDS = 8.0, 45.0
+"""The CPU time without a new inductive clause after which templates give up on a spec that frames are made for, and
+after which the longer ones give up on any other. There, all clauses may depend on each other until the end.
+"""
 PREFERRED_TIME_SHARE, FALLBACK_TIME_SHARE = 0.8, 0.5
 """The fraction of the remaining time that a search gets, if it is the most promising one and if it is not."""
 HASTY_SAMPLES = 2000
@@ -78,6 +90,7 @@ class Search:
         is_for_any_network: Whether to search on the weakest network, without clauses that assert that a message is in
             flight. Such an invariant holds on the assumed network too, and is easier to find.
         time_share: The fraction of the remaining time that the search may use.
+        patience: The CPU seconds after which it stops if it makes no progress.
     """
 
     kind: SearchKind
@@ -85,6 +98,7 @@ class Search:
     description: str = ""
     is_for_any_network: bool = False
     time_share: float = 1.0
+    patience: float = math.inf
 
     @property
     def is_slow(self) -> bool:
@@ -136,11 +150,19 @@ class Search:
             return FoundClauses((*known, *phrased.declarations), self.assumptions.network)
 
         attempts.options.observer.on_search(read_clauses)
-        invariant = search.find_invariant()
+        is_plain = replace(self, patience=math.inf) == Search(SearchKind.SHORT_TEMPLATES, attempts.assumptions)
+        try:
+            invariant = search.find_invariant(self.patience)
+        except StalledError:
+            if is_plain:
+                attempts.has_stalled = True
+                attempts.explain_failure = partial(_propose_known_clauses, attempts, read_clauses())
+            return
+        attempts.blamed = attempts.blamed or search.unproved or search.violated
         if invariant is None and search.violated is not None:
             limit = "the search compares timers only on a network that may delay, duplicate and reorder messages"
             attempts.report_limit(f"{limit}, and {search.violated} does not hold there", run)
-        if invariant is None and self == Search(SearchKind.SHORT_TEMPLATES, attempts.assumptions):
+        if invariant is None and is_plain:
             attempts.explain_failure = lambda: replace(
                 phrase_invariant(protocol, search.find_partial_invariant(), without), needs=None
             )
@@ -153,6 +175,17 @@ class Search:
                     return
                 repairs.add(repair)
                 invariant = search.repair_invariant(invariant, *repair)
+
+
+def _propose_known_clauses(attempts: Attempts, found: FoundClauses) -> ProposedInvariant:
+    """Return the inductive clauses together with the properties, so that the proof shows which step they fail on."""
+    reduced = attempts.reduced
+    proved = reduced.inferred if reduced is not None and reduced.network == found.network else ()
+    clauses = () if attempts.theorem else merge_clauses(attempts.protocol, (*proved, *found.declarations))
+    clauses = keep_well_typed(attempts.protocol, clauses)
+    goals = list_state_goals(make_setting(attempts.protocol, FIRST_SIZE, attempts.assumptions))
+    names = (goal.name for goal in goals if goal.name != MINORITY_CANNOT_ELECT)
+    return ProposedInvariant(clauses, (*(clause.name for clause in clauses), *names))
 
 
 def has_variable_arithmetic(attempts: Attempts) -> bool:
@@ -199,7 +232,8 @@ def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:
     has_timed_groups = protocol.timed and may_weaken and bool(list_restricted_groups(protocol, assumptions))
     # Frames are made for elections that count votes, such as `raft`, and for `paxos`.
     if has_timed_groups or is_relational(declare_majorities(protocol)):
-        return [preferred_frames, *short, *longer]
+        patience = math.inf if protocol.timed else FALLBACK_PATIENCE_SECONDS
+        return [preferred_frames, *(replace(search, patience=patience) for search in (*short, *longer))]
     # Short templates usually suffice for the other specs, such as `ring`.
     return [*short, replace(frames, time_share=FALLBACK_TIME_SHARE), *longer]
 
@@ -212,7 +246,12 @@ def _plan_templates(assumptions: Assumptions, *, may_weaken: bool) -> tuple[list
     if not network.is_growing_set:
         short.insert(0, replace(short[0], description=" that holds on any network", is_for_any_network=True))
     longer = [
-        replace(search, kind=SearchKind.LONG_TEMPLATES, description=f"{search.description} with longer clauses")
+        replace(
+            search,
+            kind=SearchKind.LONG_TEMPLATES,
+            description=f"{search.description} with longer clauses",
+            patience=LONG_CLAUSE_PATIENCE_SECONDS,
+        )
         for search in short
     ]
     # A spec on FIFO links may rely only on the absence of duplicates. Without the order, clauses get more literals.

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
+from functools import cached_property
 
+from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.format import format_source
 from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
+from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import Expression, FaultKind, Protocol
 from oneleader.spec.source import Source, Span
 from oneleader.spec.typechecking.typecheck import check
@@ -23,7 +27,7 @@ class ClauseDeclaration:
     without: frozenset[FaultKind] = frozenset()
     """The faults under which the clause is not claimed to hold."""
 
-    @property
+    @cached_property
     def text(self) -> str:
         """The declaration in canonical format, ending in a newline."""
         header = f' "{self.role}"' if self.role else ""
@@ -70,3 +74,19 @@ def append_user_clauses(protocol: Protocol, clauses: Source) -> Protocol:
 
 def _shift_span_up(span: Span, lines: int) -> Span:
     return replace(span, line=span.line - lines, end_line=span.end_line - lines)
+
+
+def omit_properties(protocol: Protocol, names: Collection[str]) -> Protocol:
+    """Remove declarations from the text of a spec, to which a proof appends its clauses. Raises SpecError."""
+    source = protocol.source
+    lines, items = list(source.lines), parse(source).items
+    ends = [*(item.span.line for item in items[1:]), len(lines) + 1]
+    for item, end in zip(items, ends, strict=True):
+        if isinstance(item, syntax.PropertyItem) and item.name.text in names:
+            lines[item.span.line - 1 : end - 1] = [""] * (end - item.span.line)
+    return check(Source(source.name, "\n".join(lines) + "\n"))[0]
+
+
+def list_omitted_properties(whole: Protocol, reduced: Protocol) -> tuple[str, ...]:
+    kept = {claim.name for claim in reduced.properties}
+    return tuple(claim.name for claim in whole.properties if claim.name not in kept)

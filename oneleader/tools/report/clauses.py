@@ -12,6 +12,7 @@ from functools import partial
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.bmc.counterexample import Counterexample, DecodeError, find_induction_counterexample
+from oneleader.modelcheck.proof.search.inferred_clauses import LEARNED_ROLE
 from oneleader.modelcheck.proof.trusted.certificate.manifest import ClaimedSize, ClaimGroup
 from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
@@ -48,12 +49,14 @@ def justify_clauses(group: ClaimGroup, protocol: Protocol, run: RunContext) -> d
     """Explain each auxiliary clause at the smallest fixed size that is proved.
 
     `protocol` is the certificate's spec, which includes the clauses. The result is keyed by clause name. It is empty if
-    links are queues or bags, because decoding a state from the solver's model then takes hours.
+    links are queues or bags, because decoding a state from the solver's model then takes hours. It is also empty if
+    there are learned clauses, which a counterexample would refer to although the report does not show them.
     """
     size = next((size for size in group.told.sizes if size.size != ANY), None)
     invariants = {claim.name for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT}
     clauses = [name for name in group.told.invariant if name in invariants]
-    if size is None or not clauses or not group.assumptions.network.is_growing_set:
+    has_learned = any(claim.description == LEARNED_ROLE for claim in protocol.properties)
+    if size is None or not clauses or has_learned or not group.assumptions.network.is_growing_set:
         return {}
     run.report(f"finding out why each of {len(clauses)} clauses is needed")
     setting = group.setting(protocol, size.size)

@@ -6,10 +6,13 @@ Anyone who rechecks the certificate can therefore confirm everything that the re
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
+from oneleader.modelcheck.proof.search.inferred_clauses import LEARNED_ROLE
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents, ClaimedSize, ClaimGroup
 from oneleader.modelcheck.proof.trusted.scope import ANY, expand_size
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, format_fault_kinds
+from oneleader.modelcheck.render.layout import count
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.evidence import ProvedProperties
 from oneleader.tools.report.model import Clause, Obligation, ProofPart, ProvedSize, Text, state
@@ -18,8 +21,11 @@ from oneleader.tools.report.properties import format_formula
 
 
 def list_proved_properties(claimed: CertificateContents, whole: Protocol) -> tuple[ProvedProperties, ...]:
-    """Return the certificate's claims, one per set of excluded faults. `whole` is the spec with the invariant."""
-    return tuple(
+    """Return the certificate's claims, one per set of excluded faults. `whole` is the spec with the invariant.
+
+    If some properties are proved for further sizes, that claim comes last.
+    """
+    claims = tuple(
         ProvedProperties(
             properties=tuple(extract_claim_names(group.told.properties)),
             sizes=tuple(expand_size(whole, _parse_size(size)) for size in group.told.proved),
@@ -29,6 +35,10 @@ def list_proved_properties(claimed: CertificateContents, whole: Protocol) -> tup
         )
         for group in claimed.groups
     )
+    if (reduced := claimed.manifest.reduced) is None:
+        return claims
+    sizes = tuple(expand_size(whole, _parse_size(size)) for size in reduced.sizes)
+    return (*claims, replace(claims[0], properties=reduced.properties, sizes=sizes))
 
 
 def _parse_size(size: str) -> int | None:
@@ -64,13 +74,17 @@ def _describe_size(whole: Protocol, size: ClaimedSize) -> Text:
 
 def _list_clauses(group: ClaimGroup, whole: Protocol) -> Iterator[Clause]:
     declared = {claim.name: claim for claim in whole.properties}
-    for name in group.told.invariant:
+    learned = [name for name in group.told.invariant if name in declared and declared[name].description == LEARNED_ROLE]
+    for name in (name for name in group.told.invariant if name not in learned):
         claim = declared.get(name)
         yield Clause(
             name=name,
             formula=format_formula(claim) if claim is not None else "",
             says=claim.description if claim is not None else state(f"standard.{name}"),
         )
+    if learned:
+        says = f"{count(len(learned), 'clause')}, each {LEARNED_ROLE}, which the certificate lists in proof.elect"
+        yield Clause(name=f"{learned[0]} to {learned[-1]}", formula="", says=says)
 
 
 def _list_obligations(sizes: list[ClaimedSize], whole: Protocol) -> Iterator[Obligation]:

@@ -25,10 +25,10 @@ from oneleader.modelcheck.proof import prove as driver
 from oneleader.modelcheck.proof.diagnosis import find_inductive_subset
 from oneleader.modelcheck.proof.explain import explanations
 from oneleader.modelcheck.proof.explain.findings import Findings
+from oneleader.modelcheck.proof.search import clause_fitting
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.search.inference.backward_search import BackwardSearch
 from oneleader.modelcheck.proof.search.inferred_clauses import FoundClauses, keep_well_typed, merge_clauses
-from oneleader.modelcheck.proof.search.stored_invariants import _parse_clauses
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.parallel import Mailbox
 from oneleader.modelcheck.proof.trusted.solving import discharge
@@ -63,7 +63,7 @@ safety small: count != 6
 
 
 @pytest.fixture(autouse=True)
-def _skip_slow_work(monkeypatch, tmp_path):
+def _skip_slow_work(monkeypatch, tmp_path, without_learned_clauses):
     monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path / "cache"))
     monkeypatch.setattr(driver, "_list_shallow_checks", lambda _: [])
     monkeypatch.setattr(explanations, "EXPLANATIONS", explanations.EXPLANATIONS[-1:])
@@ -79,7 +79,7 @@ def run_prove(tmp_path, text, *options):
 
 
 def parse_clauses(protocol, text):
-    return FoundClauses(_parse_clauses(protocol, text), protocol.network)
+    return FoundClauses(clause_fitting.parse_clauses(protocol, text), protocol.network)
 
 
 def replace_search(monkeypatch, text, work):

@@ -57,6 +57,11 @@ def test_bug_with_one_more_node_is_found_before_inference():
 
 
 @pytest.mark.usefixtures("without_inference")
+def test_sum_is_proved_without_templates():
+    assert api.prove(api.parse(SUM), sizes=[2]).answer == "proved"
+
+
+@pytest.mark.usefixtures("without_inference", "without_learned_clauses")
 def test_unsupported_sum_is_reported_without_a_search():
     result = api.prove(api.parse(SUM), sizes=[2])
     assert result.answer == "unknown"

@@ -12,6 +12,7 @@ from oneleader.modelcheck.proof.explain import explanations
 from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove, prove_or_refute
 from oneleader.modelcheck.proof.search.searches import plan_searches
+from oneleader.modelcheck.proof.trusted.clauses import omit_properties
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
@@ -88,4 +89,4 @@ def test_property_that_is_proved_separately_is_not_listed_as_a_problem() -> None
 def test_omitted_property_leaves_none_of_its_lines_to_the_one_before(newline) -> None:
     longer = ONE_VOTE.replace("check small", "safety open: false\n\n    or true\ncheck small")
     protocol, expected = (check(Source("counted", text.replace("\n", newline)))[0] for text in (longer, ONE_VOTE))
-    assert other_properties._omit_properties(protocol, ["open"]).properties == expected.properties
+    assert omit_properties(protocol, ["open"]).properties == expected.properties

@@ -10,11 +10,13 @@ therefore depend only on each other and on shallow lemmas. All other goals are d
 
 from __future__ import annotations
 
+import math
+import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from itertools import product
 
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.search.inference.clause_source import ClauseSource, InvariantPart, Rank
 from oneleader.modelcheck.proof.search.inference.queries import Goal, ProofGoal, WorldQueries
 from oneleader.modelcheck.proof.search.inference.relational.frames import Clause
@@ -26,6 +28,10 @@ MAX_CLAUSES_PER_CTI = 20
 """The maximum number of clauses added to exclude one CTI."""
 CTIS_PER_REPORT = 50
 """The number of CTIs between progress reports."""
+
+
+class StalledError(OutOfTimeError):
+    """The search has run out of patience."""
 
 
 def _is_deep(aim: ProofGoal) -> bool:
@@ -89,6 +95,10 @@ class BackwardSearch:
     """The number of clauses added as hypotheses so far."""
     settled: list[InvariantPart] = field(default_factory=list)
     """The parts that were inductive before the last world was added."""
+    patience: float = math.inf
+    """The CPU seconds for which it examines CTIs although no further part becomes inductive."""
+    _progress: tuple[int, int] = (0, 0)
+    _progressed_at: float = 0.0
 
     def make_checkpoint(self) -> Checkpoint:
         used = {aim: dict(places) for aim, places in self.used.items()}
@@ -309,6 +319,7 @@ class BackwardSearch:
 
     def _block_cti(self, world: WorldQueries, model: Truths, rank: Rank) -> bool:
         """Add hypotheses that exclude the pre-state of a CTI, and return whether there were any."""
+        self._require_progress()
         self.states += 1
         if self.states % CTIS_PER_REPORT == 0:
             needed_goals = self.list_needed_goals()
@@ -323,6 +334,15 @@ class BackwardSearch:
         self.tried |= {hypothesis: number for number, hypothesis in enumerate(new, self.numbered)}
         self.numbered += len(new)
         return bool(excluding)
+
+    def _require_progress(self) -> None:
+        if self.patience == math.inf:
+            return
+        if (progress := (len(self.worlds), len(self.list_inductive_parts()))) > self._progress:
+            self._progress, self._progressed_at = progress, time.process_time()
+        elif time.process_time() - self._progressed_at > self.patience:
+            self.run.report("this search has stopped making progress")
+            raise StalledError
 
     def _drop_violated(self, world: WorldQueries, model: Truths, aim: InvariantPart) -> None:
         """Drop the clauses that the post-state of a CTI violates, and reopen the proofs that used them."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 
@@ -105,17 +106,25 @@ class InvariantSearch:
             (*source.templates, *tried, *self._summaries),
         )
         self._stages: list[_Stage] = []
+        self.unproved: str | None = None
+        """The property on which the search has failed."""
 
     @property
     def violated(self) -> str | None:
         """A property that is false in a sampled state."""
         return self._backward.source.violated
 
-    def find_invariant(self) -> Invariant | None:
-        """Return an invariant that is inductive in the small worlds, or None if some property could not be proved."""
+    def find_invariant(self, patience: float = math.inf) -> Invariant | None:
+        """Return an invariant that is inductive in the small worlds, or None if some property could not be proved.
+
+        Raises StalledError after `patience` CPU seconds without a new inductive clause.
+        """
         if self.violated is not None:
             return None
-        return self._search(list(map(_Stage, self._backward.source.sizes)), drops_redundant=not self._is_consensus)
+        self._backward.patience = patience
+        found = self._search(list(map(_Stage, self._backward.source.sizes)), drops_redundant=not self._is_consensus)
+        self._backward.patience = math.inf
+        return found
 
     def repair_invariant(self, invariant: Invariant, size: int, failed: Collection[ProofGoal]) -> Invariant | None:
         """Continue the search until the `failed` parts, or those that replace them, are also inductive at `size`."""
@@ -191,6 +200,7 @@ class InvariantSearch:
         with entry.save_periodically(backward.make_checkpoint) as reached:
             unproved = backward.prove_goals(reached)
         if unproved is not None:
+            self.unproved = unproved.name
             self._run.report(f"this search found no clauses that preserve {unproved.name}")
             return False
         if stage.size != SINGLE_PROCESS:

@@ -11,6 +11,7 @@
 - `recovery/3/`: the obligations of the recovery proofs, whose schedules are in the manifest.
 - `guarantees/NAME/`: the obligations of a guarantee of the runtime, on its model and on the spec.
 - `counters/`: a certificate that no sender is counted twice, if `proof.elect` has sets in place of vote counters.
+- `reduced/`: a certificate for the spec without some properties, if the others are proved for further sizes.
 - `without-pause/`: the same layout for the properties that assume that there are no pauses.
 """
 
@@ -27,11 +28,12 @@ from oneleader.modelcheck.proof.trusted.solving.size_problem import build_size_o
 from oneleader.spec.protocol import Fault, FaultKind, Network
 
 FORMAT = "oneleader-proof"
-VERSION = 5
+VERSION = 6
 MANIFEST = "manifest.json"
 RECOVERY = "recovery/"
 GUARANTEES = "guarantees/"
 COUNTERS = "counters/"
+REDUCED = "reduced/"
 
 
 def digest(content: bytes) -> str:

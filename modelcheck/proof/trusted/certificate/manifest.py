@@ -29,9 +29,10 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text
 
-FIELDS_ADDED = {"recovery": 3, "guarantees": 4, "counters": 4, "source_check": 5, "assume": 5}
+FIELDS_ADDED = {"recovery": 3, "guarantees": 4, "counters": 4, "source_check": 5, "assume": 5, "reduced": 6}
 """The first version of the format that allows each field."""
 BASIS_ADDED = 5
+INPUT_ROUNDS_ADDED = 6
 
 
 class InvalidCertificateError(Exception):
@@ -121,6 +122,14 @@ class _Counters(_Part, frozen=True):
     network: _Network
 
 
+class _Reduced(_Part, frozen=True):
+    """The names of the properties that the inner certificate omits and proves, and the description of each size."""
+
+    omitted: tuple[OneLine, ...]
+    properties: tuple[OneLine, ...]
+    sizes: dict[str, OneLine]
+
+
 class _SourceCheck(_Part, frozen=True):
     """What the author compared with the text of the spec. See `source_check.result.SourceCheck`."""
 
@@ -154,6 +163,7 @@ class Manifest(_Part, frozen=True):
     counters: _Counters | None = None
     source_check: _SourceCheck | None = None
     assume: tuple[OneLine, ...] = ()
+    reduced: _Reduced | None = None
 
     @property
     def is_legacy(self) -> bool:
@@ -221,15 +231,7 @@ def read_manifest(folder: Path) -> CertificateContents:
         raise InvalidCertificateError(f"{path} is not valid JSON: {problem}") from None
     except (msgspec.ValidationError, ValueError) as problem:
         raise InvalidCertificateError(f"{path} has a missing or invalid field: {problem}") from None
-    if manifest.format != FORMAT or not legacy_v2.VERSION <= manifest.version <= VERSION:
-        raise InvalidCertificateError(f"{path} is not in the format {FORMAT}, version {legacy_v2.VERSION} to {VERSION}")
-    for field, first_version in FIELDS_ADDED.items():
-        if getattr(manifest, field) and manifest.version < first_version:
-            raise InvalidCertificateError(
-                f"{path} has the field `{field}`, which version {manifest.version} does not allow"
-            )
-    if manifest.version < BASIS_ADDED and any(claimed.basis != PLAIN for claimed in manifest.guarantees):
-        raise InvalidCertificateError(f"{path} has the field `basis`, which version {manifest.version} does not allow")
+    _check_version(manifest, path)
     if len({claimed.name for claimed in manifest.guarantees}) < len(manifest.guarantees):
         raise InvalidCertificateError(f"{path} lists a guarantee twice")
     parts: tuple[Manifest | _ClaimGroup, ...] = (manifest, *manifest.stated_without)
@@ -247,6 +249,22 @@ def read_manifest(folder: Path) -> CertificateContents:
         for without, part in zip((frozenset[FaultKind](), *excluded_faults), parts, strict=True)
     )
     return CertificateContents(manifest, text, network, faults, tuple(groups))
+
+
+def _check_version(manifest: Manifest, path: Path) -> None:
+    """Raise InvalidCertificateError if the version is unknown, or does not allow everything in the manifest."""
+    if manifest.format != FORMAT or not legacy_v2.VERSION <= manifest.version <= VERSION:
+        raise InvalidCertificateError(f"{path} is not in the format {FORMAT}, version {legacy_v2.VERSION} to {VERSION}")
+    for field, first_version in FIELDS_ADDED.items():
+        if getattr(manifest, field) and manifest.version < first_version:
+            raise InvalidCertificateError(
+                f"{path} has the field `{field}`, which version {manifest.version} does not allow"
+            )
+    if manifest.version < BASIS_ADDED and any(claimed.basis != PLAIN for claimed in manifest.guarantees):
+        raise InvalidCertificateError(f"{path} has the field `basis`, which version {manifest.version} does not allow")
+    schedules = (steps for proof in manifest.recovery for strategy in proof.strategies for steps in strategy.schedules)
+    if manifest.version < INPUT_ROUNDS_ADDED and any(step.kind == "input" for steps in schedules for step in steps):
+        raise InvalidCertificateError(f"{path} has an `input` round, which version {manifest.version} does not allow")
 
 
 def _is_size(name: str) -> bool:

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, field, replace
+from itertools import chain
 from pathlib import Path
 
 import msgspec
@@ -36,10 +37,12 @@ from oneleader.modelcheck.proof.trusted.certificate.counters import (
 )
 from oneleader.modelcheck.proof.trusted.certificate.directory import replace_directory_atomically
 from oneleader.modelcheck.proof.trusted.certificate.guarantees import check_guarantees
-from oneleader.modelcheck.proof.trusted.certificate.layout import COUNTERS, RECOVERY, without_to_json
+from oneleader.modelcheck.proof.trusted.certificate.layout import COUNTERS, RECOVERY, REDUCED, without_to_json
 from oneleader.modelcheck.proof.trusted.certificate.manifest import FIELDS_ADDED, CertificateContents, read_manifest
 from oneleader.modelcheck.proof.trusted.certificate.recovery import check_recovery
+from oneleader.modelcheck.proof.trusted.certificate.reduced import verify_reduced_claims
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult, check_size
+from oneleader.modelcheck.proof.trusted.clauses import omit_properties
 from oneleader.modelcheck.proof.trusted.networks import covers_unlisted_partitions
 from oneleader.modelcheck.proof.trusted.rewrite_checks import check_rewrites, check_size_encoding, rebuild_base
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import GuaranteeResult
@@ -51,6 +54,7 @@ from oneleader.modelcheck.proof.trusted.statements import extract_claim_names
 from oneleader.modelcheck.render.report import describe_faults, describe_network
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.source_check.background import check_source
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
@@ -183,7 +187,8 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
         mismatches = list(verify_counter_assumptions(folder, claimed, specs.original))
         wrong += mismatches
         if not mismatches and is_about(specs.original, spec):
-            for result in _check_counting_lemma(folder, claimed, specs.original, solving):
+            inner = folder, claimed, specs.original, solving
+            for result in chain(_check_counting_lemma(*inner), _check_reduced(*inner)):
                 checked.append(result)
                 notify(result)
         for group, size in claimed.sizes if is_about(specs.original, spec) else ():
@@ -277,13 +282,34 @@ def _check_counting_lemma(
     if (lemma := rebuild_spec(claimed, original, is_lemma=True)) is None:
         yield SizeCheckResult(description, (f"{COUNTERS} cannot be derived from the spec",))
         return
+    yield _check_inner(description, folder, COUNTERS, lemma, solving)
+
+
+def _check_reduced(
+    folder: Path, claimed: CertificateContents, original: Protocol, solving: Cvc5Options
+) -> Iterator[SizeCheckResult]:
+    """Verify the certificate of fewer properties for further sizes, if there is one."""
+    if (told := claimed.manifest.reduced) is None:
+        return
+    description = "some properties for further sizes"
+    try:
+        smaller = omit_properties(original, told.omitted)
+    except SpecError:
+        yield SizeCheckResult(description, (f"{REDUCED} cannot be derived from the spec",))
+        return
+    wrong = tuple(verify_reduced_claims(folder, claimed))
+    yield SizeCheckResult(description, wrong) if wrong else _check_inner(description, folder, REDUCED, smaller, solving)
+
+
+def _check_inner(description: str, folder: Path, under: str, spec: Protocol, solving: Cvc5Options) -> SizeCheckResult:
+    """Verify the certificate in the subdirectory `under`, which must be about `spec`."""
     sizes: list[SizeCheckResult] = []
-    solving = replace(solving, proofs=solving.proofs and solving.proofs / COUNTERS)
-    verdict = _verify_certificate(folder / COUNTERS, lemma, solving, sizes.append)
-    yield SizeCheckResult(
+    solving = replace(solving, proofs=solving.proofs and solving.proofs / under)
+    verdict = _verify_certificate(folder / under, spec, solving, sizes.append)
+    return SizeCheckResult(
         description,
-        wrong=tuple(COUNTERS + problem for problem in verdict.wrong),
-        open=tuple(COUNTERS + problem for problem in verdict.open),
+        wrong=tuple(under + problem for problem in verdict.wrong),
+        open=tuple(under + problem for problem in verdict.open),
         confirmed=sum(size.confirmed for size in sizes),
         matches_stored=verdict.matches_stored,
         matches_titles=verdict.matches_titles,
@@ -327,6 +353,8 @@ def _iter_claims(claimed: CertificateContents) -> Iterator[CertifiedClaims]:
         if sizes := tuple(size.description for size in claims.sizes if size.size in claims.proved):
             without = tuple(without_to_json(group.assumptions.without))
             yield CertifiedClaims(without, sizes, tuple(extract_claim_names(claims.properties)), claims.time)
+    if (reduced := claimed.manifest.reduced) is not None:
+        yield CertifiedClaims((), tuple(reduced.sizes.values()), reduced.properties, claimed.manifest.time)
 
 
 def recheck_answer(result: CertificateVerdict) -> str:

@@ -7,6 +7,7 @@ from typing import Any
 
 from oneleader.modelcheck.proof.trusted.certificate.layout import (
     COUNTERS,
+    REDUCED,
 )
 from oneleader.modelcheck.proof.trusted.recovery.claims import DISCLAIMER, describe_recovery
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_claim, list_assumptions
@@ -35,7 +36,7 @@ def render_report(manifest: dict[str, Any]) -> str:
         *(f"- {line[:1].upper()}{line[1:]}." for line in manifest.get("time", [])),
         *(f"- Only for constants that satisfy {line}." for line in manifest.get("assume", [])),
         *_describe_counters(manifest.get("counters") or {}),
-        f"- Proved for: {named}. Other sizes are not covered.",
+        f"- Proved for: {named}. {_describe_other_sizes(manifest.get('reduced'))}",
         f"- Solver: {manifest['solver']}. Written by {manifest['made_by']}.",
         *(f"- {line}" for line in (SourceCheck(**compared).describe() if compared else ())),
         *(f"- NOT proved: {line}." for line in missing),
@@ -73,6 +74,13 @@ def render_report(manifest: dict[str, Any]) -> str:
         f"compiler, disk and machine that run it. {scope}",
     ]
     return "\n".join(lines) + "\n"
+
+
+def _describe_other_sizes(reduced: dict[str, Any] | None) -> str:
+    if not reduced:
+        return "Other sizes are not covered."
+    sizes, names = " or ".join(reduced["sizes"].values()), ", ".join(reduced["properties"])
+    return f"For {sizes}, `{REDUCED}` proves only these properties: {names}."
 
 
 def _describe_counters(counters: dict[str, Any]) -> Iterator[str]:

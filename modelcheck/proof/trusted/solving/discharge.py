@@ -97,7 +97,7 @@ def discharge(
         queue = SolverQueue(pool, min(seconds, FIRST_ATTEMPT_SECONDS) if is_brief else seconds)
         try:
             guide = (hinted if is_general else uses) if needs is None else choose_hypotheses(size_problem, needs)
-            for name, goal_uses in size_problem.proved_earlier.items():
+            for name, goal_uses in (*(hinted.items() if needs else ()), *size_problem.proved_earlier.items()):
                 guide[name] = {**guide.get(name, {}), **goal_uses}
             proof = proofs[size_problem.size] = prove_size(queue, size_problem, guide, refuted)
         except UnprovableError as problem:  # Some formulas fail only when they are rendered.
@@ -109,7 +109,7 @@ def discharge(
         run.report(_describe_progress(size_problem, proof))
 
     if needs is None and covered[1:] and covered[0].size is None:
-        with suppress(OutOfTimeError), open_z3_pool(_limit_cpu_time(run, ANY_SIZE_HEAD_START_SECONDS)) as pool:
+        with suppress(OutOfTimeError), open_z3_pool(limit_cpu_time(run, ANY_SIZE_HEAD_START_SECONDS)) as pool:
             solve(pool, covered[0])
     with open_z3_pool(run) as pool:
         for size_problem in sorted(covered, key=lambda problem: problem.size is None):
@@ -129,7 +129,7 @@ def discharge(
     return tuple(proofs[size] for size in settings)
 
 
-def _limit_cpu_time(run: RunContext, seconds: float) -> RunContext:
+def limit_cpu_time(run: RunContext, seconds: float) -> RunContext:
     """Return a context that is out of time after some CPU time, so that a busy machine abandons no more work."""
     limit = time.process_time() + seconds
 

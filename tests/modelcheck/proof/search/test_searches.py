@@ -85,6 +85,7 @@ def test_templates_cover_the_whole_of_a_wide_spec(text, monkeypatch):
     assert not proof.search_limits
 
 
+@pytest.mark.usefixtures("without_learned_clauses")
 def test_report_names_the_limit_if_no_search_succeeds(monkeypatch):
     def refuse(*_):
         raise UnprovableError("this many variables")

@@ -46,6 +46,7 @@ def proof_of(text: str, clauses: str = "") -> Proof:
     return prove(protocol, ProofOptions((3, None)))
 
 
+@pytest.mark.usefixtures("without_learned_clauses")
 def test_failed_search_names_the_step_and_suggests_the_missing_clause() -> None:
     result = api.prove(api.parse(FIVE), sizes=[3, "any"])
     assert result.answer == "unknown"

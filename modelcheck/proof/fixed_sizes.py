@@ -1,0 +1,168 @@
+"""Prove the fixed sizes with the search without templates, on top of whatever the templates can prove.
+
+The templates first prove the spec without the properties that defeat them. That proof covers any number of processes,
+and its clauses are the start of each size's invariant.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.proof.other_properties import PROVABLE_KINDS, keep_proved_sizes
+from oneleader.modelcheck.proof.search.attempts import (
+    ONLY_FIXED_SIZES,
+    Attempts,
+    list_unfinished_sizes,
+    make_proof,
+    make_setting,
+)
+from oneleader.modelcheck.proof.search.ic3.search import AbstractViolationError, LemmaSearch, NoProgressError
+from oneleader.modelcheck.proof.search.inferred_clauses import ProposedInvariant
+from oneleader.modelcheck.proof.search.observer import Observer
+from oneleader.modelcheck.proof.search.own_clauses import prove_from_stored
+from oneleader.modelcheck.proof.search.searches import plan_searches
+from oneleader.modelcheck.proof.trusted.clauses import append_clauses, omit_properties
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.obligations import Uses
+from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK, holds_on_any_network, with_reordering
+from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
+from oneleader.modelcheck.proof.trusted.scope import describe_sizes
+from oneleader.modelcheck.proof.trusted.solving.discharge import discharge, limit_cpu_time
+from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem
+from oneleader.modelcheck.proof.trusted.statements import extract_claim_names
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec import protocol as ir
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.traversal import list_bound_locals, walk_with_callees
+
+NAME = "the search without templates"
+TEMPLATE_SECONDS = 45.0
+"""The CPU time for each attempt to prove fewer properties with templates."""
+SEED_SIZE = 3
+"""Larger sizes are much easier after the sizes from this one upward, even if those are not requested."""
+
+News = Proof | Trace | str
+"""A proof that covers more than the last one, a run that violates a property, or the reason for giving up."""
+
+
+class FixedSizeProver:
+    """One run of the search without templates. It passes each result to `emit`, and does not change `attempts`."""
+
+    def __init__(self, attempts: Attempts, emit: Callable[[News], None]) -> None:
+        self._protocol, self._assumptions, self._blamed = attempts.protocol, attempts.assumptions, attempts.blamed
+        self._options = replace(attempts.options, observer=Observer())
+        self._has_templates, self._emit = attempts.is_searchable, emit
+
+    def run(self, run: RunContext) -> None:
+        """Prove one size after another, until one fails. Raises like `run.check`."""
+        sizes = list_unfinished_sizes(self._protocol, self._options, self._assumptions)
+        sizes = tuple(size if size.size else replace(size, refused=ONLY_FIXED_SIZES) for size in sizes)
+        blank = make_proof(self._protocol, (), sizes, self._assumptions)
+        blank = replace(blank, reduced=self._prove_fewer_properties(run) if self._has_templates else None)
+        if blank.reduced is not None:
+            self._emit(blank)
+        try:
+            self._try_networks(blank, run)
+        except AbstractViolationError as violation:
+            reason = f"{NAME} cannot prove {violation.name}, which is false or depends on more than it keeps of a state"
+            self._emit(reason if violation.trace is None else violation.trace)
+        except NoProgressError as error:
+            self._emit(f"{NAME} gave up on {error}")
+        except UnprovableError as error:
+            self._emit(f"{NAME} does not support {error.reason}")
+        except SpecError:
+            self._emit(f"{NAME} has found clauses that the language cannot express")
+
+    def _prove_fewer_properties(self, run: RunContext) -> Proof | None:
+        """Leave out the properties on which the most promising search fails, until it proves the others."""
+        own = [claim for claim in self._protocol.properties if claim.kind in PROVABLE_KINDS]
+        omitted, blamed = {claim.name for claim in own if claim.without}, self._blamed
+        while suspects := self._choose_suspects([claim for claim in own if claim.name not in omitted], blamed):
+            omitted |= suspects
+            run.report(f"proving the properties other than {', '.join(sorted(omitted))}")
+            try:
+                inner = Attempts(omit_properties(self._protocol, omitted), self._options, self._assumptions)
+            except SpecError:
+                break
+            with suppress(OutOfTimeError):
+                limited = limit_cpu_time(run.quiet(), TEMPLATE_SECONDS)
+                if self._options.reuses_invariant:
+                    inner.best = prove_from_stored(inner.protocol, self._options, limited)
+                if inner.best is None:
+                    plan_searches(inner.protocol, inner.assumptions)[0].attempt(inner, limited)
+            run.check()
+            if (best := inner.best or inner.unfinished) is not None and (proved := keep_proved_sizes(best)).sizes:
+                return proved
+            blamed = inner.blamed
+        return None
+
+    def _choose_suspects(self, claims: list[ir.Property], blamed: str | None) -> set[str]:
+        """Return the property on which a search has failed, or else those that relate the most processes."""
+        if blamed is not None:
+            return {claim.name for claim in claims if claim.name == blamed.removesuffix(ir.NO_ERRORS_SUFFIX)}
+        widths = {
+            claim.name: sum(len(list_bound_locals(node)) for node in walk_with_callees(self._protocol, claim))
+            for claim in claims
+        }
+        return {name for name, width in widths.items() if width > 1} or set(widths)
+
+    def _try_networks(self, blank: Proof, run: RunContext) -> None:
+        """Rely on the absence of duplicates only if that is necessary, because it makes the clauses harder."""
+        network, may_weaken = self._assumptions.network, holds_on_any_network(self._protocol, self._assumptions)
+        first = WEAKEST_NETWORK if may_weaken else network
+        first = first if blank.reduced is None else blank.reduced.network
+        try:
+            self._prove_sizes(replace(blank, network=first), LemmaSearch(counts_copies=False), run)
+        except AbstractViolationError as violation:
+            if violation.trace is not None or network.duplication:
+                raise
+            second = with_reordering(network) if may_weaken and first != network else network
+            self._prove_sizes(replace(blank, network=second), LemmaSearch(counts_copies=True), run)
+
+    def _prove_sizes(self, proof: Proof, search: LemmaSearch, run: RunContext) -> None:
+        wanted = sorted(filter(None, self._options.sizes))
+        names, base = set(extract_claim_names(describe_proof_claims(proof))), proof.reduced
+        uses = {} if base is None or base.network != proof.network else {item.size: item.uses for item in base.sizes}
+        if base is not None and uses.keys() >= set(wanted):
+            extended = append_clauses(self._protocol, base.inferred)
+            proof = replace(proof, protocol=extended, clauses=base.clauses, inferred=base.inferred)
+            names -= set(extract_claim_names(describe_proof_claims(base)))
+        else:
+            uses = {}
+        known = proof
+        for size in sorted({*wanted, *range(SEED_SIZE, wanted[-1])}):
+            setting = known.setting(size)
+            if refusal := SizeProblem(size, setting, ()).refusal():
+                sizes = (replace(item, refused=refusal) if item.size == size else item for item in proof.sizes)
+                self._emit(proof := replace(proof, sizes=tuple(sizes)))
+                continue
+            run.report(f"{describe_sizes(setting)}: searching for an invariant without templates")
+            model = make_setting(self._protocol, size, self._assumptions).model
+            try:
+                invariant = search.find_invariant(setting, names, known.clauses, model, run)
+            except AbstractViolationError:
+                if size in wanted:
+                    raise
+                continue
+            if size in wanted:
+                proof = self._add_size(proof, size, invariant, uses.get(size, {}), run)
+                if not all(item.proved for item in proof.sizes if item.size == size):
+                    self._emit(f"the solver has not confirmed the learned clauses for {describe_sizes(setting)}")
+                    return
+                self._emit(proof)
+
+    def _add_size(
+        self, proof: Proof, size: int, invariant: ProposedInvariant, uses: Mapping[str, Uses], run: RunContext
+    ) -> Proof:
+        """Add the clauses for one size, and have them proved. The other sizes get them too, as trivial goals."""
+        inferred, clauses = (*proof.inferred, *invariant.declarations), (*proof.clauses, *invariant.clauses)
+        proof = replace(proof, protocol=append_clauses(self._protocol, inferred), clauses=clauses, inferred=inferred)
+        solve = partial(discharge, clauses=clauses, seconds=self._options.seconds, earlier=proof.sizes)
+        solved = solve({size: proof.setting(size)}, run=run, needs=invariant.needs, known_uses=uses)
+        others = {item.size: proof.setting(item.size) for item in proof.sizes if item.proved}
+        results = {item.size: item for item in (*solved, *solve(others, run=run.quiet(), needs={}))}
+        return replace(proof, sizes=tuple(results.get(item.size, item) for item in proof.sizes))

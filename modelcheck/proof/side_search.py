@@ -1,0 +1,167 @@
+"""Run the search without templates beside the other searches, and decide when those should stop.
+
+It starts on another core once the first search has failed or is taking long. Without one, it takes its turn in this
+process.
+"""
+
+from __future__ import annotations
+
+import math
+import os
+import threading
+import time
+from concurrent.futures import Future
+from contextlib import ExitStack, closing, nullcontext, suppress
+from dataclasses import replace
+
+from oneleader.modelcheck.base.executor import call_worker, process_pool
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, is_only_thread
+from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver, News
+from oneleader.modelcheck.proof.search.attempts import Attempts, count_proved_sizes, make_unattempted_proof
+from oneleader.modelcheck.proof.search.ic3.system import find_unsupported
+from oneleader.modelcheck.proof.search.searches import Search
+from oneleader.modelcheck.proof.search.stored_invariants import may_reuse
+from oneleader.modelcheck.proof.search.stored_proofs import save_proof
+from oneleader.modelcheck.proof.trusted.parallel import Mailbox, can_run_ahead
+from oneleader.modelcheck.proof.trusted.result import Proof
+
+START_AFTER_SECONDS = 10.0
+"""The time after which it starts even if no search has failed. Most searches have ended before."""
+PATIENCE_SECONDS = 90.0
+"""The CPU time for which the templates may try to cover any number of processes, if the fixed sizes are proved."""
+POLL_SECONDS = 0.1
+
+
+class SideSearch:
+    """The schedule of the search without templates for one group of properties. `proof` is its best result."""
+
+    def __init__(self, attempts: Attempts, run: RunContext) -> None:
+        self._attempts = attempts
+        self._run = run.until(attempts.options.search_deadline)
+        self._owner = os.getpid(), threading.get_ident()
+        self._began, self._next_poll = time.process_time(), -math.inf
+        self._start_at = time.monotonic() + START_AFTER_SECONDS
+        self._worker: tuple[Future[None], Mailbox[News], Mailbox[str]] | None = None
+        self._cleanup = ExitStack()
+        self._is_started = self._is_refuted = False
+        self.proof: Proof | None = None
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether it has proved every fixed size, or refuted the spec."""
+        return self._is_refuted or _has_fixed_sizes(self.proof)
+
+    @property
+    def is_wanted(self) -> bool:
+        """Whether it has started, or could add a size."""
+        attempts, options = self._attempts, self._attempts.options
+        is_allowed = options.learns_clauses and any(options.sizes) and not attempts.assumptions.without
+        is_needless = any(map(_has_fixed_sizes, (attempts.best, attempts.unfinished, attempts.own)))
+        return self._is_started or (is_allowed and not is_needless)
+
+    def accompany(self, search: Search, attempts: Attempts, run: RunContext) -> Proof | Reason:
+        """Run a search with templates for as long as it could add something."""
+
+        def poll(may_block: bool) -> None:
+            if run.on_poll is not None:
+                run.on_poll(may_block)
+            if (
+                may_block
+                and time.monotonic() >= self._next_poll
+                and self._owner == (os.getpid(), threading.get_ident())
+            ):
+                self._poll()
+                self._next_poll = time.monotonic() + POLL_SECONDS
+
+        return search.attempt(attempts, replace(run, on_poll=poll))
+
+    def finish(self, attempts: Attempts, run: RunContext) -> Proof | Reason:
+        """Run the search or wait for it, and return its result if the templates have nothing better."""
+        if unsupported := find_unsupported(attempts.protocol):
+            run.report(f"{NAME} does not support {unsupported}")
+        elif not self._is_started:
+            self._run_here()
+        with suppress(OutOfTimeError):
+            while self._collect():
+                self._run.check()
+                time.sleep(POLL_SECONDS)
+        self.close()
+        if self._is_refuted:
+            return make_unattempted_proof(attempts.protocol, attempts.options)
+        rivals = map(count_proved_sizes, filter(None, (attempts.best, attempts.unfinished)))
+        if self.proof is None or count_proved_sizes(self.proof) <= max(rivals, default=0):
+            return Reason.INCONCLUSIVE
+        if self.is_complete and may_reuse(run) and not self._run.is_expired:
+            save_proof(attempts, self.proof)
+        return replace(self.proof, was_out_of_time=self._run.is_expired and not self.is_complete)
+
+    def close(self) -> None:
+        self._worker = None
+        self._cleanup.close()
+
+    def _poll(self) -> None:
+        attempts, spent = self._attempts, time.process_time() - self._began
+        if not self._is_started and self.is_wanted and not find_unsupported(attempts.protocol):
+            if can_run_ahead(self._run):
+                if attempts.blamed is not None or time.monotonic() > self._start_at:
+                    self._start_worker()
+            elif is_only_thread() and spent > PATIENCE_SECONDS:
+                self._run_here()
+        self._collect()
+        may_improve = None in attempts.options.sizes and not self._is_refuted
+        has_candidate = attempts.unfinished is not None and count_proved_sizes(attempts.unfinished) > 0
+        if self.is_complete and not (may_improve and (spent < PATIENCE_SECONDS or has_candidate)):
+            raise OutOfTimeError
+
+    def _begin(self) -> None:
+        self._is_started = True
+        notify = self._attempts.options.observer.on_side_search
+        notify(True)
+        self._cleanup.callback(notify, False)
+
+    def _run_here(self) -> None:
+        self._begin()
+        with suppress(OutOfTimeError), self._cleanup:
+            FixedSizeProver(self._attempts, self._receive).run(self._run)
+
+    def _start_worker(self) -> None:
+        self._begin()
+        news: Mailbox[News] = self._cleanup.enter_context(closing(Mailbox()))
+        lines: Mailbox[str] = self._cleanup.enter_context(closing(Mailbox()))
+        prover, run = FixedSizeProver(self._attempts, news.put), replace(self._run, report=lines.put, on_poll=None)
+        pool = self._cleanup.enter_context(process_pool(1, lambda: nullcontext(lambda _: prover.run(run))))
+        self._worker = pool.submit(call_worker, None), news, lines
+
+    def _collect(self) -> bool:
+        """Take the results of the other process, and return whether it is still running."""
+        if self._worker is None:
+            return False
+        future, news, lines = self._worker
+        is_done = future.done()
+        for item in news.take():
+            self._receive(item)
+        for line in lines.take():
+            self._run.report(line)
+        if is_done:
+            error = future.exception()
+            if error is not None and not isinstance(error, OutOfTimeError):  # The templates may yet succeed.
+                self._receive(f"{NAME} has failed: {error!r}")
+            self.close()
+        return not is_done
+
+    def _receive(self, news: News) -> None:
+        attempts = self._attempts
+        if isinstance(news, str):
+            attempts.report_limit(news, self._run)
+        elif isinstance(news, Proof):
+            self.proof = max(news, self.proof or news, key=count_proved_sizes)
+            attempts.reduced = news.reduced
+            attempts.options.observer.on_proof(news)
+        else:
+            self._is_refuted = True
+            attempts.options.observer.on_violation(news)
+
+
+def _has_fixed_sizes(proof: Proof | None) -> bool:
+    return proof is not None and all(size.proved for size in proof.sizes if size.size is not None)

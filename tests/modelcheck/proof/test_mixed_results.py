@@ -1,0 +1,132 @@
+"""A property that is proved only for fixed sizes is never claimed for any number, although the others are."""
+
+import shutil
+import tarfile
+from types import SimpleNamespace
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.proof import induction
+from oneleader.modelcheck.proof.fixed_sizes import FixedSizeProver
+from oneleader.modelcheck.proof.search import searches
+from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions
+from oneleader.modelcheck.proof.search.inferred_clauses import LEARNED_ROLE
+from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCertificateError, read_manifest
+from oneleader.modelcheck.proof.trusted.certificate.reduced import verify_reduced_claims
+from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
+from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
+from oneleader.tools.compare.proofs import prove_sizes
+from oneleader.tools.compare.result import PROVED
+from oneleader.tools.report.proofs import build_proof_sections, list_proved_properties
+from tests.modelcheck.proof.search.ic3.specs_support import CERTIFICATE, OWN, load_commits
+from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
+
+
+@pytest.fixture
+def certificate(tmp_path):
+    with tarfile.open(CERTIFICATE) as archive:
+        archive.extractall(tmp_path, filter="data")
+    return tmp_path / "certificate"
+
+
+@pytest.fixture
+def failing_templates(monkeypatch):
+    """Skip the searches on the whole spec, which take ten seconds to fail."""
+
+    def fail(attempts, run):
+        attempts.blamed = OWN
+        run.check()
+        return Reason.INCONCLUSIVE
+
+    search = SimpleNamespace(is_slow=False, description="", attempt=fail)
+    monkeypatch.setattr(induction, "plan_searches", lambda *_: [search])
+
+
+@pytest.mark.usefixtures("failing_templates")
+def test_mixed_result_is_certified_and_reused(tmp_path, monkeypatch):
+    monkeypatch.setenv("ONELEADER_REUSE", "1")
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path / "cache"))
+    protocol = load_commits(("check small: 2 nodes, term <= 1", ""))
+    result = api.prove(protocol, sizes=[2, 3, "any"], jobs=2, recovery_seconds=1e-9)
+    verdict = result.to_json()
+    assert (verdict["exit_status"], [size["proved"] for size in verdict["sizes"]]) == (3, [True, True, False])
+    assert "any" in [size["size"] for size in verdict["reduced"]["sizes"]]
+    assert {OWN, ONE_LEADER_PER_TOKEN}.intersection(result.not_decided) == {OWN}
+    assert LEARNED_ROLE not in "".join(result.summarize(verbose=True))
+    result.write_certificate(tmp_path / "proof")
+    assert rechecked(tmp_path / "proof", protocol, 60).holds
+    monkeypatch.delattr(FixedSizeProver, "run")
+    compared = prove_sizes(protocol, (3,), RunContext(jobs=1), is_required=True, is_violated=lambda: False)
+    assert compared.safety[3].status == PROVED
+
+
+@pytest.mark.exhaustive
+def test_own_property_is_proved_unaided():
+    assert api.prove(load_commits(), sizes=[3, 4, 5], jobs=1, recovery_seconds=1e-9).answer == "proved"
+
+
+@pytest.mark.exhaustive
+@pytest.mark.usefixtures("failing_templates")
+def test_violation_beyond_the_checks_decides_the_verdict():
+    result = api.prove(load_commits(("inherited := max(inherited, seen)", "pass")), sizes=[3], jobs=2)
+    assert result.counterexample.violated_property == OWN
+
+
+def test_stalled_search_hands_over_its_clauses():
+    protocol = load_commits()
+    attempts = Attempts(protocol, ProofOptions((3,)), resolve_assumptions(protocol))
+    search = searches.Search(searches.SearchKind.SHORT_TEMPLATES, attempts.assumptions, patience=0.0)
+    assert search.attempt(attempts, RunContext(jobs=1)) is Reason.INCONCLUSIVE
+    assert attempts.has_stalled
+    assert OWN in attempts.explain_failure().clauses
+
+
+def test_stored_certificate_of_format_6_holds(certificate):
+    verdict = rechecked(certificate, seconds=60)
+    assert verdict.holds
+    assert [(claim.sizes, OWN in claim.properties) for claim in verdict.claims] == [
+        (("3 nodes",), True),
+        (("any number of nodes",), False),
+    ]
+
+
+@pytest.mark.parametrize("removed", ["reduced", "recovery"])
+def test_format_5_has_neither_addition(certificate, removed):
+    changed(certificate, lambda manifest: (manifest.update(version=5), manifest.pop(removed)))
+    with pytest.raises(InvalidCertificateError, match="version 5"):
+        read_manifest(certificate)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda manifest: manifest["reduced"]["properties"].append(OWN),
+        lambda manifest: manifest["reduced"]["sizes"].update({"7": "7 nodes"}),
+        lambda manifest: manifest["faults"].append({"kind": "disk loss", "up_to": None}),
+    ],
+    ids=["property", "size", "fault"],
+)
+def test_manifest_cannot_claim_more_than_the_inner_certificate(certificate, change):
+    assert not list(verify_reduced_claims(certificate, read_manifest(certificate)))
+    changed(certificate, change)
+    assert list(verify_reduced_claims(certificate, read_manifest(certificate)))
+
+
+@pytest.mark.parametrize("is_missing", [False, True])
+def test_inner_certificate_must_be_about_the_same_spec(certificate, is_missing):
+    if is_missing:
+        shutil.rmtree(certificate / "reduced")
+    changed(certificate, lambda manifest: manifest["reduced"].update(omitted=[]))
+    changed(certificate, lambda manifest: manifest.update(sizes=[], proved=[], recovery=[]))
+    assert any("reduced" in problem for problem in rechecked(certificate).wrong)
+
+
+def test_report_states_both_claims_and_only_counts_the_learned_clauses(certificate):
+    claimed, whole = read_manifest(certificate), api.load(certificate / "proof.elect")
+    claims = list_proved_properties(claimed, whole)
+    assert [(claim.sizes, OWN in claim.properties) for claim in claims] == [(((3,),), True), (((None,),), False)]
+    (section,) = build_proof_sections(claimed, whole)
+    assert [clause.formula for clause in section.clauses if clause.name.startswith("learned")] == [""]
