@@ -12,6 +12,7 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.counterexamples import FailedProof, ProofFailure
+from oneleader.modelcheck.proof.explain.disjoint_quorums import find_disjoint_size
 from oneleader.modelcheck.proof.explain.lease_advice import describe_lease_templates
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.search.counters.obstacles import find_obstacle
@@ -78,5 +79,11 @@ def explain_failed_proof(proof: Proof, options: ProofOptions, run: RunContext = 
     elif find_obstacle(proof.original):
         # The remedy for an unsupported counter is to rewrite it, which a counterexample to induction does not show.
         explanations = EXPLANATIONS[:-1]
-    failure = run_strategies(explanations, FailedProof(proof, options), run)
+    quorums: Strategy[FailedProof, ProofFailure] = Strategy(
+        "looking for quorums that do not intersect",
+        lambda _, brief: find_disjoint_size(proof, brief),
+        deadline=lambda _: time.monotonic() + counterexamples.BRIEF_SEARCH_SECONDS,
+    )
+    # The first search is quick, and a run with two leaders says more.
+    failure = run_strategies((explanations[0], quorums, *explanations[1:]), FailedProof(proof, options), run)
     return None if isinstance(failure, Reason) else failure
