@@ -58,7 +58,7 @@ class SideSearch:
         attempts, options = self._attempts, self._attempts.options
         is_allowed = options.learns_clauses and any(options.sizes) and not attempts.assumptions.without
         is_needless = any(map(_has_fixed_sizes, (attempts.best, attempts.unfinished, attempts.own)))
-        return self._is_started or (is_allowed and not is_needless)
+        return self._is_started or (is_allowed and not is_needless and not self._run.is_expired)
 
     def accompany(self, search: Search, attempts: Attempts, run: RunContext) -> Proof | Reason:
         """Run a search with templates for as long as it could add something."""

@@ -158,7 +158,8 @@ class Search:
                 attempts.has_stalled = True
                 attempts.explain_failure = partial(_propose_known_clauses, attempts, read_clauses())
             return
-        attempts.blamed = attempts.blamed or search.unproved or search.violated
+        if invariant is None and attempts.blamed is None:
+            attempts.blamed = search.unproved or search.violated
         if invariant is None and search.violated is not None:
             limit = "the search compares timers only on a network that may delay, duplicate and reorder messages"
             attempts.report_limit(f"{limit}, and {search.violated} does not hold there", run)

@@ -74,7 +74,7 @@ def test_search_time_stops_a_search(monkeypatch):
 
 
 def test_search_time_stops_the_proof_of_a_relational_invariant(monkeypatch):
-    search = SimpleNamespace(find_invariant=lambda: Invariant((), {}))
+    search = SimpleNamespace(find_invariant=lambda _: Invariant((), {}))
     monkeypatch.setattr(searches, "InvariantSearch", lambda *_: search)
     monkeypatch.setattr(attempts, "discharge", lambda *arguments, **_: arguments[-1].wait(Future()))
     proof = prove(load(list_builtin_specs()["raft"])[0], ProofOptions((3,), search_seconds=2.0))
@@ -82,6 +82,7 @@ def test_search_time_stops_the_proof_of_a_relational_invariant(monkeypatch):
     assert not proof.proved
 
 
+@pytest.mark.usefixtures("without_learned_clauses")
 def test_refuted_invariant_is_explained_after_the_search_time_is_over(monkeypatch):
     replace_searches(monkeypatch, propose("in_order"))
     monkeypatch.setattr(counterexamples, "MIN_CTI_SECONDS", 600.0)
@@ -128,6 +129,7 @@ def test_attempt_with_the_given_clauses_is_reported_after_the_search_time_is_ove
     assert [size.proved for size in proof.sizes] == [True, False]
 
 
+@pytest.mark.usefixtures("without_learned_clauses")
 def test_search_without_a_candidate_shows_where_the_smallest_size_fails(monkeypatch):
     replace_searches(monkeypatch)
     general, fixed = prove(api.parse(STAGES), ProofOptions((None, 2))).sizes
