@@ -179,7 +179,7 @@ export function stage(root, names, pick = null) {
             const messages = frame.messages.filter((message) => old || !message.old);
             const hidden = frame.messages.length - messages.length;
             const isCrowded = messages.length > MAX_DRAWN_MESSAGES;
-            const width = narrow ? 430 : isCrowded ? 500 : 700, height = narrow ? 460 : 440;
+            const width = narrow ? 430 : isCrowded ? 500 : 700, height = narrow ? 460 : isCrowded && names.length > 4 ? 540 : 440;
             const at = places(names, width, height);
             const size = { width, height, narrow };
             const labels = new Map(names.map((name) => [name, placeLabels(frame.processes[name], at.get(name), size)]));
