@@ -89,7 +89,7 @@ def test_check_with_other_options_preserves_checkpoint(tmp_path: Path) -> None:
 def test_check_reports_violation(forgetful: str) -> None:
     done = run(forgetful, "--check", "quick", "--verbose")
     assert done.returncode == VIOLATED
-    assert "raft: violated (check quick; spec " in done.stdout
+    assert f"raft ({Path(forgetful).name}): violated (check quick; spec " in done.stdout
     assert "violated after " in done.stdout
 
 
