@@ -75,6 +75,29 @@ VARIANTS = {
         },
         {"wins": "votes >= 1", "accepts": "x or t == term"},
     ),
+    "record": (
+        {
+            "state": VOTES + "durable last: entry = (0, 0)",
+            "type": "entry",
+            "sent": "last",
+            "accepts": "x.index >= last.index",
+            "rest": "type entry = (epoch: nat, index: int 0..1)\n"
+            "input write() if term == 0:\n    last := (term, 1)\n"
+            "safety fresh: role == leader implies quorum({n in node if n.last.index <= last.index})",
+        },
+        {"accepts": "true"},
+    ),
+    "list": (
+        {
+            "state": VOTES + "durable log: list 0..1 of nat = {}",
+            "type": "list 0..1 of nat",
+            "sent": "log",
+            "accepts": "size(x) >= size(log)",
+            "rest": "input write() if term == 0 and size(log) == 0:\n    log := append(log, term)\n"
+            "safety long: role == leader implies quorum({n in node if size(n.log) <= size(log)})",
+        },
+        {"accepts": "true"},
+    ),
     "order": (
         {
             "order": " ordered",
