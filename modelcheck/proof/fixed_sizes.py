@@ -49,6 +49,16 @@ News = Proof | Trace | str
 """A proof that covers more than the last one, a run that violates a property, or the reason for giving up."""
 
 
+def find_relating_properties(protocol: ir.Protocol) -> set[str]:
+    """Return the safety properties that have several bound variables or count processes. Templates often miss them."""
+    names = set()
+    for claim in (claim for claim in protocol.properties if claim.kind in PROVABLE_KINDS):
+        nodes = list(walk_with_callees(protocol, claim))
+        if sum(len(list_bound_locals(node)) + isinstance(node, ir.Comprehension) for node in nodes) > 1:
+            names.add(claim.name)
+    return names
+
+
 class FixedSizeProver:
     """One run of the search without templates. It passes each result to `emit`, and does not change `attempts`."""
 
@@ -101,14 +111,11 @@ class FixedSizeProver:
         return None
 
     def _choose_suspects(self, claims: list[ir.Property], blamed: str | None) -> set[str]:
-        """Return the property on which a search has failed, or else those that relate the most processes."""
+        """Return the property on which a search has failed, or else those that are the most likely to stall it."""
         if blamed is not None:
             return {claim.name for claim in claims if claim.name == blamed.removesuffix(ir.NO_ERRORS_SUFFIX)}
-        widths = {
-            claim.name: sum(len(list_bound_locals(node)) for node in walk_with_callees(self._protocol, claim))
-            for claim in claims
-        }
-        return {name for name, width in widths.items() if width > 1} or set(widths)
+        names = {claim.name for claim in claims}
+        return names & find_relating_properties(self._protocol) or names
 
     def _try_networks(self, blank: Proof, run: RunContext) -> None:
         """Rely on the absence of duplicates only if that is necessary, because it makes the clauses harder."""

@@ -86,19 +86,25 @@ class Handover:
         self._collect()
         if self._findings.proof.proved or has_only_fixed_sizes(self._findings.proof):
             self.close()
-        elif self._findings.is_side_search_running and count_proved_sizes(self._findings.proof):
-            return  # It announces one size after another, and needs no help.
+        elif self._findings.is_side_search_running:
+            self._postpone_examination()
+            if count_proved_sizes(self._findings.proof):
+                return  # It announces one size after another, and needs no help.
         elif not self._is_started and now >= self._examine_at and self._can_examine():
             self._start(may_block)
         self._show_if_due()
 
+    def _postpone_examination(self) -> None:
+        if self._worker is not None:
+            self.stop_examining()
+            self._is_started = self._is_finished = False
+
     def _can_examine(self) -> bool:
-        """Return whether no solver or side search is running, and no candidate invariant is on its way to a proof."""
+        """Return whether no solver thread is running, and no candidate invariant is on its way to a proof."""
         sizes = [size for part in self._findings.proof.parts for size in part.sizes]
         has_failed = any(size.answers and not size.proved for size in sizes)
         is_promising = any(size.proved for size in sizes) and not has_failed and time.monotonic() < self._show_at
-        is_core_busy = self._findings.is_side_search_running and time.monotonic() < self._show_at
-        return is_only_thread() and not is_promising and not is_core_busy
+        return is_only_thread() and not is_promising
 
     def _start(self, may_block: bool) -> None:
         if can_run_ahead(self._run):

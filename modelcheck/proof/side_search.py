@@ -17,7 +17,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, is_only_thread
 from oneleader.modelcheck.base.scheduler import Reason
-from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver, News
+from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver, News, find_relating_properties
 from oneleader.modelcheck.proof.search.attempts import Attempts, count_proved_sizes, make_unattempted_proof
 from oneleader.modelcheck.proof.search.ic3.system import find_unsupported
 from oneleader.modelcheck.proof.search.searches import Search
@@ -28,6 +28,8 @@ from oneleader.modelcheck.proof.trusted.result import Proof
 
 START_AFTER_SECONDS = 10.0
 """The time after which it starts even if no search has failed. Most searches have ended before."""
+RELATING_SHARE = 0.3
+"""The fraction of that time if a property relates several processes."""
 PATIENCE_SECONDS = 90.0
 """The CPU time for which the templates may try to cover any number of processes, if the fixed sizes are proved."""
 POLL_SECONDS = 0.1
@@ -39,9 +41,11 @@ class SideSearch:
     def __init__(self, attempts: Attempts, run: RunContext) -> None:
         self._attempts = attempts
         self._run = run.until(attempts.options.search_deadline)
+        self._notify = attempts.options.observer.on_side_search
         self._owner = os.getpid(), threading.get_ident()
         self._began, self._next_poll = time.process_time(), -math.inf
-        self._start_at = time.monotonic() + START_AFTER_SECONDS
+        share = RELATING_SHARE if find_relating_properties(attempts.protocol) else 1.0
+        self._start_at = time.monotonic() + share * START_AFTER_SECONDS
         self._worker: tuple[Future[None], Mailbox[News], Mailbox[str]] | None = None
         self._cleanup = ExitStack()
         self._is_started = self._is_refuted = False
@@ -57,8 +61,11 @@ class SideSearch:
         """Whether it has started, or could add a size."""
         attempts, options = self._attempts, self._attempts.options
         is_allowed = options.learns_clauses and any(options.sizes) and not attempts.assumptions.without
-        is_needless = any(map(_has_fixed_sizes, (attempts.best, attempts.unfinished, attempts.own)))
-        return self._is_started or (is_allowed and not is_needless and not self._run.is_expired)
+        return self._is_started or (is_allowed and not self._is_needless and not self._run.is_expired)
+
+    @property
+    def _is_needless(self) -> bool:
+        return any(map(_has_fixed_sizes, (self._attempts.best, self._attempts.unfinished, self._attempts.own)))
 
     def accompany(self, search: Search, attempts: Attempts, run: RunContext) -> Proof | Reason:
         """Run a search with templates for as long as it could add something."""
@@ -99,34 +106,36 @@ class SideSearch:
     def close(self) -> None:
         self._worker = None
         self._cleanup.close()
+        self._notify(False)
 
     def _poll(self) -> None:
         attempts, spent = self._attempts, time.process_time() - self._began
-        if not self._is_started and self.is_wanted and not find_unsupported(attempts.protocol):
-            if can_run_ahead(self._run):
-                if attempts.blamed is not None or time.monotonic() > self._start_at:
-                    self._start_worker()
-            elif is_only_thread() and spent > PATIENCE_SECONDS:
-                self._run_here()
+        if self._is_needless:
+            self.close()
+        elif not self._is_started and self.is_wanted and not find_unsupported(attempts.protocol):
+            self._start_if_due(spent)
         self._collect()
         may_improve = None in attempts.options.sizes and not self._is_refuted
-        has_candidate = attempts.unfinished is not None and count_proved_sizes(attempts.unfinished) > 0
-        if self.is_complete and not (may_improve and (spent < PATIENCE_SECONDS or has_candidate)):
+        if self.is_complete and not (may_improve and (spent < PATIENCE_SECONDS or self._is_needless)):
             raise OutOfTimeError
 
-    def _begin(self) -> None:
-        self._is_started = True
-        notify = self._attempts.options.observer.on_side_search
-        notify(True)
-        self._cleanup.callback(notify, False)
+    def _start_if_due(self, spent: float) -> None:
+        run, is_due = self._run, self._attempts.blamed is not None or time.monotonic() > self._start_at
+        if is_due and run.jobs > 1 and not run.cache.is_active and not run.is_on_cluster:
+            self._notify(True)  # The examination of the unfinished proof then gives up its core.
+            if can_run_ahead(run):
+                self._start_worker()
+        elif is_only_thread() and spent > PATIENCE_SECONDS:
+            self._run_here()
 
     def _run_here(self) -> None:
-        self._begin()
-        with suppress(OutOfTimeError), self._cleanup:
+        self._is_started = True
+        self._notify(True)
+        with suppress(OutOfTimeError), closing(self):
             FixedSizeProver(self._attempts, self._receive).run(self._run)
 
     def _start_worker(self) -> None:
-        self._begin()
+        self._is_started = True
         news: Mailbox[News] = self._cleanup.enter_context(closing(Mailbox()))
         lines: Mailbox[str] = self._cleanup.enter_context(closing(Mailbox()))
         prover, run = FixedSizeProver(self._attempts, news.put), replace(self._run, report=lines.put, on_poll=None)

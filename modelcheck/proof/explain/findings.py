@@ -54,7 +54,7 @@ class Findings:
     Attributes:
         diagnosis: The latest explanation of an incomplete proof.
         reduced: The best proof of only some properties.
-        is_side_search_running: Whether the search without templates is running.
+        is_side_search_running: Whether the search without templates is running or waiting for a core.
     """
 
     def __init__(self, protocol: Protocol, options: ProofOptions, announce: Callable[[Announcement], None]) -> None:

@@ -22,7 +22,7 @@ class Observer:
     Attributes:
         on_proof: Receives a proof whenever a size has been solved. It may lack sizes and groups of properties.
         on_search: Receives, when a search starts, a function that returns the clauses that it has found by then.
-        on_side_search: Receives whether the search without templates is running, whenever that changes.
+        on_side_search: Receives whether the search without templates is running or waiting for a core.
         on_violation: Receives a run of the reference semantics that violates a property.
     """
 

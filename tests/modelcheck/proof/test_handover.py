@@ -11,6 +11,7 @@ import time
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
+from threading import Event
 from types import SimpleNamespace
 
 import pytest
@@ -18,7 +19,7 @@ import pytest
 from oneleader import api
 from oneleader.api import proving
 from oneleader.cli.proving import prove as command
-from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof import diagnosis, handover, induction
 from oneleader.modelcheck.proof import prove as driver
@@ -30,7 +31,7 @@ from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.search.inference.backward_search import BackwardSearch
 from oneleader.modelcheck.proof.search.inferred_clauses import FoundClauses, keep_well_typed, merge_clauses
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
-from oneleader.modelcheck.proof.trusted.parallel import Mailbox
+from oneleader.modelcheck.proof.trusted.parallel import Mailbox, can_run_ahead
 from oneleader.modelcheck.proof.trusted.solving import discharge
 from tests.golden import assert_golden
 from tests.support.commands import run_cli
@@ -306,3 +307,14 @@ def test_mailbox_withholds_a_result_that_is_partly_written():
         mailbox.put("second")
         mailbox._file.truncate(mailbox._file.tell() - 1)
         assert (list(mailbox.take()), list(mailbox.take())) == (["first"], [])
+
+
+def test_examination_gives_its_core_to_the_search_without_templates(monkeypatch):
+    monkeypatch.setattr(handover, "EXAMINE_AFTER_SECONDS", 0.0)
+    monkeypatch.setattr(handover, "POLL_SECONDS", 0.0)
+    findings, run = Findings(api.parse(STAGES), ProofOptions((2,)), lambda _: None), RunContext(jobs=2)
+    with closing(handover.Handover(findings, lambda *_: Event().wait(), lambda: None, 600.0, run)) as schedule:
+        for is_wanted in (False, True, False):
+            findings.observer.on_side_search(is_wanted)
+            schedule.watch(run).check()
+            assert can_run_ahead(run) == is_wanted
