@@ -23,6 +23,7 @@ import pytest
 
 from oneleader import ClaimLostError, Lock, Once, RejectedError, UnavailableError
 from oneleader.locks.claim_client import ClaimClient
+from oneleader.runtime.coordination.drivers import postgresql_authorities
 from oneleader.runtime.coordination.postgresql import TABLE, PostgresLock
 from tests.locks.stores_support import start_python
 from tests.runtime.transport.certificates import authority
@@ -316,12 +317,36 @@ def test_poolers_login_error_is_permanent(pgbouncer_server: PostgresServer) -> N
         pytest.fail("logged in")
 
 
-def test_jdbc_ssl_verifies_the_certificate_and_the_host(primary: PostgresServer, tmp_path: Path) -> None:
+def enable_tls(primary, tmp_path):
     files = authority(tmp_path, "trusted").sign("server", "localhost")
     for source, name in ((files.certificate, "server.crt"), (files.key, "server.key")):
         shutil.chown(shutil.copy(source, primary.folder / "data" / name), USER or os.getuid())
     execute(primary.url, "ALTER SYSTEM SET ssl = on", "SELECT pg_reload_conf()")
     eventually(lambda: execute(primary.url, "SHOW ssl") == "on")
+    return files
+
+
+def test_system_authorities_verify_the_server(primary, tmp_path, monkeypatch):
+    trusted, other = enable_tls(primary, tmp_path).authority, authority(tmp_path, "other").certificate
+    for name in ("SSL_CERT_FILE", "SSL_CERT_DIR"):
+        monkeypatch.delenv(name, raising=False)
+    cases = (
+        ("localhost", "sslaccept=strict", trusted, ""),
+        ("localhost", "sslrootcert=system", trusted, ""),
+        ("127.0.0.1", "sslrootcert=system", trusted, "certificate"),
+        ("localhost", "sslrootcert=system&sslmode=verify-full", other, "certificate"),
+        ("localhost", "sslrootcert=system&sslmode=require", trusted, "weak sslmode"),
+    )
+    for number, (host, query, bundle, error) in enumerate(cases):
+        monkeypatch.setattr(postgresql_authorities, "BUNDLES", (str(bundle),))
+        url = f"postgresql://postgres@{host}:{primary.port}/postgres?{query}"
+        expectation = pytest.raises(RejectedError, match=error) if error else contextlib.nullcontext()
+        with expectation, Lock(url, "a", timeout=20), Once(url, f"{number}", per="1h", guarantee="exactly-once"):
+            assert not error
+
+
+def test_jdbc_ssl_verifies_the_certificate_and_the_host(primary: PostgresServer, tmp_path: Path) -> None:
+    files = enable_tls(primary, tmp_path)
     for host, trusted, is_accepted in (
         ("localhost", files.authority, True),
         ("127.0.0.1", files.authority, False),

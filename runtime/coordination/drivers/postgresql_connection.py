@@ -19,6 +19,7 @@ else:
     psycopg = import_optional("psycopg", "postgresql")
 
 # These come after the import that explains how to install psycopg.
+from oneleader.runtime.coordination.drivers.postgresql_authorities import locate_authorities
 from oneleader.runtime.coordination.drivers.postgresql_cancel import AsyncCancellableConnection
 from oneleader.runtime.coordination.drivers.postgresql_login import find_login_state
 
@@ -99,7 +100,9 @@ async def connect(url: str, timeout: float) -> Connection:
         UnavailableError: No host can be used.
     """
     try:
-        hosts = await psycopg.conninfo.conninfo_attempts_async(psycopg.conninfo.conninfo_to_dict(url))
+        hosts = await psycopg.conninfo.conninfo_attempts_async(
+            locate_authorities(psycopg.conninfo.conninfo_to_dict(url))
+        )
     except psycopg.Error as error:
         raise convert_error(error) from None
     if len(hosts) == 1:
