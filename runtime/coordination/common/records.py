@@ -9,11 +9,14 @@ from contextlib import suppress
 from typing import NamedTuple, Protocol, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
 from oneleader.runtime.coordination.common.client import Calls, validate_time_to_live
 from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError
 
 POLL_INTERVAL_SECONDS = 0.1
+RESERVATION_SECONDS = 2.0
+"""How long a waiter keeps its turn without renewing it. A waiter that crashes delays the others by at most this."""
 
 ValueT = TypeVar("ValueT")
 
@@ -59,20 +62,41 @@ class Record(Protocol):
         ...
 
 
+class _Reservation(msgspec.Struct, frozen=True):
+    """The turn of the client that has waited longest. Exclusion does not depend on it, so a client may ignore it."""
+
+    waiter: str
+    waiting_since: float
+    renewed_at: float
+
+
 class _LockState(msgspec.Struct, frozen=True):
     holder: str = ""
     token: int = 0
     expires_at: float = 0.0
+    reservation: _Reservation | msgspec.UnsetType = msgspec.UNSET
+
+    def get_reservation(self, now: float) -> _Reservation | None:
+        """Return the reservation unless it has lapsed, which it also does if the clock is set back."""
+        reservation = self.reservation
+        if reservation is msgspec.UNSET or abs(now - reservation.renewed_at) >= RESERVATION_SECONDS:
+            return None
+        return reservation
+
+    def is_free_for(self, client: str, now: float) -> bool:
+        reservation = self.get_reservation(now)
+        return self.expires_at <= now and (reservation is None or reservation.waiter == client)
 
 
 class RecordLock:
-    """A `LockService` whose lock is stored in `record`. Waiters poll it."""
+    """A `LockService` whose lock is stored in `record`. Waiters poll it, and the oldest reserves the next turn."""
 
     def __init__(self, record: Record, *, timeout: float = 5.0) -> None:
         self._calls = Calls(timeout)
         self._record = record
         self._me = secrets.token_hex(16)
         self._time_to_live = 0.0
+        self._waiting_since: float | None = None
         self._granted, self._released = -1, -1
         """The last token granted and the last one released. A released grant is never returned again."""
 
@@ -81,24 +105,30 @@ class RecordLock:
 
         def grant(state: _LockState, now: float) -> _LockState | None:
             is_held = state.expires_at > now
-            if is_held and state.holder != self._me:
+            if not (is_held and state.holder == self._me) and not state.is_free_for(self._me, now):
+                self._waiting_since = self._waiting_since or now
                 return None
             is_current = is_held and state.token > self._released
             token = state.token if is_current else max(state.token, self._granted) + 1
-            return _LockState(self._me, token, max(state.expires_at, now + time_to_live))
+            return _LockState(
+                self._me,
+                token,
+                max(state.expires_at, now + time_to_live),
+                state.reservation if is_held else msgspec.UNSET,
+            )
 
         async with self._calls.turn():
             self._time_to_live = time_to_live
             if (granted := await self._update(grant)) is None:
                 return None
-            self._granted = granted.token
+            self._granted, self._waiting_since = granted.token, None
             return Grant(granted.token, time_to_live)
 
     async def renew(self, token: int) -> float | None:
         def extend(state: _LockState, now: float) -> _LockState | None:
             if (state.holder, state.token) != (self._me, token) or state.expires_at <= now:
                 return None
-            return _LockState(self._me, token, max(state.expires_at, now + self._time_to_live))
+            return replace(state, expires_at=max(state.expires_at, now + self._time_to_live))
 
         async with self._calls.turn():
             if token != self._granted or token == self._released:
@@ -127,12 +157,31 @@ class RecordLock:
         self._record.disconnect()
 
     async def _clear(self, token: int | None) -> None:
-        """Free the lock if this client holds it with `token`, or with any token if that is None."""
-        await self._update(
-            lambda state, _: (
-                _LockState(token=state.token) if state.holder == self._me and token in (None, state.token) else None
-            )
-        )
+        """Free the lock if this client holds it with `token`. If that is None, give up any grant or reservation."""
+
+        def clear(state: _LockState, now: float) -> _LockState | None:
+            if state.holder == self._me and token in (None, state.token):
+                return _LockState(token=state.token, reservation=state.reservation)
+            reservation = state.get_reservation(now)
+            is_withdrawn = token is None and reservation is not None and reservation.waiter == self._me
+            return replace(state, reservation=msgspec.UNSET) if is_withdrawn else None
+
+        if token is None:
+            self._waiting_since = None
+        await self._update(clear)
+
+    def _reserve(self, state: _LockState, now: float) -> _LockState | None:
+        """Return the state with this client's reservation, if it is time to make or renew one.
+
+        A free lock is never reserved, so a client that watches without acquiring cannot keep the others out.
+        """
+        if self._waiting_since is None or state.expires_at <= now or state.holder == self._me:
+            return None
+        if (current := state.get_reservation(now)) is not None:
+            is_due = current.waiter == self._me and now - current.renewed_at > RESERVATION_SECONDS / 2
+            if not is_due and current.waiting_since <= self._waiting_since:
+                return None
+        return replace(state, reservation=_Reservation(self._me, self._waiting_since, now))
 
     async def _update(self, change: Callable[[_LockState, float], _LockState | None]) -> _LockState | None:
         """Apply `change` atomically and return its result. Nothing is written if that is None."""
@@ -147,6 +196,9 @@ class RecordLock:
         while True:
             async with self._calls.turn():
                 snapshot = await self._record.read()
-            if snapshot.decode(_LockState).expires_at <= snapshot.now:
+                state = snapshot.decode(_LockState)
+                if (reserved := self._reserve(state, snapshot.now)) is not None:
+                    await self._record.swap(snapshot, msgspec.json.encode(reserved).decode())
+            if state.is_free_for(self._me, snapshot.now):
                 notify()
             await asyncio.sleep(POLL_INTERVAL_SECONDS)
