@@ -339,7 +339,7 @@ def test_system_authorities_verify_the_server(primary, tmp_path, monkeypatch):
     )
     for number, (host, query, bundle, error) in enumerate(cases):
         monkeypatch.setattr(postgresql_authorities, "BUNDLES", (str(bundle),))
-        url = f"postgresql://postgres@{host}:{primary.port}/postgres?{query}"
+        url = f"postgresql://postgres@{host}:{primary.port}/postgres?{query}&application_name=pool{number}"
         expectation = pytest.raises(RejectedError, match=error) if error else contextlib.nullcontext()
         with expectation, Lock(url, "a", timeout=20), Once(url, f"{number}", per="1h", guarantee="exactly-once"):
             assert not error
