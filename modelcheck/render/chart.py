@@ -19,6 +19,7 @@ from oneleader.modelcheck.traces.describe import (
     TraceDescription,
     describe_trace,
 )
+from oneleader.modelcheck.traces.relabelling import Label, relabel
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.traces.wrapping import wrap_list, wrap_text
 from oneleader.spec.immutable import immutable
@@ -127,6 +128,8 @@ def render_coloured_chart(
 
 def _render_lines(trace: Trace, width: int, ascii_only: bool, cites_lines: bool) -> Iterator[Line]:
     narrative = describe_trace(trace)
+    if trace.labels:
+        narrative = relabel(narrative, dict(trace.labels))
     if not cites_lines:
         narrative = replace(narrative, scenes=tuple(replace(scene, lines=()) for scene in narrative.scenes))
     glyphs = ASCII if ascii_only else UNICODE
@@ -196,6 +199,8 @@ def _choose_layout(narrative: TraceDescription, width: int) -> Columns | None:
     for gap in range(MAX_GAP_COLUMNS, MIN_GAP_COLUMNS - 1, -1):
         if (layout := try_layout([max(gap, name) for name in name_gaps], *overhang)) is not None:
             return layout
+    if any(isinstance(name, Label) for name in narrative.names):
+        return None
     for gap in range(MAX_GAP_COLUMNS, MIN_GAP_COLUMNS - 1, -1):
         if (layout := try_layout([gap] * len(name_gaps), 1, 1, numbered=True)) is not None:
             return layout

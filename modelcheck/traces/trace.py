@@ -57,6 +57,8 @@ class Trace:
     starts.
     """
     shows: Explanation | None = None
+    labels: tuple[tuple[str, str], ...] = ()
+    """Pairs of each process's name and the text that a chart shows instead."""
 
     @property
     def is_initial(self) -> bool:
