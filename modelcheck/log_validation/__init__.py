@@ -11,8 +11,8 @@ The two verdicts rest on separate arguments:
   the run with the reference semantics.
 - *Not explained.* `refute` checks one window under the most generous assumptions about everything outside it.
 
-If neither succeeds, the answer is unknown.
+If neither succeeds, or if a rejection does not survive the readings of `leniency`, the answer is unknown.
 
-Before the search, `facts` reads who stood, voted and won from single lines. `account` turns these facts into a table of
-the elections, and `contradictions` passes the pairs of lines that look wrong to `refute`.
+Before the search, `facts` reads who campaigned, voted and won from single lines. `account` turns these facts into a
+table of the elections, and `contradictions` passes the pairs of lines that look wrong to `refute`.
 """

@@ -24,7 +24,7 @@ def list_elections(names: Sequence[str], timelines: Sequence[Timeline], facts: S
     elections = []
     for counter, shown in sorted(by_counter.items()):
         pairs = sorted({fact.vote for fact in shown if fact.vote is not None})
-        winners = {fact.node for fact in shown if fact.kind is FactKind.LEADS}
+        winners = {fact.winner for fact in shown if fact.winner is not None}
         times = clock.advance(shown)
         elections.append(
             Election(

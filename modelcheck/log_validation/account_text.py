@@ -3,26 +3,31 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import groupby
 
-from oneleader.modelcheck.log_validation.verdict import Election
+from oneleader.modelcheck.log_validation.verdict import Election, Reason
+from oneleader.modelcheck.traces.relabelling import relabel_text
 
 FIRST_ROWS, SLOWEST_ROWS, LAST_ROWS = 2, 3, 4
+MAX_REASONS_PER_NODE = 6
 MAX_ROWS = 10
 """The number of elections above which the table leaves out the middle, and a summary follows."""
 
 
-def describe_elections(elections: Sequence[Election], counter: str, marked: set[int]) -> Iterator[str]:
+def describe_elections(
+    elections: Sequence[Election], counter: str, marked: set[int], labels: Mapping[str, str]
+) -> Iterator[str]:
     """Yield the table, which always includes the slowest elections and the counter values in `marked`."""
     if not elections:
         return
     is_long = len(elections) > MAX_ROWS
     slowest = sorted(filter(_find_longest_time, elections), key=_find_longest_time)[-SLOWEST_ROWS:]
     marked = marked | {election.counter for election in slowest}
-    rows = [(counter, "stood", "votes", "won", "no leader for")]
+    rows: list[tuple[str, ...]] = [(counter, "candidates", "votes", "won", "no leader for")]
     for index, election in enumerate(elections):
         if not is_long or index < FIRST_ROWS or index >= len(elections) - LAST_ROWS or election.counter in marked:
-            rows.append(_format_row(election))
+            rows.append(tuple(relabel_text(cell, labels) for cell in _format_row(election)))
         elif rows[-1][0] != "...":
             rows.append(("...", "", "", "", ""))
     has_times = any(election.seconds_without_leader is not None for election in elections)
@@ -31,7 +36,20 @@ def describe_elections(elections: Sequence[Election], counter: str, marked: set[
     for row in rows:
         yield f"  {'  '.join(cell.ljust(width) for cell, width in zip(row, widths, strict=False))}".rstrip()
     if is_long:
-        yield from (f"  {sentence}" for sentence in _summarize(elections, counter))
+        yield from (f"  {relabel_text(sentence, labels)}" for sentence in _summarize(elections, counter))
+
+
+def describe_reasons(reasons: Sequence[Reason], labels: Mapping[str, str]) -> Iterator[str]:
+    """Yield the most frequent reasons of each node, with their numbers of lines. `labels` is keyed by identity."""
+    if reasons:
+        yield "Reasons that the logs give, with the number of lines:"
+    for writer, group in groupby(reasons, lambda reason: reason.identity or f"the writer of {reason.first.file}"):
+        own, name = list(group), labels.get(writer, writer)
+        for reason in own[:MAX_REASONS_PER_NODE]:
+            text = " ".join(word if word.isdecimal() else labels.get(word, word) for word in reason.text.split(" "))
+            yield f"  {reason.lines:>7,}  {name} {text} ({reason.first.file}:{reason.first.line})"
+        if rest := sum(reason.lines for reason in own[MAX_REASONS_PER_NODE:]):
+            yield f"  {rest:>7,}  {name} gave other reasons, which --json lists"
 
 
 def _find_longest_time(election: Election) -> float:
@@ -94,6 +112,7 @@ def _summarize(elections: Sequence[Election], counter: str) -> Iterator[str]:
     won = Counter(winner for election in elections for winner in election.winners)
     supported = Counter(name for election in elections for name in {vote.candidate for vote in election.votes})
     for name, count in sorted(stood.items(), key=lambda item: (-item[1], item[0])):
-        sentence = f"{name} stood in {count:,} of {total:,} elections, and won {won[name] or 'none'}."
+        wins = f"won {won[name]:,}" if won[name] else "no line shows it winning"
+        sentence = f"{name} campaigned in {count:,} of {total:,} elections, and {wins}."
         # Logs at a level without votes say nothing about who was supported.
         yield f"{sentence} No line shows another node's vote for it." if supported and not supported[name] else sentence

@@ -46,7 +46,8 @@ def rename_nodes(scanned: ScannedFile, names: Mapping[str, str], node_groups: Se
         for number, rule, groups, quoted, writer in scanned["matches"]
     ]
     peers = sorted({names.get(peer, peer) for peer in scanned["peers"]})
-    return {**scanned, "matches": matches, "identities": identities, "peers": peers}
+    listed = sorted({names.get(member, member) for member in scanned["listed"]})
+    return {**scanned, "matches": matches, "identities": identities, "peers": peers, "listed": listed}
 
 
 def skip_unknown_names(scanned: ScannedFile, known: Collection[str], log_map: LogMap, notes: list[str]) -> ScannedFile:

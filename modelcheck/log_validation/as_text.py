@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
 
-from oneleader.modelcheck.log_validation.account_text import describe_elections
+from oneleader.modelcheck.log_validation.account_text import describe_elections, describe_reasons
+from oneleader.modelcheck.log_validation.labels import choose_labels
 from oneleader.modelcheck.log_validation.validate import LogValidationResult
 from oneleader.modelcheck.log_validation.verdict import Explanation, LaterLines, LogLine, LogVerdict, Rejection
+from oneleader.modelcheck.traces.relabelling import relabel_text
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.control_characters import to_single_line
 
@@ -17,11 +20,12 @@ MAX_PATTERN_CHARACTERS = 70
 def describe_outcome(outcome: LogValidationResult, title: str = "") -> Iterator[str | Trace]:
     """Yield the lines of the report, and the trace to draw among them. Control characters are made visible."""
     verdict = outcome.verdict
+    labels = choose_labels(verdict.nodes)
     if outcome.trace is not None and outcome.trace.steps and verdict.rejection is not None:
-        yield outcome.trace
+        yield replace(outcome.trace, labels=tuple(labels.items()))
         yield from map(to_single_line, _describe_sources(verdict.rejection.run_lines))
         yield ""
-    yield from map(to_single_line, _describe_verdict(verdict, title or verdict.protocol))
+    yield from map(to_single_line, _describe_verdict(verdict, title or verdict.protocol, labels))
 
 
 def _describe_sources(lines: list[LogLine | None]) -> Iterator[str]:
@@ -33,9 +37,9 @@ def _describe_sources(lines: list[LogLine | None]) -> Iterator[str]:
         yield f"  assumed without a line: step{'s' if len(assumed) > 1 else ''} {', '.join(assumed)}"
 
 
-def _describe_later_lines(later: LaterLines, counter: str) -> Iterator[str]:
+def _describe_later_lines(later: LaterLines, counter: str, labels: Mapping[str, str]) -> Iterator[str]:
     for rejection in later.rejections:
-        yield f"  also unexplained: {rejection.line.file}:{rejection.line.line}: {rejection.rule}"
+        yield f"  also unexplained: {rejection.line.file}:{rejection.line.line}: {relabel_text(rejection.rule, labels)}"
     if later.explained_from is not None:
         yield f"  a run explains the lines from {counter} {later.explained_from} on"
     if later.undecided_from is not None:
@@ -55,33 +59,42 @@ def _quote(line: LogLine) -> str:
     return f"{line.file}:{line.line}: {line.text}"
 
 
-def _describe_verdict(verdict: LogVerdict, title: str) -> Iterator[str]:
+def _describe_verdict(verdict: LogVerdict, title: str, labels: Mapping[str, str]) -> Iterator[str]:
     if verdict.rejection is not None:
         yield from _describe_rejection(verdict.rejection, verdict.counter)
     nodes = _count(len(verdict.nodes), "node")
     progress = f"{verdict.explained_events:,} of {_count(verdict.events, 'event')} explained"
     if verdict.explanation is not None:
         caveat = _describe_assumptions(verdict.explanation)
-        yield f"{title}: a run explains all {_count(verdict.events, 'event')} of {nodes}{caveat}"
+        if verdict.skipped_events:
+            caveat += f", but leaves out {_count(verdict.skipped_events, 'matching line')} (see the notes)"
+        events = ("" if verdict.skipped_events else "all ") + _count(verdict.events, "event")
+        yield f"{title}: a run explains {events} of {nodes}{caveat}"
         if not verdict.explanation.shows_leader:
             yield "  warning: no line shows a leader. If a node led, check the rule that should match its line."
     elif verdict.rejection is not None and verdict.reason is None:
         line = verdict.rejection.line
         place = f"{line.file}:{line.line} in {verdict.counter} {verdict.rejection.counter}"
         yield f"{title}: no run of {nodes} explains {place}" + (f" ({progress})" if verdict.explained_events else "")
-        yield f"  {verdict.rejection.rule}"
+        yield f"  {relabel_text(verdict.rejection.rule, labels)}"
         if verdict.later is not None:
-            yield from _describe_later_lines(verdict.later, verdict.counter)
+            yield from _describe_later_lines(verdict.later, verdict.counter, labels)
     else:
         yield f"{title}: unknown: {verdict.reason}" + (f" ({progress})" if verdict.events else "")
     for node in verdict.nodes:
-        identity = f" ({node.identity})" if node.identity else ""
-        yield f"  {node.name}{identity}: {_abridge(node.files) or 'no log, so nothing is checked about this node'}"
+        label = labels[node.name]
+        is_shortened = node.identity and node.identity not in label and not node.is_guessed
+        files = _abridge(node.files) or "no log, so nothing is checked about this node"
+        yield f"  {label}{f' ({node.identity})' if is_shortened else ''}: {'the writer of ' * node.is_guessed}{files}"
     yield from (f"  note: {note}" for note in verdict.notes)
     yield from (f"  to decide: {advice}" for advice in verdict.advice)
     rejections = [verdict.rejection, *(verdict.later.rejections if verdict.later else ())]
     marked = {rejection.counter for rejection in rejections if rejection is not None}
-    yield from describe_elections(verdict.elections, verdict.counter, marked)
+    yield from describe_elections(verdict.elections, verdict.counter, marked, labels)
+    yield from describe_reasons(
+        verdict.reasons,
+        {node.identity: labels[node.name] for node in verdict.nodes if node.identity and not node.is_guessed},
+    )
     if verdict.explanation is not None:
         yield from _describe_explanation(verdict, verdict.explanation)
 
@@ -110,7 +123,7 @@ def _describe_rejection(rejection: Rejection, counter: str) -> Iterator[str]:
 
 def _describe_explanation(verdict: LogVerdict, run: Explanation) -> Iterator[str]:
     yield f"Lines matched by the rules of {verdict.map}:"
-    for rule in verdict.rules:
+    for rule in (rule for rule in verdict.rules if rule.lines or rule.describes_step):
         is_long = len(rule.match) > MAX_PATTERN_CHARACTERS
         yield f"  {rule.lines:>7,}  {rule.match[: MAX_PATTERN_CHARACTERS - 3] + '...' if is_long else rule.match}"
     yield f"The run has {_count(run.steps, 'step')}, and was replayed with the reference semantics."

@@ -8,13 +8,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from itertools import pairwise
+from functools import cache
+from itertools import combinations, pairwise
 from typing import NamedTuple
 
 from oneleader.modelcheck.log_validation.facts import Fact, FactKind
 from oneleader.modelcheck.log_validation.graph import Cluster
+from oneleader.modelcheck.log_validation.log_files import read_number
+from oneleader.modelcheck.log_validation.moves import build_model
 from oneleader.modelcheck.log_validation.refute import is_refuted
 from oneleader.modelcheck.log_validation.timeline import Timeline, index_events
+from oneleader.modelcheck.semantics.properties import is_quorum
 
 MAX_UNCONFIRMED = 3
 """The number of suspects that may turn out to be allowed before the others are left to the search."""
@@ -24,7 +28,10 @@ Place = tuple[int, int]
 
 
 class Contradiction(NamedTuple):
-    """Two events that cannot both be true. `rule` says why, and `level` is the higher of their counter values."""
+    """Two events that cannot both be true, or one event twice if it is wrong by itself.
+
+    `rule` says why, and `level` is the higher of their counter values.
+    """
 
     level: int
     earlier: Place
@@ -35,10 +42,10 @@ class Contradiction(NamedTuple):
 def iter_contradictions(cluster: Cluster, facts: Sequence[Fact]) -> Iterator[Contradiction]:
     """Yield the first confirmed contradiction at each counter value, in ascending order."""
     confirmed_level, unconfirmed_count = -1, 0
-    for suspect in sorted((*_iter_falls(cluster), *_iter_rivals(cluster, facts))):
+    for suspect in sorted((*_iter_falls(cluster), *_iter_rivals(cluster, facts), *_iter_low_tallies(cluster))):
         if suspect.level == confirmed_level:
             continue
-        if _confirm(cluster, suspect):
+        if suspect.earlier == suspect.later or _confirm(cluster, suspect):
             confirmed_level = suspect.level
             yield suspect
         elif (unconfirmed_count := unconfirmed_count + 1) == MAX_UNCONFIRMED:
@@ -57,23 +64,43 @@ def _iter_falls(cluster: Cluster) -> Iterator[Contradiction]:
                 yield Contradiction(high, (node, earlier), (node, later), rule)
 
 
+def _iter_low_tallies(cluster: Cluster) -> Iterator[Contradiction]:
+    """Yield each win whose line states too few votes for the members that its node has listed, or else for all."""
+    table = cluster.table
+
+    @cache
+    def is_enough(tally: int, size: int) -> bool:
+        model = build_model(table.model.protocol, size)
+        sets = combinations(range(size), min(tally, size))
+        return any(is_quorum(model, table.kind.name, frozenset(voters)) for voters in sets)
+
+    for node, timeline in enumerate(cluster.timelines):
+        for position, (line, *_) in enumerate(timeline.events):
+            tally = read_number(table.log_map, table.log_map.rules[line.rule].tally, line)
+            size = min(line.member_count or len(table.names), len(table.names))
+            if tally is not None and not is_enough(tally, size):
+                rule = f"{table.names[node]} won with {tally} of {size} votes, which is not a quorum"
+                yield Contradiction(timeline.levels[position], (node, position), (node, position), rule)
+
+
 def _iter_rivals(cluster: Cluster, facts: Sequence[Fact]) -> Iterator[Contradiction]:
     """Yield a suspect for each second leader at a counter value, and for each second vote of a node."""
     names, counter_name = cluster.table.names, cluster.table.log_map.counter
     firsts: dict[tuple[int, int | None], tuple[Fact, int]] = {}
     reported = set()
     # The node's own lines come first, so that a pair of those is preferred to a pair of other nodes' lines.
-    for fact in sorted(facts, key=lambda fact: fact.kind is FactKind.IS_VOTED_FOR):
-        if fact.kind is FactKind.LEADS:
-            voter, chosen = None, fact.node
+    for fact in sorted(facts, key=lambda fact: (fact.kind is FactKind.IS_VOTED_FOR, fact.kind is FactKind.FOLLOWS)):
+        if fact.winner is not None:
+            voter, chosen = None, fact.winner
         elif fact.vote is not None:
             voter, chosen = fact.vote
         else:
             continue
         timeline = cluster.timelines[fact.node]
         may_be_undone = fact.position in timeline.crashes and (fact.counter, voter) not in firsts
-        if may_be_undone or timeline.levels[fact.position] != fact.counter:  # `refute` goes by the levels.
-            continue
+        # A crash cannot undo that a leader has sent a message.
+        if (may_be_undone and fact.kind is not FactKind.FOLLOWS) or timeline.levels[fact.position] != fact.counter:
+            continue  # `refute` goes by the levels.
         first, rival = firsts.setdefault((fact.counter, voter), (fact, chosen))
         if rival == chosen or (fact.counter, voter) in reported:
             continue

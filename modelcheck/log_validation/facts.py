@@ -32,6 +32,8 @@ class FactKind(Enum):
     IS_VOTED_FOR = auto()
     """The node has received a vote from `Fact.peer`."""
     LEADS = auto()
+    FOLLOWS = auto()
+    """The node has received a message from `Fact.peer` that only a leader sends."""
     DOES_NOT_LEAD = auto()
 
 
@@ -45,9 +47,14 @@ class Fact(NamedTuple):
     peer: int | None = None
 
     @property
+    def winner(self) -> int | None:
+        """The node that has won, if the fact shows one."""
+        return {FactKind.LEADS: self.node, FactKind.FOLLOWS: self.peer}.get(self.kind)
+
+    @property
     def vote(self) -> tuple[int, int] | None:
         """The voter and the candidate, if the fact is about a vote."""
-        if self.peer is None:
+        if self.peer is None or self.kind is FactKind.FOLLOWS:
             return None
         return (self.node, self.peer) if self.kind is FactKind.VOTES else (self.peer, self.node)
 
@@ -81,6 +88,20 @@ class ElectionRoles:
             if move.received is not None and table.views[move.target][-1] and not table.views[shape][-1]
         )
         self.vote_messages = set(electing) if self.vote_slot is None else stored[self.vote_slot]
+        senders = {
+            (
+                table.forms[message % table.form_count].message,
+                bool(table.views[move.target][-1]) and message // table.form_count == move.rise,
+            )
+            for move in (
+                table.start(0),
+                *(move for _, move in moves),
+                *(move for shape in shapes for move in table.list_deliveries(shape, -1)),
+            )
+            for message in move.sent
+        }
+        self.leader_messages = {name for name, _ in senders if (name, False) not in senders}
+        """The messages that only a leader sends, with its own counter value."""
 
     def shows_attempt(self, claim: LoggedStep) -> bool:
         """Return whether a line only announces the state that a new node enters when its first timer fires."""
@@ -128,7 +149,7 @@ def list_facts(table: MoveTable, roles: ElectionRoles, timelines: Sequence[Timel
 def _find_counter(kind: FactKind, event: Event, latest: int | None) -> int | None:
     if kind is FactKind.TRIES:
         return None if latest is None else latest + 1
-    if kind is FactKind.IS_VOTED_FOR:
+    if kind in (FactKind.IS_VOTED_FOR, FactKind.FOLLOWS):
         return event.received_counter
     return event.sent_counter if kind is FactKind.VOTES and event.sent_counter is not None else latest
 
@@ -153,5 +174,18 @@ def _iter_meanings(
             yield FactKind.STANDS, None
         yield FactKind.VOTES, choice
     received = [table.forms[form] for form in claim.receives or ()]
-    if received and received[0].message in roles.vote_messages and len({form.sender for form in received}) == 1:
-        yield FactKind.IS_VOTED_FOR, received[0].sender.number
+    if len({form.sender for form in received}) == 1:
+        if received[0].message in roles.vote_messages:
+            yield FactKind.IS_VOTED_FOR, received[0].sender.number
+        if received[0].message in roles.leader_messages:
+            yield FactKind.FOLLOWS, received[0].sender.number
+
+
+def list_reported_votes(roles: ElectionRoles, timelines: Sequence[Timeline]) -> list[Fact]:
+    """Return the votes between two other nodes that a node has logged. They have no position in any timeline."""
+    return [
+        Fact(FactKind.VOTES, sender, -1, counter, receiver)
+        for timeline in timelines
+        for name, sender, receiver, counter in timeline.overheard
+        if name in roles.vote_messages
+    ]

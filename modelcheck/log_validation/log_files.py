@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import json
 import re
-import subprocess
-import sys
+from bisect import bisect_right
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from itertools import pairwise, product
 from pathlib import Path
 from typing import NamedTuple
@@ -14,14 +13,16 @@ from typing import NamedTuple
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.log_validation import scan
 from oneleader.modelcheck.log_validation.aliases import rename_nodes, skip_unknown_names, unify_names
-from oneleader.modelcheck.log_validation.errors import LimitReachedError, LogInputError
+from oneleader.modelcheck.log_validation.errors import LogInputError
 from oneleader.modelcheck.log_validation.log_map import LogMap, Rule, Term
+from oneleader.modelcheck.log_validation.reasons import count_reasons
+from oneleader.modelcheck.log_validation.scan_process import LogFile
+from oneleader.modelcheck.log_validation.selection import count_steps, drop_fragments, select_group
+from oneleader.modelcheck.log_validation.verdict import Reason
 from oneleader.spec.immutable import immutable
 from oneleader.spec.types import OptionType
 
 MAX_NODES = 15
-MAX_SCAN_SECONDS = 1e6
-POLL_SECONDS = 0.25
 ROTATION_SUFFIX = re.compile(
     r"(?:(?<=\.log)[.-][\d._T-]+|-\d{4}-?\d\d-?\d\d[\d._T-]*?(?=\.log))?(\.log)?(?:\.(?:gz|xz|bz2))?$"
 )
@@ -36,6 +37,8 @@ class Line(NamedTuple):
     text: str
     rule: int
     groups: Mapping[str, str | None]
+    member_count: int | None = None
+    """The length of the latest list of members in the file, if the rule has a `tally`."""
 
     @property
     def location(self) -> str:
@@ -59,60 +62,65 @@ class Source:
     peers: set[str]
 
 
-@immutable
+@dataclass
 class LogSet:
     """All logs.
 
     Attributes:
         identities: Every node that the logs mention.
-        member_counts: For each file, the length of its longest list of members.
+        member_counts: The lengths of the lists of members, and the numbers of votes with which nodes won.
         matches: The number of lines that each rule matched.
         notes: What was skipped.
         doubts: The reasons why a correct system might not follow the spec in these logs.
+        skipped_steps: The number of lines that describe a step, but were left out.
     """
 
-    sources: list[Source]
-    identities: list[str]
-    member_counts: list[int]
     matches: list[int]
-    notes: list[str]
-    doubts: list[str]
+    sources: list[Source] = field(default_factory=list)
+    identities: list[str] = field(default_factory=list)
+    member_counts: list[int] = field(default_factory=lambda: [0])
+    notes: list[str] = field(default_factory=list)
+    doubts: list[str] = field(default_factory=list)
+    reasons: list[Reason] = field(default_factory=list)
+    skipped_steps: int = 0
 
 
-def read_logs(log_map: LogMap, files: Sequence[tuple[str | None, str]], context: RunContext) -> LogSet:
-    """Read the files, each given with the identity of its node if the user named it.
-
-    Raises:
-        LogInputError: A file cannot be read, or nothing matches in the files of a node.
-        LimitReachedError: The time is up while the lines are matched.
-    """
-    logs = LogSet(sources=[], identities=[], member_counts=[], matches=[0] * len(log_map.rules), notes=[], doubts=[])
-    parts: list[Source] = []
-    scanned_files = list(_scan(log_map, [path for _, path in files], context))
-    names, doubts = unify_names(scanned_files)
-    logs.doubts.extend(doubts)
+def read_logs(log_map: LogMap, files: Sequence[LogFile], context: RunContext) -> LogSet:
+    """Sort the lines of the files by node. Raises LogInputError if nothing matches in the files of a node."""
+    logs = LogSet(matches=[0] * len(log_map.rules), skipped_steps=count_steps(log_map, files))
+    files = drop_fragments(log_map, select_group(log_map, files, logs.notes), logs.notes)
+    names, logs.doubts = unify_names([file.scanned for file in files])
     node_terms = [[term for term in rule.terms if term.group and term.names_node] for rule in log_map.rules]
     if log_map.aliases:
         node_groups = _list_node_groups(log_map, node_terms)
-        scanned_files = [rename_nodes(scanned, names, node_groups) for scanned in scanned_files]
-        given = (identity for identity, _ in files if identity is not None)
-        known = {*names.values(), *given, *(name for scanned in scanned_files for name in scanned["identities"])}
-        scanned_files = [skip_unknown_names(scanned, known, log_map, logs.notes) for scanned in scanned_files]
-    for (identity, path), scanned in zip(files, scanned_files, strict=True):
+        files = [file._replace(scanned=rename_nodes(file.scanned, names, node_groups)) for file in files]
+        given = (file.identity for file in files if file.identity is not None)
+        known = {*names.values(), *given, *(name for file in files for name in file.scanned["identities"])}
+        files = [file._replace(scanned=skip_unknown_names(file.scanned, known, log_map, logs.notes)) for file in files]
+    logs.skipped_steps -= count_steps(log_map, files)
+    logs.reasons = count_reasons(log_map, files, names)
+    parts: list[Source] = []
+    files_with_reasons = set()
+    for identity, path, scanned in files:
         context.check()
-        if scanned["error"] is not None:
-            raise LogInputError(f"{path}: {scanned['error']}")
-        logs.member_counts.append(scanned["member_count"])
-        for writer, lines in _split_by_writer(path, identity and names.get(identity, identity), scanned).items():
+        logs.member_counts += (count for _, count in scanned["member_lists"])
+        rules = (log_map.rules[rule] for _, rule, *_ in scanned["matches"] if rule != scan.LOST_LINES)
+        if any(rule.reason or rule.outside_spec for rule in rules):
+            files_with_reasons.add(path)
+        for writer, lines in _split_by_writer(
+            log_map, path, identity and names.get(identity, identity), scanned
+        ).items():
             segment = _make_segment(log_map, path, lines, scanned, logs)
             parts.append(Source(writer, [segment], set(scanned["peers"])))
-    logs.sources.extend(_group_by_node(parts))
-    for source in logs.sources:
-        if not any(line.rule != scan.LOST_LINES for segment in source.segments for line in segment.lines):
+    for source in _group_by_node(parts):
+        has_steps = any(line.rule != scan.LOST_LINES for segment in source.segments for line in segment.lines)
+        if not has_steps and files_with_reasons.isdisjoint(segment.file for segment in source.segments):
             raise LogInputError(
                 f"{source.segments[0].file}: no complete line matches a rule of the map {log_map.name}; "
                 "check the map and the log level, or leave the file out"
             )
+        if has_steps or source.identity is not None:
+            logs.sources.append(source)
     mentioned = {
         name
         for source in logs.sources
@@ -122,6 +130,7 @@ def read_logs(log_map: LogMap, files: Sequence[tuple[str | None, str]], context:
         for term in node_terms[line.rule]
         if (name := line.groups[term.text[1:]]) and not (isinstance(term.type, OptionType) and name.lower() == "none")
     }
+    mentioned.update(member for file in files for member in file.scanned["listed"])
     writers = [source.identity for source in logs.sources if source.identity is not None]
     logs.identities.extend([*writers, *sorted(mentioned.union(*(part.peers for part in parts)) - set(writers))])
     return logs
@@ -133,45 +142,9 @@ def _list_node_groups(log_map: LogMap, node_terms: Sequence[Sequence[Term]]) -> 
     return [set().union(*own) if rule.remember else groups for rule, groups in zip(log_map.rules, own, strict=True)]
 
 
-def _scan(log_map: LogMap, paths: list[str], context: RunContext) -> Iterator[scan.ScannedFile]:
-    request = scan.ScanRequest(
-        files=paths,
-        rules=[rule.pattern for rule in log_map.rules],
-        identity=list(log_map.identity),
-        peers=list(log_map.peers),
-        members=list(log_map.members),
-        aliases=list(log_map.aliases),
-        seconds=min(max(context.seconds_left, 0.0), MAX_SCAN_SECONDS),
-    )
-    command = [sys.executable, "-I", "-S", scan.__file__, json.dumps(request)]
-    # Descriptors stay open for paths such as /dev/fd/63, which a shell passes for `<(kubectl logs ...)`.
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, close_fds=False) as child:
-        try:
-            output = _read_output(child, context)
-        finally:
-            child.kill()
-    if len(output) < len(paths) and context.is_expired:
-        raise LimitReachedError(
-            f"the time limit was reached while matching the lines of {paths[len(output)]}",
-            f"simplify the regular expressions in {log_map.name}: nested repetition such as (a+)+ is very slow",
-        )
-    context.check()
-    if child.returncode != 0:
-        raise LimitReachedError(f"reading the logs ended with status {child.returncode}", "pass shorter logs")
-    return map(json.loads, output)
-
-
-def _read_output(child: subprocess.Popen[bytes], context: RunContext) -> list[bytes]:
-    """Return the lines that a process writes until it ends or the run has to stop."""
-    while True:
-        try:
-            return child.communicate(timeout=POLL_SECONDS)[0].splitlines()
-        except subprocess.TimeoutExpired:
-            if context.is_expired or context.is_cancelled:
-                child.kill()
-
-
-def _split_by_writer(path: str, identity: str | None, scanned: scan.ScannedFile) -> dict[str | None, list[Line]]:
+def _split_by_writer(
+    log_map: LogMap, path: str, identity: str | None, scanned: scan.ScannedFile
+) -> dict[str | None, list[Line]]:
     """Return the lines of each node in a file. A file may hold several nodes if every line names its writer."""
     matches = scanned["matches"]
     writers = list(scanned["identities"])
@@ -185,6 +158,8 @@ def _split_by_writer(path: str, identity: str | None, scanned: scan.ScannedFile)
     by_writer: dict[str | None, list[Line]] = {}
     for number, rule, groups, text, writer in matches:
         if writer is None and rule != scan.LOST_LINES and number > 1:
+            if log_map.rules[rule].reason and not log_map.rules[rule].describes_step:
+                continue
             raise LogInputError(
                 f"{path}:{number}: the file has lines of several nodes ({', '.join(writers)}), and this line does "
                 "not name its node; pass one file for each node"
@@ -206,19 +181,17 @@ def _is_first_name_cut_off(scanned: scan.ScannedFile) -> bool:
 def _make_segment(log_map: LogMap, path: str, lines: list[Line], scanned: scan.ScannedFile, logs: LogSet) -> Segment:
     """Keep the lines that describe steps or gaps, and record the others in `logs`."""
     segment = Segment(path, [], [])
-    torn = scanned["torn"]
     for line in _add_remembered_groups(log_map, lines):
         if line.rule == scan.LOST_LINES:
             segment.lines.append(line)
             continue
         rule = log_map.rules[line.rule]
         counter = read_counter(log_map, rule, line)
-        if (
-            line.number == scanned["lines"]
-            and torn is None
-            and _is_cut_short(line, rule.state.get(log_map.counter), counter, segment.counters)
+        if line.number == scanned["lines"] and _is_cut_short(
+            line, rule.state.get(log_map.counter), counter, segment.counters
         ):
-            torn = line.number
+            logs.notes.append(f"{line.location} is incomplete and was skipped")
+            logs.skipped_steps += 1
             continue
         logs.matches[line.rule] += 1
         if rule.outside_spec and logs.matches[line.rule] == 1:
@@ -226,10 +199,13 @@ def _make_segment(log_map: LogMap, path: str, lines: list[Line], scanned: scan.S
         if rule.gap:
             segment.lines.append(line._replace(rule=scan.LOST_LINES))
         elif rule.describes_step:
-            segment.lines.append(line)
+            member_count = None
+            if (tally := read_number(log_map, rule.tally, line)) is not None:
+                logs.member_counts.append(tally)
+                earlier = bisect_right(scanned["member_lists"], line.number, key=lambda entry: entry[0])
+                member_count = scanned["member_lists"][earlier - 1][1] if earlier else None
+            segment.lines.append(line._replace(member_count=member_count) if member_count else line)
             segment.counters.extend(() if counter is None else (counter,))
-    if torn is not None and (note := f"{path}:{torn} is incomplete and was skipped") not in logs.notes:
-        logs.notes.append(note)
     if _is_newest_first(segment.counters):
         logs.notes.append(f"{path} seems to be sorted with the newest line first; reverse it with `tac`")
     return segment
@@ -258,7 +234,10 @@ def _is_newest_first(counters: list[int]) -> bool:
 
 def read_counter(log_map: LogMap, rule: Rule, line: Line) -> int | None:
     """Return the counter value that a line states, if any."""
-    term = rule.state.get(log_map.counter)
+    return read_number(log_map, rule.state.get(log_map.counter), line)
+
+
+def read_number(log_map: LogMap, term: Term | None, line: Line) -> int | None:
     text = None if term is None else term.text if term.group is None else line.groups[term.group]
     if term is None or text is None:
         return None

@@ -7,6 +7,7 @@ import tomllib
 from collections.abc import Collection, Mapping
 from functools import cache
 from pathlib import Path
+from string import Template
 from typing import Any, NamedTuple, NoReturn, assert_never
 
 from oneleader.modelcheck.log_validation.errors import LogInputError
@@ -24,8 +25,18 @@ LEADS = "leads"
 """A pseudo-variable that is true while the spec's `leader` condition holds."""
 ANY = "_"
 SELF = "self"
-MAP_KEYS = ("identity", "peers", "members", "aliases", "counter", "always_logged", "crash_loses_lines", "line")
-MEANINGS = ("state", "sends", "receives", "restart", "gap", "ignore", "outside_spec", "remember")
+MAP_KEYS = (
+    "identity",
+    "peers",
+    "members",
+    "aliases",
+    "groups",
+    "counter",
+    "always_logged",
+    "crash_loses_lines",
+    "line",
+)
+MEANINGS = ("state", "sends", "receives", "restart", "gap", "ignore", "outside_spec", "remember", "reason")
 MESSAGE = re.compile(r"\s*(\w+)\((.*)\)(?:\s+from\s+(\S+))?(?:\s+to\s+(\S+))?\s*")
 CAPTURE = re.compile(r"(?P<base>0x)?\$(?P<group>\w+)(?:\s*(?P<sign>[-+])\s*(?P<offset>[0-9]))?")
 NUMBER = re.compile(r"-?[0-9]{1,20}|0x[0-9a-f]{1,16}")
@@ -81,6 +92,8 @@ class Rule(NamedTuple):
     ignore: bool
     outside_spec: str
     remember: bool
+    reason: str
+    tally: Term | None
 
     @property
     def describes_step(self) -> bool:
@@ -123,6 +136,7 @@ class LogMap:
     peers: tuple[str, ...]
     members: tuple[str, ...]
     aliases: tuple[str, ...]
+    groups: tuple[str, ...]
     counter: str
     always_logged: tuple[Obligation, ...]
     crash_loses_lines: bool
@@ -181,6 +195,7 @@ def parse_map(name: str, text: str, protocol: Protocol) -> LogMap:
         peers=top.parse_patterns("peers"),
         members=top.parse_patterns("members"),
         aliases=top.parse_aliases(),
+        groups=top.parse_patterns("groups"),
         counter=counter,
         always_logged=tuple(top.parse_obligation(entry, rules) for entry in top.get_strings("always_logged")),
         crash_loses_lines=top.get("crash_loses_lines", bool, False),
@@ -265,7 +280,7 @@ class _Table:
     def parse_patterns(self, key: str) -> tuple[str, ...]:
         for pattern in self.get_strings(key):
             if self.compile(key, pattern).groups != 1:
-                self.fail(key, f"`{key}` needs exactly one group, around the node's name, as in 'node (\\w+)'")
+                self.fail(key, f"`{key}` needs exactly one group, around the name, as in 'node (\\w+)'")
         return tuple(self.get_strings(key))
 
     def parse_aliases(self) -> tuple[str, ...]:
@@ -322,7 +337,7 @@ class _Table:
 
     def parse_rule(self, remembered: Collection[str]) -> Rule:
         """Parse a rule, which may also use the groups that other rules have `remembered`."""
-        self.require_known_keys(("match", "before_sync", *MEANINGS))
+        self.require_known_keys(("match", "before_sync", "tally", *MEANINGS))
         if not self.get("match", str, ""):
             self.fail("match", "the rule needs `match`, a regular expression in single quotes")
         if not any(self.entries.get(key) for key in MEANINGS):
@@ -345,7 +360,13 @@ class _Table:
             ignore=self.get("ignore", bool, False),
             outside_spec=self.get("outside_spec", str, ""),
             remember=self.get("remember", bool, False),
+            reason=self.get("reason", str, ""),
+            tally=self.parse_term("tally", self.entries["tally"], types.NatType(), groups)
+            if "tally" in self.entries
+            else None,
         )
+        for group in Template(rule.reason).get_identifiers():
+            self.require_known("reason", "group", group, self.list_groups())
         if rule.restart and not allows_restarts(self.protocol):
             self.fail("restart", "the spec does not allow restarts; add `faults: restart` to it")
         if rule.restart and (rule.sends or rule.receives or rule.before_sync):

@@ -28,6 +28,8 @@ def describe_contradiction(cluster: Cluster, contradiction: Contradiction) -> Re
     """Blame the later of two lines."""
     node, position = contradiction.later
     rival_node, rival_position = contradiction.earlier
+    is_single = contradiction.earlier == contradiction.later
+    rivals = [] if is_single else [cluster.timelines[rival_node].events[rival_position]]
     timeline = cluster.timelines[node]
     return Rejection(
         line=quote_events([timeline.events[position]])[0],
@@ -35,7 +37,7 @@ def describe_contradiction(cluster: Cluster, contradiction: Contradiction) -> Re
         counter=contradiction.level,
         rule=contradiction.rule,
         preceding=_quote_preceding(timeline, position),
-        contradicts=quote_events([cluster.timelines[rival_node].events[rival_position]]),
+        contradicts=quote_events(rivals),
         other_nodes=_quote_other_nodes(cluster, timeline, contradiction.level),
         also_unexplained=[],
         run=[],

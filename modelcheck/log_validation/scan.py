@@ -24,8 +24,19 @@ MAX_QUOTED_CHARACTERS = 400
 MAX_LINE_CHARACTERS = 1_000_000
 LOST_LINES = -1
 """The rule index of a line which shows that other lines were lost."""
-LOSS_MARKER = re.compile(r"Suppressed \d+ messages")
-"""The notice of journald's rate limit. Zero bytes, which a power failure leaves in a file, also mark a loss."""
+LOSS_MARKER = re.compile(r"Suppressed \d+ messages|message repeated \d+ times")
+"""The notices of journald and syslog. Zero bytes, which a power failure leaves in a file, also mark a loss."""
+OMISSION = re.compile(
+    r"^\W*[-.~=*…⋮]\W*$|^\W*(?:\.\.\.|…)(?! \d+ (?:more$|common frames))|8<"
+    r"|^(?!\s+at |.*common frames).*\b(?:snip(?:ped)?|cut|omitted|truncated|skipp(?:ed|ing)|trimmed|elided|removed"
+    r"|repeat(?:s|ed|ing)?|lines|later|etc|and so on)\b(?!/)",
+    re.IGNORECASE,
+)
+"""What people write in place of the lines that they leave out. It applies only to lines without a time."""
+TIME = re.compile(r"\d\d:\d\d:\d\d|\d{10}")
+STACK_TRACE = re.compile(r"\s+at |\s+\.\.\. \d|Caused by|[\w.$]+(?:Exception|Error)\b")
+WRAPPER_KEYS = ("log", "MESSAGE", "message", "msg", "line", "textPayload")
+"""Where container runtimes, journald and log collectors put the original line in a JSON record."""
 MEMBER = re.compile(r"[^\s,]+")
 COLOUR_CODE = re.compile(r"\x1b\[[0-9;]*m")
 
@@ -37,6 +48,7 @@ class ScanRequest(TypedDict):
     peers: list[str]
     members: list[str]
     aliases: list[str]
+    groups: list[str]
     seconds: float
 
 
@@ -46,15 +58,23 @@ class ScannedFile(TypedDict):
     Attributes:
         matches: The line number, rule index, named groups, text and node identity of each matching line.
         identities: The first line number at which each identity appears.
-        member_count: The length of the longest list of members.
+        member_lists: The number of each line that lists the members, and the length of its list.
+        groups: The number of each such or matching line that names its group, the index of the pattern, and the name.
+        listed: The peers in lists of the members. Unlike `peers`, they may include the writer.
+        group_peers: The peers that the lines of each group name. They are not in `peers`.
+        interruptions: The numbers of the lines that look like a remark of a person, or are blank or shortened.
         aliases: Pairs of names that belong to one node.
-        torn: The number of the last line, if it is incomplete and was skipped.
+        torn: The number of the last line, if it has no line end.
     """
 
     matches: list[tuple[int, int, dict[str, str | None], str, str | None]]
     identities: dict[str, int]
     peers: list[str]
-    member_count: int
+    member_lists: list[tuple[int, int]]
+    groups: list[tuple[int, int, str]]
+    listed: list[str]
+    group_peers: dict[str, list[str]]
+    interruptions: list[int]
     aliases: list[tuple[str, str]]
     lines: int
     torn: int | None
@@ -93,50 +113,137 @@ def _split_lines(text: TextIO) -> Iterator[str]:
         yield line
 
 
+def decode_json(text: str) -> str:
+    """Return the line that a JSON record stands for if the record disguises it, and otherwise `text`."""
+    if ("\\" not in text and '"@message"' not in text) or (start := text.find('{"')) < 0:
+        return text
+    try:
+        record = json.JSONDecoder().raw_decode(text, start)[0]
+        if "@message" in record:  # HashiCorp's logger has a key for each value that its text has after the message.
+            values = " ".join(f"{key}={_format_value(value)}" for key, value in record.items() if key[:1] != "@")
+            return f"{record.get('@timestamp', '')} {record.get('@module', '')}: {record['@message']}: {values}"
+    except (ValueError, RecursionError):
+        return text
+    inner = next((record[key] for key in WRAPPER_KEYS if isinstance(record.get(key), str)), None)
+    return text if inner is None else decode_json(COLOUR_CODE.sub("", inner).rstrip("\r\n"))
+
+
+def _format_value(value: object) -> str:
+    if isinstance(value, dict):
+        value = "{" + " ".join(f"{key}:{part}" for key, part in value.items()) + "}"
+    return f'"{value}"' if " " in str(value) else str(value)
+
+
+class _FileScanner:
+    """Collects the result for one file, line by line."""
+
+    def __init__(self, request: ScanRequest) -> None:
+        lists = (
+            request["rules"],
+            request["identity"],
+            request["peers"],
+            request["members"],
+            request["aliases"],
+            request["groups"],
+        )
+        self._rules, self._identity, self._peers, self._members, self._aliases, self._groups = (
+            [re.compile(pattern) for pattern in patterns] for patterns in lists
+        )
+        self._has_times = False
+        self.peers: set[str] = set()
+        self.aliases: dict[tuple[str, str], None] = {}
+        self.result = ScannedFile(
+            matches=[],
+            identities={},
+            peers=[],
+            member_lists=[],
+            groups=[],
+            group_peers={},
+            listed=[],
+            interruptions=[],
+            aliases=[],
+            lines=0,
+            torn=None,
+            error=None,
+        )
+
+    def add_line(self, number: int, line: str) -> None:
+        result = self.result
+        result["lines"], result["torn"] = number, None if line.endswith("\n") else number
+        text = (COLOUR_CODE.sub("", line) if "\x1b" in line else line).rstrip("\r\n")
+        if "\0" in text or LOSS_MARKER.search(text):
+            result["matches"].append((number, LOST_LINES, {}, "", None))
+            text = text.rpartition("\0")[2]
+        # A map may have been written for the record or for the line in it.
+        views = (text,) if (decoded := decode_json(text)) is text else (decoded, text)
+        # The last word of a torn line may be only the start of a name.
+        identity, lists_members = self._read_names(
+            number, (text.rpartition(" ")[0],) if result["torn"] and len(views) == 1 else views
+        )
+        if found := _find_first(self._rules, views):
+            index, match = found
+            shown = match.string if len(views) == 1 or TIME.search(match.string) else text
+            start = max(0, match.end() - MAX_QUOTED_CHARACTERS)
+            quoted = shown[start : start + MAX_QUOTED_CHARACTERS]
+            result["matches"].append((number, index, match.groupdict(), quoted, identity))
+            self._has_times = self._has_times or TIME.search(text) is not None
+        elif result["matches"]:
+            self._look_for_omission(number, text)
+        if (found or lists_members) and (group := _find_first(self._groups, views)):
+            result["groups"].append((number, group[0], group[1][1]))
+
+    def _read_names(self, number: int, views: tuple[str, ...]) -> tuple[str | None, bool]:
+        """Record the nodes that a line names. Return its writer, and whether it lists the members."""
+        found = _find_first(self._identity, views)
+        if identity := found[1][1] if found else None:
+            self.result["identities"].setdefault(identity, number)
+        lists = _find_all(self._members, views)
+        if (peers := _find_all(self._peers, views)) and (group := _find_first(self._groups, views)):
+            known = self.result["group_peers"].setdefault(group[1][1], [])
+            known += sorted(set(peers) - {"", *known})
+        elif lists:
+            self.result["listed"] = sorted({*self.result["listed"], *peers} - {""})
+        else:
+            self.peers.update(peers)
+        self.aliases.update(dict.fromkeys(_find_all(self._aliases, views)))
+        if lists:
+            self.result["member_lists"].append((number, len(set(MEMBER.findall(" ".join(lists))))))
+        return identity or None, bool(lists)
+
+    def _look_for_omission(self, number: int, text: str) -> None:
+        has_time = TIME.search(text) is not None
+        # In a log without times, only the start of a line tells a person's words from those of the program.
+        is_foreign = not has_time and (self._has_times or not text.lstrip()[:1].isalnum())
+        if is_foreign and OMISSION.search(text[:MAX_QUOTED_CHARACTERS]):
+            self.result["matches"].append((number, LOST_LINES, {}, "", None))
+        elif (is_foreign or "…" in text or "..." in text[:5] + text[-5:]) and not STACK_TRACE.match(text):
+            self.result["interruptions"].append(number)
+
+
+def _find_first(patterns: list[re.Pattern[str]], views: tuple[str, ...]) -> tuple[int, re.Match[str]] | None:
+    for index, pattern in enumerate(patterns):
+        for view in views:
+            if match := pattern.search(view):
+                return index, match
+    return None
+
+
+def _find_all(patterns: list[re.Pattern[str]], views: tuple[str, ...]) -> list[Any]:
+    for view in views:
+        if found := [groups for pattern in patterns for groups in pattern.findall(view)]:
+            return found
+    return []
+
+
 def scan_file(path: str, request: ScanRequest) -> ScannedFile:
-    rules = list(enumerate(re.compile(pattern).search for pattern in request["rules"]))
-    identity_patterns = [re.compile(pattern) for pattern in request["identity"]]
-    peer_patterns = [re.compile(pattern) for pattern in request["peers"]]
-    member_patterns = [re.compile(pattern) for pattern in request["members"]]
-    scanned = ScannedFile(
-        matches=[], identities={}, peers=[], member_count=0, aliases=[], lines=0, torn=None, error=None
-    )
-    alias_patterns = [re.compile(pattern) for pattern in request["aliases"]]
-    peers: set[str] = set()
-    aliases: dict[tuple[str, str], None] = {}
+    scanner = _FileScanner(request)
     try:
         for number, line in enumerate(read_lines(path), 1):
-            if not line.endswith("\n"):
-                scanned["torn"] = number
-                break
-            scanned["lines"] = number
-            text = (COLOUR_CODE.sub("", line) if "\x1b" in line else line).rstrip("\r\n")
-            if "\0" in text or LOSS_MARKER.search(text):
-                scanned["matches"].append((number, LOST_LINES, {}, "", None))
-                text = text.rpartition("\0")[2]
-            identity = None
-            for pattern in identity_patterns:
-                if (match := pattern.search(text)) and (identity := match[1]):
-                    scanned["identities"].setdefault(identity, number)
-                    break
-            for pattern in peer_patterns:
-                peers.update(pattern.findall(text))
-            for pattern in alias_patterns:
-                aliases.update(dict.fromkeys(pattern.findall(text)))
-            for pattern in member_patterns:
-                if match := pattern.search(text):
-                    scanned["member_count"] = max(scanned["member_count"], len(set(MEMBER.findall(match[1] or ""))))
-            for index, search in rules:
-                if match := search(text):
-                    start = max(0, min(match.end(), len(text)) - MAX_QUOTED_CHARACTERS)
-                    quoted = text[start : start + MAX_QUOTED_CHARACTERS]
-                    scanned["matches"].append((number, index, match.groupdict(), quoted, identity))
-                    break
+            scanner.add_line(number, line)
     except (OSError, lzma.LZMAError, zlib.error) as error:
-        scanned["error"] = getattr(error, "strerror", None) or str(error)
-    scanned["peers"] = sorted(peers - {""})
-    scanned["aliases"] = [pair for pair in aliases if all(pair)]
-    return scanned
+        scanner.result["error"] = getattr(error, "strerror", None) or str(error)
+    aliases = [pair for pair in scanner.aliases if all(pair)]
+    return {**scanner.result, "peers": sorted(scanner.peers - {""}), "aliases": aliases}
 
 
 def main(request: ScanRequest) -> None:

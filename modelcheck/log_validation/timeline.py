@@ -59,6 +59,8 @@ class Timeline:
         ceilings: For each position, the next logged counter value, which bounds hidden steps.
         crashes: For a position from which a crash may have undone the following events, the position of that crash.
         doubts: The reasons why the events might be in the wrong order.
+        overheard: The name, sender, receiver and counter value of each logged message that was for another node.
+        skipped_steps: The number of lines that describe a step, but whose file cannot be placed.
     """
 
     events: list[Event] = field(default_factory=list)
@@ -69,6 +71,8 @@ class Timeline:
     crashes: dict[int, int] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
     doubts: list[str] = field(default_factory=list)
+    overheard: list[tuple[str, int, int, int]] = field(default_factory=list)
+    skipped_steps: int = 0
 
     def find_end(self, level: int) -> int:
         """Return the position before the first event above a level."""
@@ -156,8 +160,10 @@ def build_timeline(
                 if event.claim.restart and table.log_map.crash_loses_lines and isinstance(entries[-1], Event):
                     entries.append(f"in the crash before {line.location}")
                 entries.append(event)
+            elif (message := reader.read_overheard(line)) is not None:
+                timeline.overheard.append(message)
         previous = segment.lines[-1]
-    name = identities[node] if node < len(identities) else str(table.names[node])
+    name = identities[node] if node < len(identities) else "an unnamed node"
     entries.append(f"by {name}, whose log is missing" if previous is None else f"after {previous.location}")
     for entry in _remove_undone(entries, timeline):
         if isinstance(entry, str):
@@ -173,8 +179,9 @@ def _order_segments(log_map: LogMap, segments: Sequence[Segment], timeline: Time
     usable = [segment for segment in segments if segment.counters]
     usable = usable or [segment for segment in segments if segment.lines][:1]
     for segment in segments:
-        if not any(segment is other for other in usable):
+        if usable and not any(segment is other for other in usable):
             timeline.notes.append(f"{segment.file} was skipped, because no line in it shows the node's progress")
+            timeline.skipped_steps += sum(line.rule != LOST_LINES for line in segment.lines)
 
     def get_order(segment: Segment) -> tuple[list[int], list[int], int]:
         rotation = re.search(r"\.(\d{1,3})(?:\.[a-z0-9]{2,3})?$", segment.file)
@@ -278,6 +285,15 @@ class _EventReader:
             received_counter=self._read_message_counter(rule.receives, line),
             sent_counter=self._read_message_counter(rule.sends, line) if claim.sends else None,
         )
+
+    def read_overheard(self, line: Line) -> tuple[str, int, int, int] | None:
+        """Return an entry of `Timeline.overheard`, if the line gives all of its parts."""
+        message = self.table.log_map.rules[line.rule].receives
+        if message is None or (counter := self._read_message_counter(message, line)) is None:
+            return None
+        sender, receiver = self._evaluate(message.sender, line), self._evaluate(message.receiver, line)
+        is_known = UNKNOWN not in (sender, receiver) and receiver != self.node
+        return (message.name, sender, receiver, counter) if is_known else None
 
     def _read_message_counter(self, message: MessageTemplate | None, line: Line) -> int | None:
         if message is None:

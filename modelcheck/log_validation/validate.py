@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
+from itertools import filterfalse
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -13,9 +15,10 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.log_validation.account import list_elections
 from oneleader.modelcheck.log_validation.contradictions import Contradiction, iter_contradictions
 from oneleader.modelcheck.log_validation.errors import LIMIT_ERRORS, LimitReachedError, LogInputError
-from oneleader.modelcheck.log_validation.facts import ElectionRoles, Fact, FactKind, list_facts
+from oneleader.modelcheck.log_validation.facts import ElectionRoles, Fact, FactKind, list_facts, list_reported_votes
 from oneleader.modelcheck.log_validation.graph import Cluster
 from oneleader.modelcheck.log_validation.later_lines import check_later_lines, list_later_contradictions
+from oneleader.modelcheck.log_validation.leniency import LenientReading, list_lenient_readings
 from oneleader.modelcheck.log_validation.log_files import LogSet, iter_assignments, list_sizes, read_logs
 from oneleader.modelcheck.log_validation.log_map import LogMap
 from oneleader.modelcheck.log_validation.moves import MoveTable
@@ -26,6 +29,7 @@ from oneleader.modelcheck.log_validation.rejection import (
     quote_events,
 )
 from oneleader.modelcheck.log_validation.replay import replay
+from oneleader.modelcheck.log_validation.scan_process import LogFile, scan_files
 from oneleader.modelcheck.log_validation.search import WINDOW_SPAN, RunStep, Search, Undecided
 from oneleader.modelcheck.log_validation.timeline import Timeline, build_timeline
 from oneleader.modelcheck.log_validation.verdict import (
@@ -61,7 +65,7 @@ def validate_logs(
     """Decide whether a run of the spec explains the files, each given with its node's identity or None.
 
     The logs are rejected only if every cluster size and every owner of an anonymous log that is tried leads to a
-    refutation.
+    refutation, also in the most lenient reading of the files.
 
     Raises:
         LogInputError: The logs cannot be used.
@@ -82,13 +86,51 @@ def validate_logs(
         explained_events=0,
         notes=[],
         elections=[],
+        reasons=[],
         advice=[],
     )
+    try:
+        scanned = scan_files(log_map, files, context)
+    except LIMIT_ERRORS as limit:
+        reason, advice = _describe_limit(limit)
+        return _doubt(LogValidationResult(verdict), reason, [advice])
+    check = partial(_check_reading, verdict, protocol, nodes, context)
+    outcome = check(log_map, scanned)
+    if outcome.verdict.answer != "not explained" or outcome.check_later is None:
+        return outcome
+
+    def is_rejected(reading: LenientReading) -> bool:
+        with suppress(LogInputError):  # A doubtful line may be the only one of its file.
+            return check(reading.log_map, reading.files).verdict.answer == "not explained"
+        return False
+
+    readings = list_lenient_readings(log_map, scanned, [rule.lines for rule in outcome.verdict.rules])
+    if readings and not is_rejected(readings[-1]):
+        doubts = next(filterfalse(is_rejected, readings[:-1]), readings[-1]).doubts
+        reason = f"a line is unexplained, but {'; '.join(doubt.reason for doubt in doubts)}"
+        return _doubt(outcome, reason, list(dict.fromkeys(doubt.advice for doubt in doubts)))
+    return outcome._replace(verdict=replace(outcome.verdict, later=outcome.check_later()))
+
+
+def _check_reading(
+    verdict: LogVerdict,
+    protocol: Protocol,
+    nodes: int | None,
+    context: RunContext,
+    log_map: LogMap,
+    files: Sequence[LogFile],
+) -> LogValidationResult:
     outcomes: list[LogValidationResult] = []
     try:
         logs = read_logs(log_map, files, context)
+        verdict = replace(verdict, reasons=logs.reasons, notes=logs.notes)
         rules = zip(log_map.rules, logs.matches, strict=True)
-        verdict = replace(verdict, rules=[RuleMatches(rule.line, rule.pattern, count) for rule, count in rules])
+        verdict = replace(
+            verdict, rules=[RuleMatches(rule.line, rule.pattern, count, rule.describes_step) for rule, count in rules]
+        )
+        if not any(rule.describes_step and rule.lines for rule in verdict.rules):
+            advice = "add the lines in which the nodes change their role"
+            return _doubt(LogValidationResult(verdict), "the lines give reasons, but show no step to check", [advice])
         sizes = list_sizes(logs, nodes)
         roles = ElectionRoles(protocol, log_map, context)
         for size in sizes:
@@ -108,10 +150,7 @@ def validate_logs(
     if not outcomes:
         raise LogInputError("the logs do not say which node wrote them; pass each file as NAME=FILE")
     undecided = [outcome for outcome in outcomes if outcome.verdict.answer == "unknown"]
-    outcome = _get_furthest(undecided or outcomes)
-    if undecided or outcome.check_later is None:
-        return outcome
-    return outcome._replace(verdict=replace(outcome.verdict, later=outcome.check_later()))
+    return _get_furthest(undecided or outcomes)
 
 
 def _describe_limit(limit: Exception) -> tuple[str, str]:
@@ -151,7 +190,8 @@ def _check_assignment(
         segments = [segment for source in sources for segment in source.segments]
         timelines.append(build_timeline(table, node, logs.identities, segments, context))
         identity = logs.identities[node] if node < len(logs.identities) else None
-        nodes.append(LoggedNode(str(name), identity, [segment.file for segment in segments]))
+        is_guessed = bool(sources) and all(source.identity is None for source in sources)
+        nodes.append(LoggedNode(str(name), identity, [segment.file for segment in segments], is_guessed))
         notes += timelines[-1].notes
         guessed = (source.segments[0].file for source in sources if source.identity != identity)
         notes += (f"{file} does not name its node, and is taken to be the log of {identity}" for file in guessed)
@@ -161,8 +201,11 @@ def _check_assignment(
     if not events:
         raise LogInputError(f"no line describes a step of its own node; check `identity` in {table.log_map.name}")
     facts = list_facts(table, roles, timelines)
-    elections = list_elections([node.name for node in nodes], timelines, facts)
-    verdict = replace(verdict, nodes=nodes, notes=notes, events=events, elections=elections)
+    elections = list_elections(
+        [node.name for node in nodes], timelines, [*facts, *list_reported_votes(roles, timelines)]
+    )
+    skipped = logs.skipped_steps + sum(timeline.skipped_steps for timeline in timelines)
+    verdict = replace(verdict, nodes=nodes, notes=notes, events=events, skipped_events=skipped, elections=elections)
     outcome = _decide(verdict, Cluster(table, timelines, context), facts)
     doubts = [*logs.doubts, *(doubt for timeline in timelines for doubt in timeline.doubts)]
     if outcome.verdict.answer != "not explained" or not doubts:
@@ -234,6 +277,7 @@ def _explain(search: Search, facts: Sequence[Fact]) -> Explanation:
         for position in range(step.before.position, step.after.position)
         if (step.after.node, position) in leading
     }
+    shown |= {(fact.peer, fact.counter) for fact in facts if fact.kind is FactKind.FOLLOWS and fact.peer is not None}
     steps = [step for step in search.run if step.move is not None]
     hidden = Counter(_name_event(cluster, step) for step in steps if step.before.position == step.after.position)
     undone = [event for timeline in cluster.timelines for event in timeline.undone]

@@ -20,12 +20,23 @@ class RuleMatches(Part):
     line: Annotated[Positive, with_description("The line of the map at which the rule starts.")]
     match: str
     lines: Annotated[Count, with_description("The number of log lines that the rule matched.")]
+    describes_step: bool
 
 
 class LoggedNode(Part):
-    name: Annotated[str, with_description("The name in the chart, such as `node1`.")]
+    name: Annotated[str, with_description("The name elsewhere in this document, such as `node1`.")]
     identity: Annotated[str | None, with_description("The name in the logs, if they give one.")]
     files: Annotated[list[str], with_description("The node's logs. The list is empty if they are missing.")]
+    is_guessed: Annotated[bool, with_description("Whether none of these files names the node that wrote it.")]
+
+
+class Reason(Part):
+    """A cause that the lines of one node state, such as why it refused a vote."""
+
+    identity: Annotated[str | None, with_description("The name of the node in the logs, if its file gives one.")]
+    text: str
+    lines: Positive
+    first: LogLine
 
 
 class GapSteps(Part):
@@ -78,7 +89,7 @@ class Explanation(Part, kw_only=True):
         Count,
         with_description("The number of further pairs of a leader and its token in the run, which no line shows."),
     ]
-    shows_leader: Annotated[bool, with_description("Whether a line shows that its node leads.")]
+    shows_leader: Annotated[bool, with_description("Whether a line shows that a node leads.")]
     starts_at: Annotated[
         Count | None,
         with_description(
@@ -148,7 +159,11 @@ class LogVerdict(Part, kw_only=True):
     events: Annotated[Count, with_description("The number of lines that describe a step or a state of their node.")]
     explained_events: Count
     notes: Annotated[list[str], with_description("What was skipped or guessed, and hints about a rejection.")]
+    skipped_events: Annotated[
+        Count, with_description("The number of lines that describe a step but were left out. `notes` says why.")
+    ] = 0
     elections: list[Election]
+    reasons: list[Reason]
     explanation: Explanation | None = None
     rejection: Annotated[
         Rejection | None,

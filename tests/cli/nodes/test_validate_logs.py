@@ -84,9 +84,17 @@ def test_chart_tells_logged_steps_from_assumed_ones(decide):
     assert [line["line"] for line in rejection["run_lines"] if line] == [1, 2, 3]
 
 
-def test_leader_that_no_line_shows_is_only_assumed(decide):
+def test_leader_that_a_follower_names_is_not_merely_assumed(decide):
     heard = "[[line]]\nmatch = 'beat from (?P<p>\\w+) in (?P<t>\\d+)'\nreceives = 'heartbeat($t) from $p'\n"
     verdict = decide("--nodes", "3", log_map=MAP + heard, a="I am a\nfollower in 1\nbeat from b in 1\n")
+    explanation = verdict["explanation"]
+    assert (explanation["leaderships"], explanation["assumed_leaderships"], explanation["shows_leader"]) == (1, 0, True)
+    assert [election["winners"] for election in verdict["elections"]] == [["node2"]]
+
+
+def test_leader_that_no_line_shows_is_only_assumed(decide):
+    heard = "[[line]]\nmatch = 'beat in (?P<t>\\d+)'\nreceives = 'heartbeat($t)'\n"
+    verdict = decide("--nodes", "3", log_map=MAP + heard, a="I am a\nfollower in 1\nbeat in 1\n")
     explanation = verdict["explanation"]
     assert (explanation["leaderships"], explanation["assumed_leaderships"], explanation["shows_leader"]) == (
         0,

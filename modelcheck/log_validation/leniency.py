@@ -1,0 +1,85 @@
+"""Give the logs the benefit of the doubt. A rejection stands only if it does not depend on how they were pasted."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from typing import NamedTuple
+
+from oneleader.modelcheck.log_validation.log_map import LogMap, Obligation, Rule
+from oneleader.modelcheck.log_validation.scan import LOST_LINES
+from oneleader.modelcheck.log_validation.scan_process import LogFile
+from oneleader.modelcheck.log_validation.selection import drop_lines
+
+
+class Doubt(NamedTuple):
+    reason: str
+    advice: str
+
+
+class LenientReading(NamedTuple):
+    """A map and files that allow more runs than the given ones do, and what was doubted to get them."""
+
+    log_map: LogMap
+    files: list[LogFile]
+    doubts: list[Doubt]
+
+
+def list_lenient_readings(log_map: LogMap, files: Sequence[LogFile], matches: Sequence[int]) -> list[LenientReading]:
+    """Return readings of which each has one more kind of doubt. `matches` counts the lines of each rule."""
+    readings = [LenientReading(log_map, list(files), [])]
+    for doubt in (_doubt_last_lines, _doubt_interruptions, partial(_doubt_map, matches=matches)):
+        if (reading := doubt(readings[-1])).doubts:
+            readings.append(reading)
+    return readings[1:]
+
+
+def _doubt_last_lines(reading: LenientReading) -> LenientReading:
+    files, doubts = [], []
+    for file in reading.files:
+        for number, _, groups, text, _ in file.scanned["matches"][-1:]:
+            if number == file.scanned["torn"] and any(value and text.endswith(value) for value in groups.values()):
+                reason = f"{file.path}:{number} has no line end, and may be cut off"
+                doubts.append(Doubt(reason, f"if that line is complete, add a newline to {file.path}"))
+                files.append(drop_lines(file, {number}))
+                break
+        else:
+            files.append(file)
+    return LenientReading(reading.log_map, files, doubts)
+
+
+def _doubt_interruptions(reading: LenientReading) -> LenientReading:
+    files, doubts = [], []
+    for file in reading.files:
+        matches = list(file.scanned["matches"])
+        numbers = [number for number in file.scanned["interruptions"] if matches and number < matches[-1][0]]
+        matches += ((number, LOST_LINES, {}, "", None) for number in numbers)
+        files.append(file._replace(scanned={**file.scanned, "matches": sorted(matches, key=lambda match: match[0])}))
+        advice = "replace such a line with `...` if something was left out there, and otherwise delete it"
+        doubts += (Doubt(f"{file.path}:{number} may stand for omitted lines", advice) for number in numbers[:1])
+    return LenientReading(reading.log_map, files, doubts)
+
+
+def _doubt_map(reading: LenientReading, matches: Sequence[int]) -> LenientReading:
+    """Stop requiring the kinds of line that no file has."""
+    log_map = reading.log_map
+    used = [rule for rule, count in zip(log_map.rules, matches, strict=True) if count]
+    seen = tuple(entry for entry in log_map.always_logged if any(_may_report(rule, entry) for rule in used))
+    missing = [f"`{entry.text}`" for entry in log_map.always_logged if entry not in seen]
+    rules = log_map.rules
+    if any(rule.restart for rule in rules) and not any(rule.restart for rule in used):
+        missing.append("a restart")
+        rules = tuple(rule._replace(restart=False) for rule in rules)
+    doubt = Doubt(
+        f"no line in any file matches the rule for {' or '.join(missing)}",
+        f"pass unfiltered logs, and check that the map {log_map.name} fits their layout and level",
+    )
+    return LenientReading(replace(log_map, always_logged=seen, rules=rules), reading.files, [doubt] if missing else [])
+
+
+def _may_report(rule: Rule, entry: Obligation) -> bool:
+    variable, value = entry.condition or (entry.name, entry.value)
+    stated = rule.state.get(variable)
+    has_other_value = stated and value and stated.group is None and stated.text.lower() != value.text.lower()
+    return entry.is_met_by(rule) and not has_other_value

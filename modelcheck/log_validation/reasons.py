@@ -1,0 +1,33 @@
+"""Count the reasons that the lines themselves give, such as why a vote was refused."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Mapping, Sequence
+from string import Template
+
+from oneleader.modelcheck.log_validation.log_map import LogMap
+from oneleader.modelcheck.log_validation.scan import LOST_LINES
+from oneleader.modelcheck.log_validation.scan_process import LogFile
+from oneleader.modelcheck.log_validation.verdict import LogLine, Reason
+
+
+def count_reasons(log_map: LogMap, files: Sequence[LogFile], names: Mapping[str, str]) -> list[Reason]:
+    """Return the reasons of each writer, the most frequent first. `names` has the chosen name for each alias."""
+    firsts: dict[tuple[str, str], Reason] = {}
+    texts: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
+    for given, path, scanned in files:
+        owner = next(iter(scanned["identities"])) if len(scanned["identities"]) == 1 else given
+        in_file: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
+        for number, index, groups, text, writer in scanned["matches"]:
+            if index == LOST_LINES or not ((rule := log_map.rules[index]).reason or rule.outside_spec):
+                continue
+            values = {group: names.get(value or "", value or "") for group, value in groups.items()}
+            reason = Template(rule.reason).safe_substitute(values) or f"logged {rule.outside_spec}"
+            identity = writer or (owner and names.get(owner, owner))
+            firsts.setdefault((identity or path, reason), Reason(identity, reason, 1, LogLine(path, number, text)))
+            in_file[identity or path, reason][text] += 1
+        for key, counts in in_file.items():
+            texts[key] |= counts  # The files of a node may overlap.
+    reasons = (Reason(first.identity, first.text, texts[key].total(), first.first) for key, first in firsts.items())
+    return sorted(reasons, key=lambda reason: (reason.identity or reason.first.file, -reason.lines))

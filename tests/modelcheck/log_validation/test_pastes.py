@@ -1,0 +1,99 @@
+"""Excerpts, as people paste them into bug reports."""
+
+import pytest
+
+from tests.modelcheck.log_validation.logs_support import validate
+
+A, B, C = (letter * 16 for letter in "abc")
+VOTERS = [f"{{Suffrage:Voter ID:{name} Address:{name}:1}}" for name in "abc"]
+CAMPAIGN = 'entering candidate state: node="Node at a:1 [Candidate]" term=3'
+
+
+def stamp(*lines):
+    return "".join(f"10:00:00 {line}\n" for line in lines)
+
+
+@pytest.fixture
+def check(tmp_path):
+    def run(system, *texts, **options):
+        paths = [tmp_path / f"{number}.log" for number in range(len(texts))]
+        for path, text in zip(paths, texts, strict=True):
+            path.write_text(text)
+        return validate(system, paths, **options)
+
+    return run
+
+
+def win_epoch(epoch):
+    return f"Have quorum of supporters, sids: [[1, 3]]; setting last processed zxid: 0x{epoch}00000000"
+
+
+@pytest.mark.parametrize(
+    ("between", "status"),
+    [
+        *((f"{marker}\n", 0) for marker in ("...", "[…]", "--", "<snip>", "(20 lines omitted)", "... and then ...")),
+        *((remark, 3) for remark in ("\n", "Then the network came back:\n")),
+        *((noise, 1) for noise in ("", "java.io.EOFException\n\tat a.b.C.lines(C.java:1)\n\t... 3 more\n")),
+    ],
+)
+def test_omission_is_a_gap(between, status, check):
+    text = stamp("Starting quorum peer, myid=3", "LOOKING", "FOLLOWING") + between + stamp(win_epoch(2))
+    assert check("zookeeper", text, nodes=3).exit_status == status
+
+
+def test_required_rule_without_any_line_prevents_a_rejection(check):
+    assert check("zookeeper", stamp("Starting quorum peer, myid=3", win_epoch(2)), nodes=3).answer == "unknown"
+
+
+def test_two_leaders_are_rejected_under_their_own_names_without_the_required_lines(check):
+    result = check("zookeeper", *(stamp(f"[myid:{name}] {win_epoch(2)}") for name in (7, 5)), nodes=3)
+    assert result.answer == "not explained"
+    assert "server7" in result.to_text() and "server1" not in result.to_text()
+
+
+@pytest.mark.parametrize(("end", "status", "skipped"), [("15\n", 1, 0), ('15"}', 1, 0), ("15", 3, 0), ("1", 0, 1)])
+def test_last_line_is_not_silently_dropped(end, status, skipped, check):
+    first, second = (f"{A} [logterm: 1] cast MsgVote for {peer} [index: 1] at term " for peer in (B, C))
+    verdict = check("etcd", stamp(f"{first}15", f"{A} became follower at term 15") + second + end).to_json()
+    assert (verdict["exit_status"], verdict["skipped_events"]) == (status, skipped)
+
+
+def test_follower_shows_who_has_won(check):
+    first, second = (stamp(f"raft.node: {node} elected leader {leader} at term 5") for node, leader in ((A, B), (C, C)))
+    assert check("etcd", first, nodes=3).to_json()["elections"][0]["winners"] == ["node2"]
+    assert check("etcd", first, second).to_json()["rejection"]["contradicts"]
+
+
+def test_sentinel_shows_the_votes_of_others(check):
+    text = stamp(f"Sentinel ID is {'a' * 40}", "+new-epoch 1", f"{'b' * 40} voted for {'c' * 40} 1")
+    assert check("sentinel", text).to_json()["elections"][0]["votes"] == [
+        {"voter": "sentinel2", "candidate": "sentinel3"}
+    ]
+
+
+@pytest.mark.parametrize(("listed", "tally", "status"), [(3, 1, 1), (0, 1, 1), (3, 2, 0), (1, 1, 0)])
+def test_tally_must_be_a_quorum_of_the_listed_voters(listed, tally, status, check):
+    start = f"initial configuration: servers=[{' '.join(VOTERS[:listed])}]"
+    text = stamp(start, CAMPAIGN, f"election won: term=3 tally={tally}")
+    assert check("hashicorp-raft", text, nodes=3).exit_status == status
+
+
+@pytest.mark.parametrize("group", ["_meta_", "S-R3F-x1"])
+def test_two_leaders_of_a_new_nats_group_are_rejected(group, check):
+    def lead(node, group):
+        lines = ("Decreasing our clustersize: 3 -> 2", "Sending out voteRequest {term:3 }", "Switching to leader")
+        return stamp(*(f"RAFT [{node} - {group}] {line}" for line in lines))
+
+    assert check("nats", lead("a", group), lead("b", group), nodes=3).answer == "not explained"
+    verdict = check("nats", lead("a", group), lead("b", "C-R3F-x2"), nodes=3).to_json()
+    assert (verdict["answer"], verdict["skipped_events"]) == ("explained", 2)
+
+
+def test_reasons_are_counted_even_in_a_file_without_steps(check):
+    failure = 'failed to make requestVote RPC: target="{Voter b b:1}" error="dial tcp b:1: connection refused" term=3'
+    refusals = stamp(*["rejecting vote request since we have a leader: from=a:1"] * 3)
+    verdict = check("hashicorp-raft", stamp(CAMPAIGN, failure, CAMPAIGN, failure), refusals).to_json()
+    assert verdict["answer"] == "explained"
+    assert {reason["identity"]: reason["lines"] for reason in verdict["reasons"]} == {"a:1": 2, None: 3}
+    alone = check("hashicorp-raft", refusals).to_json()
+    assert (alone["answer"], len(alone["reasons"])) == ("unknown", 1)
