@@ -50,7 +50,8 @@ def _doubt_last_lines(reading: LenientReading) -> LenientReading:
 
 
 def _doubt_interruptions(reading: LenientReading) -> LenientReading:
-    files, doubts = [], []
+    files = []
+    doubts: list[Doubt] = []
     for file in reading.files:
         matches = list(file.scanned["matches"])
         numbers = [number for number in file.scanned["interruptions"] if matches and number < matches[-1][0]]

@@ -18,7 +18,7 @@ def select_group(log_map: LogMap, files: Sequence[LogFile], notes: list[str]) ->
     A group with steps is preferred, then one of an earlier pattern, and then the one with the most lines.
     """
     counts: Counter[tuple[int, str]] = Counter()
-    active = set()
+    active: set[str] = set()
     for *_, scanned in files:
         matches = (match for match in scanned["matches"] if match[1] != LOST_LINES)
         steps = {number for number, rule, *_ in matches if log_map.rules[rule].describes_step}

@@ -190,10 +190,17 @@ def compare(
     try:
         with allow_precompilation(replace(context, jobs=jobs or context.jobs, report=progress)) as run:
             precompile_simulator(run)
-            files = build_package(protocol, PACKAGE, "oneleader.runtime").files
-            return CompareResult(run_comparison(request, files, run, report_tolerance))
+            return CompareResult(run_comparison(request, _generate_node(protocol), run, report_tolerance))
     except EngineUnavailableError as problem:
         raise InputError(str(problem)) from None
+
+
+def _generate_node(protocol: Protocol) -> Mapping[str, str] | str:
+    """Return the files of the node whose failover is simulated, or the reason why there is none."""
+    try:
+        return build_package(protocol, PACKAGE, "oneleader.runtime").files
+    except InputError as problem:
+        return str(problem).removeprefix(f"{protocol.source.name}: ")
 
 
 def _parse_layout(protocol: Protocol, counts: Sequence[int], uptime: float, round_trips: Sequence[str]) -> Layout:

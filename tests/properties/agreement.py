@@ -27,8 +27,8 @@ from tests.support.tlc import run_tlc
 REFUSED, UNDECIDED, SAFE, UNSAFE, ACCEPTED = "refused", "undecided", "safe", "unsafe", "accepted"
 MAX_BMC_DEPTH = 4
 REFUSALS = (
-    ("generate compare", "`generate`", "`wait` and `choose`", "messages that wait|nondeterministic choices"),
-    ("generate compare", "`generate`", "Constants or `assume` together with `founders`", "founders"),
+    ("generate", "`generate`", "`wait` and `choose`", "messages that wait|nondeterministic choices"),
+    ("generate", "`generate`", "Constants or `assume` together with `founders`", "founders"),
     ("bmc tla murphi", "`bmc`", "Constants", "constant"),
     ("bmc tla murphi lean", "`bmc`", "the exports also refuse `assume`", "`assume "),
     ("lean", "Lean export", "a `quorum` that reads the constants of other processes", "`quorum` that reads `given`"),
@@ -44,10 +44,10 @@ REFUSALS = (
     ("lean", "Lean export", "negative numbers", "only natural numbers"),
     ("lean", "Lean export", "Sizes of sets, except in a `quorum`", "size of a set|not defined by its size"),
     ("lean", "Lean export", "Comparisons of whole maps, and range checks", "comparison of maps|check the range"),
-    ("generate compare", "`generate`", "a `quorum` that uses `self`", "that uses `self`"),
-    ("generate compare", "`generate`", "a message from another process type", "from another process type"),
+    ("generate", "`generate`", "a `quorum` that uses `self`", "that uses `self`"),
+    ("generate", "`generate`", "a message from another process type", "from another process type"),
     ("murphi", "Murphi export", "`beside`", "`beside "),
-    ("generate compare", "`generate`", "a spec that never uses `quorum`", "never uses a quorum"),
+    ("generate", "`generate`", "a spec that never uses `quorum`", "never uses a quorum"),
     ("compare", "`compare`", "Specs without a `leader`", "has no `leader`"),
     ("upgrade", "`upgrade`", "Specs without a `leader`", "need a `leader`"),
 )

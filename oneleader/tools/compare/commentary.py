@@ -48,8 +48,15 @@ def build_commentary(comparison: Comparison) -> tuple[str, ...]:
 
 
 def list_warnings(comparison: Comparison) -> list[str]:
+    unmeasured: dict[str, list[str]] = {}
+    for size in (size for size in comparison.of_sizes if size.problem):
+        unmeasured.setdefault(size.problem, []).append(format_size(comparison.protocol, size))
     return [
         *(line for size in comparison.of_sizes for line in _list_size_warnings(comparison.protocol, size)),
+        *(
+            f"{join_words(sizes)}: failover and message load were not measured: {problem}"
+            for problem, sizes in unmeasured.items()
+        ),
         *(
             f"zones {placement.layout}: failover was not measured: {placement.problem}"
             for placement in comparison.placements
@@ -83,8 +90,6 @@ def _list_size_warnings(protocol: Protocol, size: SizeResult) -> Iterator[str]:
             f"{name}: with {_list_examples(protocol, keeping_leader)}, some states keep their current leader, and no "
             "way was found to replace that leader while it is running"
         )
-    if size.problem:
-        yield f"{name}: failover and message load were not measured: {size.problem}"
 
 
 def _list_examples(protocol: Protocol, cases: Sequence[ScenarioResult]) -> str:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 
 from oneleader.modelcheck.base.memory import get_default_memory_limit
@@ -28,9 +29,10 @@ from oneleader.tools.compare.check_results import check_size, precompile_check
 from oneleader.tools.compare.proofs import Proofs, prove_sizes
 from oneleader.tools.compare.result import Assumptions, Comparison, ProofStatus, SizeResult
 from oneleader.tools.compare.sizes import analyze_size, check_after, sizes_of
-from oneleader.tools.compare.trials import SimulationResult, aggregate_results, plan_tasks
+from oneleader.tools.compare.trials import Plan, SimulationResult, aggregate_results, plan_tasks
 from oneleader.tools.compare.zones import Layout, Placement, analyze_placement
 from oneleader.tools.tune.pool import start_workers
+from oneleader.tools.tune.world import World
 
 DEFAULT_MEMORY_BYTES = 2**28
 DEFAULT_STATES = 1_000_000
@@ -56,9 +58,11 @@ class Request:
 
 
 def run_comparison(
-    request: Request, files: Mapping[str, str], run: RunContext, on_tolerance: Callable[[Comparison], None]
+    request: Request, files: Mapping[str, str] | str, run: RunContext, on_tolerance: Callable[[Comparison], None]
 ) -> Comparison:
-    """Compare the sizes. `files` is the generated node, and `on_tolerance` receives the results before the trials.
+    """Compare the sizes. `on_tolerance` receives the results before the trials.
+
+    `files` is the generated node, or the reason why there is none. Only the trials need it.
 
     Raises:
         SpecError: The bounds leave a number unbounded.
@@ -90,22 +94,11 @@ def run_comparison(
         given=assumptions.given,
     )
     sampled = SampledTolerance(search.plain, search, run)
-    with search, sampled, start_workers(protocol, files, run, request.cluster) as work:
-        pending = {
-            n: work(plan_tasks(_name_sizes(protocol, n), assumptions.world, assumptions.timers, assumptions.plan))
-            for n in nodes
-        }
+    with search, sampled, _open_simulator(request, files, run) as simulate:
+        pending = {size: simulate(size, assumptions.world, assumptions.plan) for size in nodes}
         failovers_only = replace(assumptions.plan, stretches=0)
         pending_layouts = [
-            work(
-                plan_tasks(
-                    _name_sizes(protocol, sum(layout.counts)),
-                    layout.spread(assumptions.world),
-                    assumptions.timers,
-                    failovers_only,
-                )
-            )
-            for layout in request.layouts
+            simulate(sum(layout.counts), layout.spread(assumptions.world), failovers_only) for layout in request.layouts
         ]
         for size in nodes:  # The compilers then run during the proofs.
             precompile_check(protocol, row, sizes_of(protocol, size), run)
@@ -113,7 +106,7 @@ def run_comparison(
         @cache
         def collect_trials(size: int) -> SimulationResult:
             run.report(f"size {size}: simulating {assumptions.plan.trials:,} leader crashes")
-            return aggregate_results(pending[size], assumptions.plan)
+            return pending[size]()
 
         for size in nodes if run.cache.is_active else ():
             collect_trials(size)  # a trial is checkpointed only when its result is collected
@@ -129,12 +122,29 @@ def run_comparison(
         comparison = Comparison(protocol, assumptions, tuple(sizes), 0.0, placements, any_number_goal)
         on_tolerance(comparison)
         complete = tuple(_add_trials(size, collect_trials(size.nodes)) for size in sizes)
-        simulations = [aggregate_results(results, failovers_only) for results in pending_layouts]
+        simulations = [wait() for wait in pending_layouts]
         placements = tuple(
             replace(placement, elections=trials.elections, problem=trials.problem)
             for placement, trials in zip(placements, simulations, strict=True)
         )
     return replace(comparison, of_sizes=complete, placements=placements, seconds=time.monotonic() - start_time)
+
+
+@contextmanager
+def _open_simulator(
+    request: Request, files: Mapping[str, str] | str, run: RunContext
+) -> Iterator[Callable[[int, World, Plan], Callable[[], SimulationResult]]]:
+    """Provide a function that starts the trials of a size, and returns a function that waits for their result."""
+    if isinstance(files, str):
+        yield lambda *_: partial(SimulationResult, None, None, files)
+        return
+    with start_workers(request.protocol, files, run, request.cluster) as work:
+
+        def start(nodes: int, world: World, plan: Plan) -> Callable[[], SimulationResult]:
+            tasks = plan_tasks(_name_sizes(request.protocol, nodes), world, request.assumptions.timers, plan)
+            return partial(aggregate_results, work(tasks), plan)
+
+        yield start
 
 
 def _analyze_sizes(

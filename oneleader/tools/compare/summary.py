@@ -97,17 +97,18 @@ def format_tolerance(comparison: Comparison) -> Iterator[str]:
 
 def format_conclusion(comparison: Comparison, width: int) -> Iterator[str]:
     """Yield the failover rows, the warnings and the recommendation."""
+    has_trials = any(column.elections for column in _list_columns(comparison))
     yield _format_row(
         comparison,
         "failover time, p50",
         lambda column: format_time(column.elections.median.value) if column.elections else NOTHING,
-        f"simulated, {comparison.assumptions.plan.trials:,} trials",
+        f"simulated, {comparison.assumptions.plan.trials:,} trials" if has_trials else "not measured",
     )
     yield _format_row(
         comparison,
         "failover time, p99",
         lambda column: _format_tail(column.elections) if column.elections else NOTHING,
-        "95 % confidence interval",
+        "95 % confidence interval" if has_trials else "not measured",
     )
     yield from format_dead_end(comparison, width)
     paragraphs = [
