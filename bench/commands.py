@@ -103,20 +103,28 @@ FIRST_RUNS = {
 }
 """Commands with empty caches."""
 
+_WHOLE_PATH = (
+    "check {spec}; prove {spec}; compare {spec}; report {spec} --out report.html; generate {spec} --out package"
+)
+EDITS = {
+    f"path-{name}": Case(
+        f"`check` to `generate`, `{name}`", _WHOLE_PATH, None, f"bench/edits/{name}.elect", statuses=(0, 1, UNKNOWN)
+    )
+    for name in ("backoff", "draining", "flexible", "health", "pause")
+}
+"""Five commands on edits for which a release may have no answer. Its time until it gives up then counts."""
+
 _UPGRADE = "upgrade production {spec}"
 OWN_SPEC = {
     "own-check": _own_spec_case("`check`", "check {spec}"),
-    "own-path": _own_spec_case(
-        "`check` to `generate`",
-        "check {spec}; prove {spec}; compare {spec}; report {spec} --out report.html; generate {spec} --out package",
-    ),
+    "own-path": _own_spec_case("`check` to `generate`", _WHOLE_PATH),
     "own-upgrade": _own_spec_case("`upgrade`", _UPGRADE),
     "own-bundle": _own_spec_case("`bundle --upgrades`", "bundle {spec} --upgrades production --out dist", _UPGRADE),
 }
 """The path of a user's own election, which starts with empty caches."""
 
 _CHECK_REPORT = "report --check report.html", "report {spec} --out report.html"
-CASES = FIRST_RUNS | OWN_SPEC
+CASES = FIRST_RUNS | OWN_SPEC | EDITS
 CASES |= {
     "check-edited": Case("`check` of an edited `raft`", "check {spec}", "check {spec}", edits_spec=True),
     "check-unchanged": Case("`check` of an unchanged `raft`", "check {spec}", "check {spec}"),
@@ -133,7 +141,7 @@ CASES |= {
     "upgrade": Case("`upgrade raft production`", "upgrade raft production"),
     "verify": Case("`make verify` in a new clone", None, None),
 }
-GROUPS = {"first-runs": tuple(FIRST_RUNS), "own-spec": tuple(OWN_SPEC)}
+GROUPS = {"first-runs": tuple(FIRST_RUNS), "own-spec": tuple(OWN_SPEC), "edits": tuple(EDITS)}
 
 
 class CommandError(Exception):

@@ -47,6 +47,7 @@ class TinyRun:
 
 
 RUNS = {
+    "answers": TinyRun("paxos_phase1 --commands check --limit 600", expected_output="1 of 1"),
     "broken_links": TinyRun("--system raft --fault 'one link cut'", {"HOLDS": 0.2, "SETTLES": 0.1, "HEALS": 0.1}),
     # CPU time is read in ticks of 10 ms, so the search must not be much smaller.
     "cluster": TinyRun("", {"MODELS": {"tiny": SMALL_SEARCH}, "WORKERS": (1, 2), "LARGE": 1 << 20}, has_goals=True),
