@@ -12,7 +12,7 @@ import sqlite3
 import stat
 import tempfile
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from types import TracebackType
 from typing import Final, Protocol, Self
@@ -25,7 +25,7 @@ from oneleader.runtime.persistence.database import (
     lock_file,
     read_state,
     refuse_wal_mode,
-    sync_to_disk,
+    sync_directory,
 )
 from oneleader.runtime.persistence.errors import ForeignStateError as ForeignStateError
 from oneleader.runtime.persistence.errors import StorageError as StorageError
@@ -103,6 +103,8 @@ class Storage:
         self._pid = os.getpid()
         self._lock = threading.Lock()
         self._unusable: str | None = None
+        with self._record_failure():
+            self._opened = path.stat()
 
     @classmethod
     def open(
@@ -166,9 +168,10 @@ class Storage:
             stored_identity, fields = read_state(path, connection)
             identity, fields = adopt_state(path, stored_identity, fields, identity, inherited, previous_spec)
             validate(fields)
-            sync_to_disk(path, connection)
             storage = cls(path, connection, file_lock, identity, fields)
             storage.store({}, again=True)  # This also records the current identity, and any migrated fields.
+            with storage._record_failure():
+                sync_directory(path)
             on_failure.pop_all()
         return storage
 
@@ -192,15 +195,45 @@ class Storage:
             if not changed and not again:
                 return
             fields = {**self._fields, **changed}
-            try:
+            with self._record_failure():
                 self._writer.write(fields)
-            except sqlite3.Error as error:
-                self._unusable = describe_write_failure(self._path, error)
-                raise StorageError(self._unusable) from error
-            except BaseException:
-                self._unusable = f"A write to {self._path} was interrupted, so its contents are unknown."
-                raise
             self._fields = fields
+
+    def sync(self) -> None:
+        """Test the disk with a sync that writes no data. May raise `StorageError`."""
+        with self._lock:
+            self._check_usable()
+            with self._record_failure():
+                if self._file_lock is None:  # Closing another descriptor of the file would release SQLite's lock.
+                    sync_directory(self._path)
+                else:
+                    self._file_lock.sync()
+
+    def check_path(self) -> None:
+        """Raise `StorageError` if the open file is no longer at its path, so that a restart would not find it."""
+        try:
+            if os.path.samestat(self._opened, self._path.stat()):
+                return
+        except FileNotFoundError:
+            pass
+        except OSError as error:
+            raise StorageError(describe_write_failure(self._path, error)) from error
+        raise StorageError(
+            f"The state file {self._path} was deleted, moved or replaced while the node was running. If it was moved, "
+            "put it back and restart the node. Otherwise, treat the disk as lost."
+        )
+
+    @contextlib.contextmanager
+    def _record_failure(self) -> Iterator[None]:
+        """Make the storage unusable if the `with` block fails, and raise a disk's error as `StorageError`."""
+        try:
+            yield
+        except (sqlite3.Error, OSError) as error:
+            self._unusable = describe_write_failure(self._path, error)
+            raise StorageError(self._unusable) from error
+        except BaseException:
+            self._unusable = f"A write to {self._path} was interrupted, so its contents are unknown."
+            raise
 
     def close(self) -> None:
         """Implement `DurableStore.close`. If the disk hangs, the file is left open."""

@@ -68,10 +68,10 @@ class CopyLayout(NamedTuple):
         return b"".join(self.build_copy(index % SLOTS, encoded) for index in range(COPIES))
 
 
-def choose_layout(encoded: bytes) -> CopyLayout:
-    """Return a layout in which the encoded fields can double in size."""
+def choose_layout(encoded: bytes, growth: int = 2) -> CopyLayout:
+    """Return the smallest layout in which the encoded fields can reach `growth` times their size."""
     layout = CopyLayout(BLOCK_BYTES)
-    while not layout.can_hold(2 * encoded):
+    while not layout.can_hold(growth * encoded):
         layout = CopyLayout(layout.copy_bytes + BLOCK_BYTES)
     return layout
 

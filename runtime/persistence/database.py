@@ -88,10 +88,14 @@ class FieldWriter:
             pass
 
     def _create_copies(self, encoded: bytes) -> None:
-        layout = choose_layout(encoded)
+        # The disk may have filled up, so opening a file must not take more room than its last run did.
+        layout = choose_layout(encoded, growth=1 if self._layout is None else 2)
         with self._rewrite(OPEN_FORMAT, self._identity):
             self._connection.execute(COPIES_TABLE)
             self._connection.execute("INSERT INTO copies VALUES (?, ?)", (COPIES_ROW_ID, layout.build_all(encoded)))
+        # This rewrites every page, including any that a killed process left only in the page cache. It also takes the
+        # journal to its greatest size, which reserves the space for closing the file and for opening it again.
+        self._connection.execute("VACUUM")
         # A library that forbids this setting ignores it, which only makes writes slower.
         self._connection.execute("PRAGMA journal_mode = OFF")
         self._layout, self._next_number = layout, SLOTS
@@ -175,22 +179,13 @@ def lock_file(path: Path, connection: sqlite3.Connection) -> None:
         connection.execute("COMMIT")
 
 
-def sync_to_disk(path: Path, connection: sqlite3.Connection) -> None:
-    """Rewrite and sync everything that was read.
-
-    A process that was killed during a write may have left the new state only in the page cache. The node would then act
-    on a state that a power loss could still undo.
-    """
+def sync_directory(path: Path) -> None:
+    """Sync the directory that contains `path`. May raise `OSError`."""
+    handle = os.open(path.parent, os.O_RDONLY)
     try:
-        _enable_journal(connection)
-        connection.execute("VACUUM")
-        handle = os.open(path.parent, os.O_RDONLY)
-        try:
-            os.fsync(handle)
-        finally:
-            os.close(handle)
-    except (sqlite3.Error, OSError) as error:
-        raise StorageError(describe_write_failure(path, error)) from error
+        os.fsync(handle)
+    finally:
+        os.close(handle)
 
 
 def read_state(path: Path, connection: sqlite3.Connection) -> tuple[Mapping[str, str], dict[str, bytes]]:

@@ -40,6 +40,10 @@ class FileLock:
         """Return the first bytes of the file."""
         return os.pread(self._descriptor, length, 0)
 
+    def sync(self) -> None:
+        """Sync the file. May raise `OSError`."""
+        os.fsync(self._descriptor)
+
     def release(self) -> None:
         """Release the lock, or in a forked child only that process's share in it. Safe to call more than once."""
         with _fork_guard:
