@@ -241,7 +241,7 @@ class Node:
 
     def assess_readiness(self) -> Readiness:
         """Return whether this node can vote and grant and knows of a leader, and if not, why and for how long."""
-        return assess_readiness(self, self.disk.measure_current_write())
+        return assess_readiness(self, self.disk.monitor.explain_unfitness(self.disk.measure_current_write()))
 
     def describe_rejoining(self) -> RejoinStatus | None:
         """Return what this node needs in order to rejoin or to found the cluster, or None if it waits for neither."""
@@ -305,6 +305,10 @@ class Node:
             waiting.cancel()
         if self._failed.done():
             self._failed.result()
+
+    def adopt_callbacks(self, previous: Node) -> None:
+        """Take over the `on_change` callbacks of a node that this one replaces."""
+        self._notifier.callbacks.extend(previous._notifier.callbacks)
 
     def report_exception(self, error: BaseException) -> None:
         """Report an exception that ended a leadership block."""

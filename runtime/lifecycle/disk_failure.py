@@ -25,8 +25,8 @@ async def supervise_disk(settings: Settings, replica: Replica, disk: NodeDisk, h
             Path(settings.config.state),
             lambda: replica.token is not None,
             hangs,
-            is_writing=lambda: disk.writes.is_writing,
-            record_write=disk.monitor.record_write,
+            is_suspect=lambda: disk.writes.is_writing or disk.monitor.describe_slowness() is not None,
+            measure=disk.measure,
         )
     except StorageError as error:
         replica.stop(error)

@@ -32,13 +32,23 @@ class NodeDisk:
         self.storage, self.monitor = storage, monitor
         self._loop = asyncio.get_running_loop()
         self._has_advanced = asyncio.Event()
-        self._write_started_at: float | None = None
+        self._start_times: list[float] = []
+        """When each write or test that is in progress began."""
         self.writes = WriteQueue(fields, self._loop, self._start_write, merges=merges)
 
     def measure_current_write(self) -> float:
         """Return the seconds for which the write that is in progress has lasted, or 0 if there is none."""
-        started_at = self._write_started_at
-        return 0.0 if started_at is None else time.monotonic() - started_at
+        now = time.monotonic()
+        return now - min(self._start_times.copy(), default=now)
+
+    def measure(self, operation: Callable[[], None]) -> None:
+        """Run a write or a test in the calling thread, which may be any, and record its duration."""
+        self._start_times.append(started_at := time.monotonic())
+        try:
+            operation()
+            self._call_in_loop(self.monitor.record_write, time.monotonic() - started_at)
+        finally:
+            self._start_times.remove(started_at)
 
     async def flush(self) -> None:
         """Wait until the queued writes are on disk, but not for a disk that hangs."""
@@ -53,15 +63,7 @@ class NodeDisk:
         self.writes.advance()
 
     def _start_write(self, changed: Mapping[str, bytes]) -> Future[None]:
-        def write() -> None:
-            self._write_started_at = started_at = time.monotonic()
-            try:
-                self.storage.store(changed)
-            finally:
-                self._write_started_at = None
-            self._call_in_loop(self.monitor.record_write, time.monotonic() - started_at)
-
-        writing = _start_disk_thread(write)
+        writing = _start_disk_thread(lambda: self.measure(lambda: self.storage.store(changed)))
         writing.add_done_callback(lambda _: self._call_in_loop(self._advance))
         return writing
 
@@ -92,6 +94,8 @@ async def open_disk(settings: Settings, process: Process[Any, Any], *, merges: b
         monitor = WriteMonitor(settings.me, path, replace(process, timers=settings.timers))
         disk = NodeDisk(*await asyncio.wrap_future(opening), monitor, merges=merges)
         with contextlib.closing(disk.writes):
+            # A node that restarts on a slow disk must not be ready until its first periodic test.
+            await asyncio.wrap_future(_start_disk_thread(lambda: disk.measure(disk.storage.sync)))
             yield disk
     finally:
         await _wait_for_close(_start_disk_thread(close_file))

@@ -10,7 +10,7 @@ from oneleader.runtime.base.time_format import format_duration
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.observability.leader_announcer import LeaderAnnouncer
-from oneleader.runtime.observability.slow_writes import ALWAYS_SLOW_SECONDS
+from oneleader.runtime.observability.slow_writes import NOT_RESPONDING
 from oneleader.runtime.rejoin.rejoiner import RejoinStatus
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.transport.tcp import TcpTransport
@@ -37,17 +37,17 @@ class Readiness:
     """For how long at most the reason keeps the node from being ready. None if it is ready, or if that is unknown."""
 
 
-def assess_readiness(node: AssessedNode, write_seconds: float) -> Readiness:
+def assess_readiness(node: AssessedNode, disk_problem: str | None) -> Readiness:
     """Return whether a node can vote and grant, and knows of a leader.
 
     A node that has no way of knowing the leader is ready too. Otherwise a rolling upgrade from a version that does not
-    announce its leader would wait forever. `write_seconds` is how long the disk write in progress has lasted.
+    announce its leader would wait forever. `disk_problem` says why the disk is too slow for an election, if it is.
     """
     replica, announcer = node.replica, node.announcer
     if replica.failure is not None:
         return Readiness(False, str(replica.failure))
-    if replica.away or write_seconds >= ALWAYS_SLOW_SECONDS:
-        return Readiness(False, "the disk is not responding")
+    if replica.away or disk_problem is not None:
+        return Readiness(False, disk_problem or NOT_RESPONDING)
     if (rejoining := node.describe_rejoining()) is not None:
         return Readiness(False, rejoining.reason)
     if replica.is_suspended:

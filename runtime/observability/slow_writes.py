@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import time
 from typing import Any, Final
 
@@ -19,6 +20,7 @@ from oneleader.runtime.process import Name, Process
 log = logging.getLogger("oneleader")
 
 ALWAYS_SLOW_SECONDS: Final = 1.0
+NOT_RESPONDING: Final = "the disk is not responding"
 
 
 class WriteMonitor:
@@ -31,7 +33,9 @@ class WriteMonitor:
         self.durations = Durations(STORE_BOUNDS)
         self.slow_count = 0
         self._me, self._path = me, path
-        self._slow_seconds = min(find_leader_timeout(process) * SLOW_WRITE_FRACTION, ALWAYS_SLOW_SECONDS)
+        timeout = find_leader_timeout(process)
+        self._too_slow_seconds = timeout if math.isfinite(timeout) else ALWAYS_SLOW_SECONDS
+        self._slow_seconds = min(timeout * SLOW_WRITE_FRACTION, ALWAYS_SLOW_SECONDS)
         self._last_seconds = self._warned_seconds = 0.0
         self._warned_at = float("-inf")
 
@@ -46,6 +50,16 @@ class WriteMonitor:
         if now - self._warned_at >= WARNING_INTERVAL_SECONDS or seconds >= LONGER_STALL_FACTOR * self._warned_seconds:
             self._warned_at, self._warned_seconds = now, seconds
             log.warning("%s", problem)
+
+    def explain_unfitness(self, current_seconds: float) -> str | None:
+        """Return why a candidate could time out before this disk has stored a vote, or None if it is fast enough.
+
+        `current_seconds` is how long the write that is in progress has lasted.
+        """
+        if self._last_seconds >= self._too_slow_seconds:
+            return self.describe_slowness()
+        is_stuck = current_seconds >= min(self._too_slow_seconds, ALWAYS_SLOW_SECONDS)
+        return NOT_RESPONDING if is_stuck else None
 
     def describe_slowness(self) -> str | None:
         """Return the problem and its remedy if the last write was slow, and otherwise None."""

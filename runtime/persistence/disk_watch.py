@@ -2,14 +2,15 @@
 
 Between elections a node writes almost nothing, so it would not notice that its disk hangs or fails. A leader would stay
 leader while all work on its host that needs the disk is stuck, and a follower would fail when its vote is needed. Every
-node therefore rewrites its state periodically, in a thread. These writes change nothing, so no message waits.
+node therefore tests its disk periodically, in a thread. Most tests only sync the file, which does not wear the disk. A
+file system may answer such a sync without the device, so some tests rewrite the state. No message waits for a test.
 """
 
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Protocol
 
@@ -17,18 +18,24 @@ from oneleader.runtime.base.daemon_thread import run_in_daemon_thread
 from oneleader.runtime.persistence.errors import StorageError
 
 TEST_INTERVAL_SECONDS = 5.0
-"""Seconds between two test writes."""
+"""Seconds between two tests."""
+TESTS_PER_WRITE = 12
+"""One in this many tests rewrites the state."""
 HANG_SECONDS = 5.0
-"""Seconds after which an unfinished test write means that the disk hangs."""
+"""Seconds after which an unfinished test means that the disk hangs."""
 
 _LAST_TESTED: dict[tuple[int, bool], float] = {}
 """When each device was last tested by a leader, and by a follower. Hundreds of nodes may keep their state on one."""
 
 
 class Store(Protocol):
-    """The part of `Storage` that a test write uses."""
+    """The part of `Storage` that a test uses."""
 
     def store(self, changed: Mapping[str, bytes], *, again: bool = False) -> None: ...
+
+    def sync(self) -> None: ...
+
+    def check_path(self) -> None: ...
 
 
 async def watch_disk(
@@ -38,47 +45,47 @@ async def watch_disk(
     hangs: Callable[[bool], None],
     every: float = TEST_INTERVAL_SECONDS,
     *,
-    is_writing: Callable[[], bool] = lambda: False,
-    record_write: Callable[[float], None] = lambda _: None,
+    is_suspect: Callable[[], bool] = lambda: False,
+    measure: Callable[[Callable[[], None]], None] = lambda operation: operation(),
 ) -> None:
     """Test the disk every `every` seconds. This never returns.
 
-    A test is skipped if another node of this process has just tested the device in the same role, unless this node
-    `is_writing`, which may mean that its own write hangs. `hangs(True)` is called repeatedly while the disk hangs, and
-    `hangs(False)` once when it recovers. `record_write` receives the duration of each test.
+    If another node of this process has just tested the device in the same role, only the file's path is checked. A disk
+    that `is_suspect` is always tested with a write. `hangs(True)` is called repeatedly while the disk hangs, and
+    `hangs(False)` once when it recovers. `measure` runs each sync or write, in the test's thread.
 
     Raises:
-        StorageError: A test write failed.
+        StorageError: A test failed, or the file is gone.
     """
     loop = asyncio.get_running_loop()
+    store.check_path()
     disk = path.stat().st_dev
-    while True:
-        await asyncio.sleep(every)
-        tested = disk, leads()
-        if loop.time() - _LAST_TESTED.get(tested, float("-inf")) < every / 2 and not is_writing():
-            continue
-        _LAST_TESTED[tested] = loop.time()
-        test_write = _start_test_write(store)
-        is_late = False
-        while not (await asyncio.wait({test_write}, timeout=every if is_late else min(HANG_SECONDS, every)))[0]:
-            is_late = True
-            hangs(True)
-        if isinstance(outcome := test_write.result(), StorageError):
-            raise outcome
-        record_write(outcome)
-        if is_late:
-            hangs(False)
+    rounds_since_write = 0
 
-
-def _start_test_write(store: Store) -> asyncio.Future[StorageError | float]:
-    """Start a test write in a thread, and return a future for its error or its duration in seconds."""
-
-    def write() -> StorageError | float:
-        started_at = time.monotonic()
+    def test(operation: Callable[[], None] | None) -> StorageError | None:
         try:
-            store.store({}, again=True)
+            store.check_path()
+            if operation is not None:
+                measure(operation)
         except StorageError as error:
             return error
-        return time.monotonic() - started_at
+        return None
 
-    return run_in_daemon_thread(write, "oneleader disk test")
+    while True:
+        await asyncio.sleep(every)
+        rounds_since_write += 1
+        tested = disk, leads()
+        operation: Callable[[], None] | None = None
+        if is_suspect() or loop.time() - _LAST_TESTED.get(tested, float("-inf")) >= every / 2:
+            _LAST_TESTED[tested], operation = loop.time(), store.sync
+            if is_suspect() or rounds_since_write >= TESTS_PER_WRITE:
+                rounds_since_write, operation = 0, partial(store.store, {}, again=True)
+        testing = run_in_daemon_thread(partial(test, operation), "oneleader disk test")
+        is_late = False
+        while not (await asyncio.wait({testing}, timeout=every if is_late else min(HANG_SECONDS, every)))[0]:
+            is_late = True
+            hangs(True)
+        if (problem := testing.result()) is not None:
+            raise problem
+        if is_late:
+            hangs(False)

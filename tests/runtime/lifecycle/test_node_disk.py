@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import errno
 import threading
 from dataclasses import replace
 from typing import ClassVar
@@ -15,9 +16,11 @@ from oneleader.runtime import node as node_module
 from oneleader.runtime.lifecycle import node_disk
 from oneleader.runtime.metrics import metrics_of
 from oneleader.runtime.node import NodeFailedError, open_node
-from oneleader.runtime.observability import readiness
+from oneleader.runtime.observability import slow_writes
+from oneleader.runtime.persistence.database import FieldWriter
 from oneleader.runtime.steps import Step
 from oneleader.runtime.storage import StorageError
+from oneleader.runtime.supervision import standby
 from tests.runtime.lease.cluster_support import Cluster, open_cluster
 from tests.runtime.node_support import SECONDS
 from tests.support.waiting import eventually_async
@@ -167,7 +170,7 @@ def test_ask_stops_waiting_when_the_lease_of_another_cluster_on_the_loop_ends(tm
 
 
 def test_node_is_not_ready_while_a_write_hangs(tmp_path, monkeypatch):
-    monkeypatch.setattr(readiness, "ALWAYS_SLOW_SECONDS", 0.05)
+    monkeypatch.setattr(slow_writes, "ALWAYS_SLOW_SECONDS", 0.05)
 
     async def main():
         async with open_cluster(tmp_path) as cluster:
@@ -258,4 +261,47 @@ def test_node_that_is_cancelled_while_it_opens_its_file_releases_it(tmp_path, mo
         await run_briefly()
 
     monkeypatch.setattr(node_disk, "open_state", open_slowly)
+    asyncio.run(main())
+
+
+def test_node_is_not_ready_after_a_write_that_outlasts_an_election(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, 1) as cluster:
+            node = (await cluster.start("node1")).node
+            await eventually_async(lambda: node.assess_readiness().ready)
+            timeout = node.replica.process.timers["election"].shortest
+            node.disk.monitor.record_write(timeout)
+            assert not node.assess_readiness().ready
+            node.disk.monitor.record_write(timeout / 2)
+            await eventually_async(lambda: node.assess_readiness().ready)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("has_standby", [False, True])
+def test_host_leads_again_after_its_disk_has_failed_for_a_while(tmp_path, monkeypatch, has_standby):
+    monkeypatch.setattr(standby, "DISK_RETRY_SECONDS", 0.01)
+    failures = []
+
+    def fail(*_):
+        failures.append(None)
+        raise OSError(errno.EIO, "Input/output error")
+
+    async def main():
+        async with open_cluster(tmp_path, 1) as cluster, open_cluster(tmp_path, 1) as second:
+            node = (await cluster.start("node1")).node
+            tokens = []
+            node.on_change(tokens.append)
+            second.config, second.events = cluster.config, cluster.events
+            if has_standby:
+                assert (await second.start("node1")).node is None
+            _, token = await cluster.wait_for_leader()
+            with monkeypatch.context() as patch:
+                patch.setattr(FieldWriter, "write", fail)
+                node.disk.writes.store({"written by a test": b""})
+                await eventually_async(lambda: len(failures) > 3)
+            await eventually_async(lambda: cluster.events and cluster.events[-1][1] > token)
+            assert has_standby or cluster.events[-1][1] in tokens
+            cluster.assert_blocks_took_turns()
+
     asyncio.run(main())

@@ -26,10 +26,17 @@ class Disk:
 
     def __init__(self) -> None:
         self.works = threading.Event()
-        self.tried = 0
+        self.tried = self.written = 0
         self.problem: StorageError | None = None
 
     def store(self, changed: Mapping[str, bytes], *, again: bool = False) -> None:
+        self.written += 1
+        self.sync()
+
+    def check_path(self) -> None:
+        pass
+
+    def sync(self) -> None:
         self.tried += 1
         assert self.works.wait(SECONDS)
         if self.problem is not None:
@@ -68,17 +75,41 @@ def test_failed_disk_probe_raises_storage_failed(tmp_path: Path) -> None:
     asyncio.run(main())
 
 
-def test_follower_tests_its_disk_and_reports_the_duration(tmp_path: Path) -> None:
+@pytest.mark.parametrize(("is_suspect", "expected"), [(False, 2), (True, 24)])
+def test_most_tests_of_a_healthy_disk_write_nothing(tmp_path: Path, is_suspect: bool, expected: int) -> None:
     async def main() -> None:
-        disk, durations = Disk(), list[float]()
+        disk, written = Disk(), list[int]()
         disk.works.set()
+
+        def measure(operation) -> None:
+            operation()
+            written.append(disk.written)
+
         watch = asyncio.create_task(
-            watch_disk(disk, tmp_path, lambda: False, lambda _: None, 0.01, record_write=durations.append)
+            watch_disk(
+                disk, tmp_path, lambda: False, lambda _: None, 0.001, is_suspect=lambda: is_suspect, measure=measure
+            )
         )
-        await eventually_async(lambda: durations)
+        await eventually_async(lambda: len(written) >= 24)
         watch.cancel()
+        assert written[23] == expected
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_deleted_state_file_is_noticed(tmp_path: Path, is_replaced: bool) -> None:
+    identity = Identity(PROCESS.protocol, PROCESS.spec, "test", {"node": 3}, Name("node", 0))
+    path = tmp_path / "state"
+
+    def delete() -> bool:
+        path.unlink()
+        if is_replaced:
+            path.touch()
+        return False
+
+    with Storage.open(path, identity) as storage, pytest.raises(StorageError, match="deleted"):
+        asyncio.run(watch_disk(storage, path, delete, lambda _: None, 0.001))
 
 
 @pytest.mark.parametrize(
@@ -99,7 +130,7 @@ def test_test_by_another_follower_excuses_only_an_idle_follower(
                 lambda: rounds.append(None) or leads,
                 lambda _: None,
                 0.001,
-                is_writing=lambda: is_writing,
+                is_suspect=lambda: is_writing,
             )
         )
         await eventually_async(lambda: len(rounds) >= 3)
