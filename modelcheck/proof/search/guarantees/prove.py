@@ -28,7 +28,6 @@ from oneleader.modelcheck.proof.trusted.runtime_models.lost_variables import (
 )
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import list_stored
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import (
-    MAX_FIXED_SIZE,
     build_rejoin_queries,
     changes_members,
     list_fixed_sizes,
@@ -66,7 +65,7 @@ def _try(protocol: Protocol, guarantee: Guarantee, prove: Callable[[], Attempt])
     try:
         require_form(protocol, guarantee)
         attempt = prove()
-        if attempt.largest is not None and not attempt.gaps:
+        if attempt.largest is not None and not attempt.gaps and not changes_members(protocol):
             require_meaningful_limit(protocol)
     except UnmetError as problem:
         return Attempt(PLAIN, (problem.gap,))
@@ -75,7 +74,7 @@ def _try(protocol: Protocol, guarantee: Guarantee, prove: Callable[[], Attempt])
 
 def _summarize(protocol: Protocol, guarantee: Guarantee, attempt: Attempt) -> GuaranteeResult:
     assert protocol.leader is not None
-    largest = MAX_FIXED_SIZE if changes_members(protocol) else attempt.largest
+    largest = attempt.largest
     if not attempt.gaps:
         return GuaranteeResult(guarantee, "", largest, basis=attempt.basis)
     gap = attempt.gaps[0]
@@ -104,7 +103,7 @@ def _prove_lease_beside(pool: Z3Pool, protocol: Protocol, rejoin: Attempt) -> tu
 
     def prove(terms: Sequence[str], *, needs_disk: bool = False) -> Attempt:
         if changes_members(protocol):
-            return search.prune(PLAIN, search.sizes)
+            return search.generalize(PLAIN)
         return search.prove(list(list_lease_guesses(protocol, terms, needs_disk=needs_disk)))
 
     def try_with(terms: Sequence[str], *, needs_disk: bool = False) -> Attempt:

@@ -104,7 +104,7 @@ def build_spec_queries(protocol: Protocol, guarantee: Guarantee, largest: int | 
     if guarantee not in list_guarantees(protocol):
         raise UnmetError("the `leader` declaration has `confirmed by`")
     require_form(protocol, guarantee)
-    if largest != MAX_FIXED_SIZE and (largest is not None or changes_members(protocol)):
+    if largest not in (None, MAX_FIXED_SIZE):
         raise UnmetError("the proof covers the claimed number of nodes")
     if changes_members(protocol) and basis != PLAIN:
         raise UnmetError("the proof for changing members relies on nothing else")
