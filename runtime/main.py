@@ -21,8 +21,7 @@ from typing import Any
 
 from oneleader.runtime.at_work import run_node
 from oneleader.runtime.cli.arguments import (
-    asks_for_certificates,
-    asks_for_members,
+    asks_for,
     asks_to_run,
     parse_certificates,
     parse_node,
@@ -36,10 +35,12 @@ from oneleader.runtime.coordination.addresses import CoordinationUrlError
 from oneleader.runtime.coordination.transport import NotAClientError
 from oneleader.runtime.execution.actions import describe_requests
 from oneleader.runtime.http import metrics_answer
+from oneleader.runtime.leadership.leader_move import describe_missing_transfer
 from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.persistence.sqlite_version import UnsupportedSQLiteError
 from oneleader.runtime.process import Process
-from oneleader.runtime.services.members import ask, parse_members
+from oneleader.runtime.services.members import MembersRequest, ask, parse_members, parse_move_leader
+from oneleader.runtime.step_down import can_choose_successor
 from oneleader.runtime.storage import ForeignStateError, StorageError
 from oneleader.runtime.supervision.command import Command, allow_for_grace, run_while_leading
 from oneleader.runtime.supervision.process_tree import FORWARDED_SIGNALS, STOP_SIGNALS
@@ -54,9 +55,9 @@ log = logging.getLogger("oneleader")
 def main(processes: Mapping[str, Process[Any, Any]], arguments: list[str] | None = None) -> int:
     """Run the command line of a generated package.
 
-    By default, this runs a node until SIGTERM or SIGINT. SIGHUP reloads the certificates and `wanted-members`. `run
-    CONFIG -- COMMAND` also runs a command while the node is leader, and exits with that command's status. The
-    `certificates` and `members` subcommands start no node.
+    By default, this runs a node until SIGTERM or SIGINT. SIGHUP reloads the certificates, the addresses and
+    `wanted-members`. `run CONFIG -- COMMAND` also runs a command while the node is leader, and exits with that
+    command's status. The other subcommands start no node.
 
     Args:
         processes: The protocol's process types, by name.
@@ -67,10 +68,11 @@ def main(processes: Mapping[str, Process[Any, Any]], arguments: list[str] | None
     """
     name = _program_name()
     argv = sys.argv[1:] if arguments is None else arguments
-    if asks_for_certificates(argv):
+    if asks_for("certificates", argv):
         return _run_certificates_command(name, processes, parse_certificates(name, argv[1:]))
-    if asks_for_members(argv):
-        return _run_members_command(name, processes, argv[1:])
+    for subcommand, parse in (("members", parse_members), ("move-leader", parse_move_leader)):
+        if asks_for(subcommand, argv):
+            return _ask_node(name, processes, *parse(name, argv[1:]))
     command: Command | None = None
     if asks_to_run(argv):
         options, command = parse_run(name, argv[1:])
@@ -132,21 +134,23 @@ def _run_node_command(
         return runner.run(_run(settings, processes[settings.me.kind], command, read, deferred))
 
 
-def _run_members_command(name: str, processes: Mapping[str, Process[Any, Any]], argv: list[str]) -> int:
-    options, request = parse_members(name, argv)
+def _ask_node(
+    name: str, processes: Mapping[str, Process[Any, Any]], options: argparse.Namespace, request: MembersRequest
+) -> int:
     try:
         settings = read_settings(options.config, processes, options.node)
     except ConfigError as problem:
         print(f"{name}: {problem}", file=sys.stderr)
         return BAD_CONFIG
-    if not lets_members_change(processes[settings.me.kind]):
-        print(
-            f"{name}: {processes[settings.me.kind].protocol} has fixed membership, because its spec does not "
-            "use `founders`",
-            file=sys.stderr,
-        )
-        return BAD_CONFIG
-    return ask(Path(settings.config.state), request)
+    process = processes[settings.me.kind]
+    if request.leader is None and not lets_members_change(process):
+        obstacle = f"{process.protocol} has fixed membership, because its spec does not use `founders`"
+    elif request.leader is not None and not can_choose_successor(process):
+        obstacle = describe_missing_transfer(process.protocol, process.kind)
+    else:
+        return ask(Path(settings.config.state), request)
+    print(f"{name}: {obstacle}", file=sys.stderr)
+    return BAD_CONFIG
 
 
 def _run_certificates_command(
@@ -245,12 +249,17 @@ async def _run(
 
 @asynccontextmanager
 async def _reload_handler(node: Node, read: Callable[[], Settings]) -> AsyncIterator[Callable[[], None]]:
-    """Yield the SIGHUP handler, which reloads the certificates and `wanted-members`."""
+    """Yield the SIGHUP handler, which reloads the certificates, the addresses and `wanted-members`."""
     following = None if node.electorate is None else WantedMembersReconciler(node.electorate, node.settings, read)
 
     def reload() -> None:
         if node.settings.config.tls is not None:
             _reload_certificates(node)
+        if node.reloader is not None and node.settings.origin.file is not None:
+            try:
+                node.reload_addresses()
+            except ConfigError as problem:
+                log.error("cannot reload the addresses, so the previous ones stay in use: %s", problem)
         if following is not None:
             following.reload()
 

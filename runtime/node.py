@@ -17,11 +17,15 @@ import contextlib
 import logging
 import time
 import warnings
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Mapping
 from typing import Any
 
+from oneleader.runtime.cluster.address_book import AddressKeeper, restore_addresses
+from oneleader.runtime.cluster.address_reload import AddressReloader, read_members
 from oneleader.runtime.cluster.admission import Admission
-from oneleader.runtime.cluster.membership import MembershipManager, lets_members_change, restore_addresses
+from oneleader.runtime.cluster.departed_nodes import watch_departed
+from oneleader.runtime.cluster.membership import MembershipManager
+from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.given import bind_given
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.coordination.service import LockService
@@ -30,6 +34,7 @@ from oneleader.runtime.execution.counters import LeadershipTime
 from oneleader.runtime.leadership.blocks import RunningBlocks, find_first_cleanup
 from oneleader.runtime.leadership.change_notifier import Changed, ChangeNotifier
 from oneleader.runtime.leadership.handover import Handover
+from oneleader.runtime.leadership.leader_move import LeaderMover
 from oneleader.runtime.leadership.open_terms import OpenTerms
 from oneleader.runtime.leadership.withdrawal import Withdrawal
 from oneleader.runtime.lease.confirmation import NEVER
@@ -107,6 +112,9 @@ class Node:
         self._notifier = ChangeNotifier(settings.me, self.announcer.announce_change)
         self.electorate: MembershipManager | None = None
         """Manages membership changes. None if membership is fixed."""
+        self.mover: LeaderMover | None = None
+        self.reloader: AddressReloader | None = None
+        """Both are None for the client of a lock service."""
 
     # Application API
 
@@ -223,7 +231,7 @@ class Node:
             self.settings.config.cluster,
             str(self.settings.me),
             self.token(),
-            display_state(process, self.replica.state, self.settings.addresses),
+            display_state(process, self.replica.state, (*self.settings.addresses, *self.list_members())),
             {str(name): self.transport.connected(name) for name in self.settings.peers},
             dict(self.replica.counts.sent),
             dict(self.replica.counts.received),
@@ -253,11 +261,15 @@ class Node:
         """Return why this node cannot become the leader, or None if it can."""
         return self.withdrawal.reason if self.replica.failure is None else str(self.replica.failure)
 
+    def list_members(self) -> tuple[Name, ...]:
+        """Return the current members of this node's process type, as far as it knows."""
+        if self.electorate is not None:
+            return self.electorate.members()
+        return tuple(name for name in self.settings.addresses if name.kind == self.settings.me.kind)
+
     def describe_exclusivity(self) -> Exclusivity | None:
         """Return whether one leader at a time is guaranteed, or None if the node has no lease layer."""
-        me = self.settings.me
-        members = self.settings.peers if self.electorate is None else self.electorate.members()
-        peers = (member for member in members if member.kind == me.kind and member != me)
+        peers = (member for member in self.list_members() if member != self.settings.me)
         return None if self.mode is None else self.mode.describe(peers)
 
     @property
@@ -278,6 +290,19 @@ class Node:
             ValueError: The node does not use TLS.
         """
         self.transport.reload()
+
+    def reload_addresses(self, members: Mapping[str, str] | None = None) -> None:
+        """Dial the peers at new addresses, without a restart.
+
+        Args:
+            members: A table like `[members]`. By default, it is read from the node's configuration file.
+
+        Raises:
+            ConfigError: The table is invalid, has other fixed members, or moves this node. Nothing was changed.
+        """
+        if self.reloader is None:
+            raise ConfigError("members: a client of a lock service has no members")
+        self.reloader.reload(read_members(self.settings) if members is None else members)
 
     async def failed(self) -> None:
         """Wait until the node fails, and then raise `NodeFailedError`."""
@@ -443,7 +468,8 @@ async def open_node(
         for warning in (*settings.warnings, *_find_unused_settings(settings, recording is not None, has_services)):
             log.warning("%s", warning)
         record = stack.enter_context(recording) if recording is not None else None
-        known_addresses = restore_addresses(store.load(), settings.addresses, settings.me) if settings.founders else {}
+        if settings.founders:
+            restore_addresses(store.load(), settings.addresses, settings.me)
         everyone = settings.everyone
         wiring = Wiring(settings, process, everyone, store, service, record, fail)
         replica, transport = wiring.replica, wiring.transport
@@ -451,10 +477,8 @@ async def open_node(
         node.disk = disk
         disk.writes.on_failure = replica.stop
         node.mode, node.rejoiner, node.admission = wiring.mode, wiring.rejoiner, wiring.admission
-        if isinstance(transport, TcpTransport) and lets_members_change(process):
-            node.electorate = MembershipManager(
-                settings, replica, transport, store, known_addresses, everyone, transport.note, lambda: _hand_over(node)
-            )
+        if isinstance(transport, TcpTransport):
+            _add_administration(node, transport, wiring, everyone, stack)
         if wiring.mode is not None and not has_services:  # `run_node` logs this after the address
             wiring.mode.log_startup()
         wiring.ages.begin()
@@ -472,12 +496,33 @@ async def open_node(
         finally:
             disk_watcher.cancel()
             try:
-                await leave_cluster(replica, node.handover, node.blocks, node.look)
+                await leave_cluster(
+                    replica, node.handover, node.blocks, node.look, lambda: bool(node.announcer.leader())
+                )
                 if not replica.away:
                     wiring.ages.remember()
                     await disk.flush()
             finally:  # even if a callback raises
                 await wiring.close()
+
+
+def _add_administration(
+    node: Node,
+    transport: TcpTransport,
+    wiring: Wiring,
+    everyone: dict[str, frozenset[int]],
+    stack: contextlib.AsyncExitStack,
+) -> None:
+    """Give a node the parts that change its members, their addresses and its leader, until `stack` is closed."""
+    settings, replica = node.settings, node.replica
+    if (removals := wiring.removals) is not None:
+        book = AddressKeeper(settings, replica, transport, node.disk.writes, removals, everyone)
+        node.electorate = MembershipManager(settings, replica, transport, book, removals, lambda: _hand_over(node))
+        removals.begin()
+        stack.callback(asyncio.create_task(watch_departed(settings, transport, book, removals)).cancel)
+    node.mover = LeaderMover(replica, transport, node.handover, node.list_members, node.announcer.leader)
+    node.reloader = AddressReloader(settings, transport, node.electorate)
+    stack.callback(node.reloader.close)
 
 
 def _find_unused_settings(settings: Settings, records: bool, has_services: bool) -> list[str]:

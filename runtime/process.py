@@ -223,6 +223,8 @@ class Process(Generic[StateT, MessageT]):
     """How a node rebuilds its durable state. None if the spec does not meet the assumptions of rejoining."""
     other_timers: tuple[str, ...] = ()
     """The timers that neither measure nor renew the leader's lease, and may therefore have any duration."""
+    skipping: Rejoining | None = None
+    """The variables that `tokens-above` sets, in a spec whose members change and whose nodes thus never rejoin."""
 
     @property
     def spec(self) -> tuple[str, ...]:

@@ -270,6 +270,7 @@ def build_process_module(
         follows=follows,
         unmet=support.unmet and json.dumps(support.unmet),
         rejoining=tuple(map(attribute_name, support.rejoining or ())),
+        skipping=tuple(map(attribute_name, support.skipping or ())),
         term=support.term and attribute_name(support.term),
         support=support,
     )

@@ -68,6 +68,7 @@ class RuntimeSupport:
         term: The variable that holds the term, if a node may answer an old heartbeat with the acknowledgement.
         largest_leased: The most nodes for which one leader at a time is proved, or None for any number.
         largest_rejoining: The same for rejoining.
+        skipping: The variables for the term and the vote, if the members change and a node may skip terms.
     """
 
     unmet: str = "the spec meets the lease layer's obligations"
@@ -75,6 +76,7 @@ class RuntimeSupport:
     term: str = ""
     largest_leased: int | None = None
     largest_rejoining: int | None = None
+    skipping: tuple[str, str] | None = None
 
 
 UNCHECKED = RuntimeSupport()
@@ -158,6 +160,7 @@ class KindModule:
     unmet: str
     """The literal for `RuntimeSupport.unmet`, or an empty string if all obligations are met."""
     rejoining: tuple[str, ...]
+    skipping: tuple[str, ...]
     term: str
     """The attribute for `RuntimeSupport.term`, or an empty string."""
     support: RuntimeSupport

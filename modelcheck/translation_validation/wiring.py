@@ -147,8 +147,9 @@ def _describe_runtime_support(
             case ast.keyword("confirmation", ast.Call() as call) if confirmation is not None:
                 optional = list_arguments(call, "unmet", "term", "largest_size")
                 yield "confirmation", f"{', '.join((confirmation.removesuffix(')'), *optional))})"
-            case ast.keyword("rejoining", ast.Call() as call) if len(list_arguments(call, "term", "vote")) == 2:
-                yield "rejoining", f"Rejoining({', '.join(list_arguments(call, 'term', 'vote', 'largest_size'))})"
+            case ast.keyword("rejoining" | "skipping" as entry, ast.Call() as call):
+                if len(list_arguments(call, "term", "vote")) == 2:
+                    yield entry, f"Rejoining({', '.join(list_arguments(call, 'term', 'vote', 'largest_size'))})"
             case _:
                 pass
 

@@ -12,7 +12,9 @@ from oneleader.api.generability import find_generation_obstacle
 from oneleader.modelcheck.proof.search.guarantees.prove import prove_guarantees
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import find_roles
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee, GuaranteeResult
+from oneleader.modelcheck.proof.trusted.runtime_models.membership_roles import find_membership_roles
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_token_variable
+from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import changes_members
 from oneleader.spec.protocol import Protocol
 
 if TYPE_CHECKING:
@@ -53,6 +55,10 @@ def check_runtime_support(protocol: Protocol, *, is_upgrade: bool = False) -> Ru
     if (lease := results.get(Guarantee.EXCLUSIVE)) is not None:
         term = (lease.basis.term or find_token_variable(protocol)) if lease.basis.has_refusals else ""
         support = RuntimeSupport(lease.unmet, term=term, largest_leased=None if lease.unmet else lease.largest)
+        if not lease.unmet and changes_members(protocol):
+            # Skipping terms is a restart, followed by the step `raise_term` of the model that this proof uses.
+            election = find_membership_roles(protocol).election
+            support = replace(support, skipping=None if election.vote is None else (election.term, election.vote))
     if (rejoin := results.get(Guarantee.REJOIN)) is not None and not rejoin.unmet:
         roles = find_roles(protocol, rejoin.basis)
         assert roles.vote is not None

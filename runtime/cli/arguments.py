@@ -9,6 +9,7 @@ from typing import Any
 
 from oneleader.runtime.configuration.durations import DurationError, parse_duration_range
 from oneleader.runtime.process import Process
+from oneleader.runtime.step_down import can_choose_successor
 from oneleader.runtime.supervision.command import Command
 from oneleader.runtime.version import RUNTIME_VERSION
 
@@ -31,6 +32,7 @@ def parse_node(name: str, process: Process[Any, Any], line: list[str]) -> argpar
         f"Subcommands, each with its own --help: `{name} run CONFIG -- COMMAND` runs a command only while "
         f"this node is the leader; `{name} certificates CONFIG` creates TLS certificates for the nodes"
         + (f"; `{name} members CONFIG` lists or changes the members" if process.founders is not None else "")
+        + (f"; `{name} move-leader CONFIG NODE` moves the leadership" if can_choose_successor(process) else "")
         + ".",
     )
     parser.add_argument(
@@ -73,14 +75,9 @@ def parse_run(name: str, line: list[str]) -> tuple[argparse.Namespace, Command]:
     return options, Command(command, grace)
 
 
-def asks_for_certificates(line: list[str]) -> bool:
-    """Return whether `line` invokes the `certificates` subcommand, rather than naming a file called that."""
-    return line[:1] == ["certificates"] and (len(line) > 1 or not Path("certificates").is_file())
-
-
-def asks_for_members(line: list[str]) -> bool:
-    """Return whether `line` invokes the `members` subcommand, rather than naming a file called that."""
-    return line[:1] == ["members"] and (len(line) > 1 or not Path("members").is_file())
+def asks_for(subcommand: str, line: list[str]) -> bool:
+    """Return whether `line` invokes a subcommand, rather than naming a file called that."""
+    return line[:1] == [subcommand] and (len(line) > 1 or not Path(subcommand).is_file())
 
 
 def parse_certificates(name: str, line: list[str]) -> argparse.Namespace:

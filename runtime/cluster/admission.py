@@ -15,9 +15,11 @@ import msgspec
 
 from oneleader.runtime.base.clock import Call
 from oneleader.runtime.cluster.disputes import Disputes
+from oneleader.runtime.cluster.removals import FOUNDER_WAIT_SECONDS
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.process import Name
 from oneleader.runtime.rejoin import bootstrap
+from oneleader.runtime.rejoin.abstention import Abstainer
 from oneleader.runtime.rejoin.bootstrap import Census, Founding, Query, Report
 from oneleader.runtime.rejoin.peer_registry import PeerRegistry, States
 from oneleader.runtime.rejoin.rejoiner import (
@@ -29,7 +31,7 @@ from oneleader.runtime.rejoin.rejoiner import (
     Surroundings,
 )
 from oneleader.runtime.rejoin.rollback_detection import Ages
-from oneleader.runtime.replica import Replica
+from oneleader.runtime.replica import Replica, Took
 from oneleader.runtime.storage import StorageError
 from oneleader.runtime.transport.handshake import Refusal
 from oneleader.runtime.transport.limits import Limits
@@ -66,9 +68,14 @@ class Admission:
         self._transport, self._loop, self._random = surroundings.transport, surroundings.loop, surroundings.random
         self.rejoiner: Rejoiner | None = None
         """None if the spec does not allow rejoining in a cluster of this size."""
-        variables = replica.process.rejoining
+        self._abstainer: Abstainer | None = None
+        variables, floor = replica.process.rejoining or replica.process.skipping, settings.config.tokens_above
         if variables is not None and variables.covers(settings.sizes[settings.me.kind]):
-            self.rejoiner = Rejoiner(settings, variables, replica, registry, store, surroundings, self.describe_wait)
+            self._abstainer = abstainer = Abstainer(replica, variables, 0 if floor == "clock" else floor)
+            if replica.process.rejoining is not None:
+                self.rejoiner = Rejoiner(
+                    settings, abstainer, replica, registry, store, surroundings, self.describe_wait
+                )
         registry.on_begin = self._begin
         get_refusal = self._transport.get_refusal
         self._disputes = Disputes(settings, self._list_voters, registry, store, get_refusal, self._loop.time)
@@ -103,10 +110,12 @@ class Admission:
 
     def _list_voters(self) -> tuple[Name, ...]:
         """Return the other members with which the cluster is founded."""
-        me, founders = self._settings.me, self._settings.founders
-        if not founders:
-            return self._settings.peers
-        return tuple(Name(me.kind, number) for number in sorted(founders - {me.number}))
+        settings = self._settings
+        return tuple(name for name in settings.founder_names or settings.peers if name != settings.me)
+
+    def annotate(self, took: Took) -> Took:
+        """Return the record of a step, with the state that it started from if the runtime has set the term."""
+        return took if self._abstainer is None else self._abstainer.annotate(took)
 
     # Events
 
@@ -238,12 +247,15 @@ class Admission:
 
     def _admit(self) -> None:
         is_new = not self._registry.promises.is_stored
-        if self.rejoiner is not None:
+        is_joining = is_new and bool(self._settings.founders) and not self._applies
+        if self._abstainer is not None and not is_joining:  # A joining node gets its term from the leader.
             floor = self._read_floor() if self._founding is None else self._founding.floor
-            self.rejoiner.admit(floor if is_new else 0)
-        elif self._replica.is_suspended:
+            self._abstainer.skip_to(floor if is_new else 0)
+        if self._replica.is_suspended:
             self._replica.resume({})
-        if self._applies and is_new and not self._settings.peers:
+        if self._applies and is_new and self._settings.founders:
+            self._replica.rest(FOUNDER_WAIT_SECONDS)
+        elif self._applies and is_new and not self._settings.peers:
             self._replica.rest(SOLE_MEMBER_WAIT_SECONDS)
 
     def _read_floor(self) -> int:
@@ -275,7 +287,7 @@ class Admission:
 
     def describe_wait(self) -> RejoinStatus | None:
         """Return what the node needs in order to found the cluster, or None if it is not waiting for that."""
-        if not self._is_waiting or self._is_rejoining or self.dispute is not None:
+        if not self._is_waiting or self._is_rejoining or self.dispute is not None or self._replica.failure is not None:
             return None
         missing = [peer for peer in self._list_voters() if peer not in self._census.empty]
         details = "; ".join(f"{peer}: {self._explain_absence(peer)}" for peer in missing)
@@ -290,7 +302,8 @@ class Admission:
                 "it has the state of an existing cluster, and this spec does not allow rejoining. Remove the setting "
                 "only if this node has never run before"
             )
-        return self._transport.trouble(peer) or "it has not answered yet, or its release is too old for this setting"
+        silence = self._transport.explain_silence(peer)
+        return silence or "it has not answered yet, or its release is too old for this setting"
 
     def _draw_nonce(self) -> int:
         return self._random.getrandbits(62) + 1

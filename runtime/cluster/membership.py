@@ -5,32 +5,31 @@ when it is safe. The node that is asked for a change repeats the request until t
 quorum has heard of it. Nothing is lost if the leader dies partway, and an abandoned request leaves the cluster with
 either the old members or the new ones.
 
-Addresses are not part of the protocol. Nodes gossip and persist them, and the last writer wins.
+A request is checked against this node's view of the cluster before anything is stored, and an address is stored only
+once the named node has answered there.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-import time
-from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Final, Protocol
+from collections.abc import Callable, Iterable
+from typing import Any
 
 import msgspec
 
+from oneleader.runtime.cluster.address_book import AddressBook, AddressKeeper
+from oneleader.runtime.cluster.removals import Departures, Removals
+from oneleader.runtime.configuration.member_names import HostName, describe_valid_names, find_member
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.replica import Replica
-from oneleader.runtime.storage import DurableStore, StorageError
 from oneleader.runtime.transport.addresses import Address, AddressError, parse_address
+from oneleader.runtime.transport.tcp import TcpTransport
 
-ROW: Final = "where members are"
-"""The name of the stored field. It cannot clash with a protocol field, because those contain no spaces."""
 ADD, REMOVE = "add", "remove"
 RETRY_SECONDS = 0.1
 """Seconds between two requests for a change that has not been made yet."""
-MAX_MEMBER_NUMBER = 999
-"""The highest number in a member's name."""
 MIN_MEMBERS = 2
 """The fewest members that a removal may leave, because it needs a quorum without the leaving member."""
 STATUS_REPORT_SECONDS = 3.0
@@ -40,21 +39,6 @@ FAREWELL_SECONDS = 1.0
 """Seconds for which a removed member still receives messages."""
 
 log = logging.getLogger("oneleader")
-
-
-class MemberAddress(msgspec.Struct, frozen=True, array_like=True):
-    """A member's address as of `since`, in nanoseconds since the Unix epoch. None if the member has left."""
-
-    kind: str
-    number: int
-    address: str | None
-    since: int
-
-
-class AddressBook(msgspec.Struct, frozen=True, array_like=True, tag="places"):
-    """The addresses that a node stores and sends to its peers."""
-
-    known: tuple[MemberAddress, ...]
 
 
 class ChangeRequest(msgspec.Struct, frozen=True, array_like=True, tag="wish"):
@@ -73,21 +57,10 @@ class ChangeConfirmation(msgspec.Struct, frozen=True, array_like=True, tag="gran
 
 
 NOTES = msgspec.msgpack.Decoder(AddressBook | ChangeRequest | ChangeConfirmation)
-PLACES = msgspec.msgpack.Decoder(AddressBook)
 
 
 class MembershipChangeError(Exception):
     """The requested membership change is not possible. The message says why."""
-
-
-class MembershipTransport(Protocol):
-    """The part of the transport that membership changes use."""
-
-    def add(self, peer: Name, where: Address) -> None: ...
-
-    def drop(self, peer: Name) -> None: ...
-
-    def trouble(self, peer: Name) -> str | None: ...
 
 
 def lets_members_change(process: Process[Any, Any]) -> bool:
@@ -95,34 +68,6 @@ def lets_members_change(process: Process[Any, Any]) -> bool:
     signature = ((process.kind,),)
     inputs = process.arguments
     return process.founders is not None and inputs.get(ADD) == signature and inputs.get(REMOVE) == signature
-
-
-def restore_addresses(
-    fields: Mapping[str, bytes], addresses: dict[Name, Address], me: Name
-) -> dict[Name, MemberAddress]:
-    """Return the member addresses in the stored `fields`, and let them override the configured `addresses` in place."""
-    known = (
-        {Name(entry.kind, entry.number): entry for entry in PLACES.decode(fields[ROW]).known} if ROW in fields else {}
-    )
-    for name, entry in known.items():
-        if name != me:
-            _apply_address(addresses, name, entry)
-    return known
-
-
-def _apply_address(addresses: dict[Name, Address], name: Name, entry: MemberAddress) -> None:
-    if entry.address is None:
-        addresses.pop(name, None)
-    else:
-        addresses[name] = parse_address(entry.address)
-
-
-def _is_valid_entry(entry: MemberAddress) -> bool:
-    try:
-        _apply_address({}, Name(entry.kind, entry.number), entry)
-    except AddressError:
-        return False
-    return 0 <= entry.number < MAX_MEMBER_NUMBER
 
 
 def _format_members(members: Iterable[Name]) -> str:
@@ -133,27 +78,39 @@ def _describe_plan(change: str, members: set[Name]) -> str:
     return f"{change}: the members will be {_format_members(members)}"
 
 
+class _ReportTimer:
+    """Decides when to report what a request is waiting for."""
+
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._due_at = self._loop.time() + STATUS_REPORT_SECONDS
+
+    def is_due(self) -> bool:
+        """Return whether a report is due, and if so, schedule the next one."""
+        if self._loop.time() < self._due_at:
+            return False
+        self._due_at = self._loop.time() + 10 * STATUS_REPORT_SECONDS
+        return True
+
+
 class MembershipManager:
     """One node's manager of membership changes. Use it only from the node's event loop.
 
-    `tell` sends a note to all peers, and `hand_over` makes this node step down. `everyone` is shared with the replica,
-    and is updated as members join and leave.
+    `hand_over` makes this node step down.
     """
 
     def __init__(
         self,
         settings: Settings,
         replica: Replica,
-        transport: MembershipTransport,
-        store: DurableStore,
-        known: dict[Name, MemberAddress],
-        everyone: dict[str, frozenset[int]],
-        tell: Callable[[bytes], None],
+        transport: TcpTransport,
+        book: AddressKeeper,
+        removals: Removals,
         hand_over: Callable[[], None],
     ) -> None:
-        self._settings, self._replica, self._transport, self._store = settings, replica, transport, store
-        self._known, self._everyone = known, everyone
-        self._tell, self._hand_over = tell, hand_over
+        self.book = book
+        self._settings, self._replica, self._transport, self._removals = settings, replica, transport, removals
+        self._tell, self._hand_over = transport.note, hand_over
         self._changed_at = 0.0
         self._awaited: dict[ChangeConfirmation, asyncio.Event] = {}
 
@@ -162,13 +119,13 @@ class MembershipManager:
     def members(self) -> tuple[Name, ...]:
         """Return the current members, as far as this node knows."""
         numbers: frozenset[int] = getattr(self._replica.state, self._replica.process.founders or "")
-        return tuple(Name(self._settings.me.kind, number) for number in sorted(numbers))
+        return self.book.find_names(numbers)
 
     def count_nodes(self) -> int:
         """Return how many nodes are or have been part of the cluster, as far as this node knows."""
         kind = self._settings.me.kind
-        names = (*self._known, *self.members())
-        return len({*self._settings.founders, *self._everyone[kind], *(name.number for name in names)})
+        names = (*self.book.known, *self.members())
+        return len({*self._settings.founders, *self.book.everyone[kind], *(name.number for name in names)})
 
     async def add(
         self,
@@ -183,51 +140,32 @@ class MembershipManager:
             name: The new member, such as `node4`.
             address: Its `host:port`. Required if it is not known yet.
             notify: Called with progress messages about what will be done and what is being waited for.
-            instead_of: A stopped member that the new one replaces, and whose address it may reuse.
+            instead_of: A member that the new one replaces, and whose address it may reuse once that is stopped.
 
         Raises:
             MembershipChangeError: The name or address is invalid or in use, or this node has failed.
         """
-        member = self._parse_name(name)
+        member = self.parse_new_name(name)
         replaced = None if instead_of is None else self._parse_name(instead_of)
         self._check_not_failed()
-        if replaced is not None and replaced not in self.members() and member not in self.members():
-            raise MembershipChangeError(
-                f"{replaced} is not a member according to this node, which knows {_format_members(self.members())}"
-            )
-        if address is not None:
-            try:
-                where = parse_address(address)
-            except AddressError as problem:
-                raise MembershipChangeError(str(problem)) from None
-            owner = next(
-                (other for other, other_address in self._settings.addresses.items() if other_address == where), member
-            )
-            if owner == replaced == self._settings.me:
-                raise MembershipChangeError(
-                    f"{replaced} is the node that you asked, and it is still running at {where}: stop it, and ask "
-                    "another node"
-                )
-            if owner == replaced and self._is_reachable(owner):
-                raise MembershipChangeError(
-                    f"{replaced} is still running at {where}: stop it, and start {member} there first"
-                )
-            old_address = self._settings.addresses.get(member, where)
-            if member in self.members() and old_address != where:
-                if member == self._settings.me or self._is_reachable(member):
-                    raise MembershipChangeError(
-                        f"{member} is already a member and is running at {old_address}: to move it, stop it there first"
-                    )
-                notify(f"moving {member} from {old_address} to {where}")
-            if owner == replaced or (owner != member and self._is_gone(owner)):
-                self._set_address(owner, None)
-            elif owner != member:
-                raise MembershipChangeError(f"{where} is the address of {owner}: remove or replace that member first")
-            self._set_address(member, str(where))
-            await self._wait_until_written()
-        elif member not in self._settings.addresses:
+        if replaced is not None:
+            self._check_replacement(replaced, member)
+            await self._check_majority_remains(replaced, member)
+        old_address = self._settings.addresses.get(member)
+        try:
+            where = old_address if address is None else parse_address(address)
+        except AddressError as problem:
+            raise MembershipChangeError(str(problem)) from None
+        if where is None:
             raise MembershipChangeError(f"the address of {member} is unknown: pass it as HOST:PORT")
+        self._check_address(member, where, replaced)
+        if member in self.members() and old_address not in (None, where):
+            notify(f"moving {member} from {old_address} to {where}")
         notify(_describe_plan(f"adding {member}", {*self.members(), member}))
+        await self.place(member, where, notify, replaced)
+        if replaced is not None:
+            self._removals.record(Departures(replacements=frozenset({(replaced.number, member.number)})))
+        await self._wait_until_written()
         confirmation = self._replica.process.confirmation
         if (
             confirmation is not None
@@ -237,34 +175,127 @@ class MembershipManager:
             notify(f"one leader at a time is not guaranteed: counting former members, it is not proved that {unmet}")
         await self._request_change(member, stays=True, told=notify)
 
+    async def place(
+        self, member: Name, where: Address, notify: Callable[[str], None], replaced: Name | None = None
+    ) -> None:
+        """Wait until `member` answers at `where`, and then give that address to all nodes.
+
+        Raises:
+            MembershipChangeError: A member other than `replaced` has the address, or this node has failed.
+        """
+        timer = _ReportTimer()
+        while not (self._settings.addresses.get(member) == where and self._is_running_or_member(member)):
+            self._check_not_failed()
+            if (failure := await self._transport.call(member, where, is_welcome=True)) is None:
+                break
+            if timer.is_due():
+                notify(f"{member} must be running before it can join: {failure.trouble}")
+            await asyncio.sleep(RETRY_SECONDS)
+        self.parse_new_name(str(member))
+        if (owner := self._check_address(member, where, replaced)) != member:
+            self.book.set_address(owner, None)
+        self.book.set_address(member, where)
+
     async def remove(self, name: str, notify: Callable[[str], None] = lambda _: None) -> None:
-        """Remove a member, which does not have to be running.
+        """Remove a member, which does not have to be running. Its name can never be used again.
+
+        For a node that never became a member, this only forgets the address.
 
         Args:
             name: The member to remove.
             notify: Called with progress messages.
 
         Raises:
-            MembershipChangeError: The name is invalid, too few members would remain, or this node has failed.
+            MembershipChangeError: The name is unknown, too few members would remain, or this node has failed.
         """
         member = self._parse_name(name)
         self._check_not_failed()
         remaining = set(self.members()) - {member}
         is_member = member in self.members()
+        if not is_member and member not in {*self.book.known, *self._settings.addresses, *self._settings.founder_names}:
+            raise self._describe_non_member(member)
         if is_member and len(remaining) < MIN_MEMBERS:
             raise MembershipChangeError(
                 f"removing {member} would leave too few members to hold an election: add a member first"
             )
+        await self._check_majority_remains(member)
         notify(
             _describe_plan(
                 f"removing {member}" if is_member else f"{member} is not a member according to this node", remaining
             )
         )
         await self._request_change(member, stays=False, told=notify)
-        if self._is_reachable(member):  # it learns of its removal last, and never once its address is forgotten
+        if self._removals.is_removed and member == self._settings.me:
+            return
+        if self._is_reachable(member):  # A node of a release before 0.5.0 learns of its removal only while connected.
             await asyncio.sleep(FAREWELL_SECONDS)
-        self._set_address(member, None)
+        self.book.set_address(member, None)
         await self._wait_until_written()
+
+    # Checks
+
+    def parse_new_name(self, text: str) -> Name:
+        """Return the node called `text`, or raise `MembershipChangeError` if it can never be a member."""
+        member = self._parse_name(text)
+        if member.number in self._removals.departures.removed:
+            raise MembershipChangeError(
+                f"{member} was removed, and its name cannot be used again: start the node with a new name and a new "
+                "state file"
+            )
+        return member
+
+    def _check_replacement(self, old: Name, new: Name) -> None:
+        """Raise `MembershipChangeError` unless this replacement can begin, or has begun."""
+        if (old.number, new.number) in self._removals.departures.replacements:
+            return
+        if old not in self.members():
+            raise self._describe_non_member(old)
+        if new in self.members():
+            raise MembershipChangeError(
+                f"{new} is already a member, so it cannot replace {old}: name a new node, or use `remove {old}`"
+            )
+
+    def _check_address(self, member: Name, where: Address, replaced: Name | None) -> Name:
+        """Return the node that has the address now, or else `member`. Raise `MembershipChangeError` if it needs it."""
+        addresses, me = self._settings.addresses, self._settings.me
+        owner = next((other for other, address in addresses.items() if address == where), member)
+        if owner == replaced == me:
+            raise MembershipChangeError(
+                f"{replaced} is the node that you asked, and it is still running at {where}: stop it, and ask "
+                "another node"
+            )
+        if owner == replaced and self._is_reachable(owner):
+            raise MembershipChangeError(
+                f"{replaced} is still running at {where}: stop it, and start {member} there first"
+            )
+        if addresses.get(member, where) != where and (member == me or self._is_reachable(member)):
+            raise MembershipChangeError(f"{member} is running at {addresses[member]}: to move it, stop it there first")
+        if owner not in (member, replaced) and self._is_running_or_member(owner):
+            raise MembershipChangeError(f"{where} is the address of {owner}: remove or replace that member first")
+        return owner
+
+    async def _check_majority_remains(self, leaving: Name, *joining: Name) -> None:
+        """Refuse to remove a running member that the majority needs, which suggests that a stopped one was meant.
+
+        Such a request would wait, and take effect whenever the stopped member returned.
+        """
+        timer = _ReportTimer()
+        while leaving in self.members():
+            members = {*self.members(), *joining}
+            stopped = {name for name in members - {self._settings.me, *joining} if not self._is_reachable(name)}
+            if leaving in stopped or 2 * (len(members) - len(stopped) - 1) > len(members) or not stopped:
+                return
+            if timer.is_due():  # Until then, this node may still be connecting.
+                raise MembershipChangeError(
+                    f"{leaving} is running, and the majority needs it while this node cannot reach "
+                    f"{_format_members(stopped)}: check the name, or first start or remove the unreachable members"
+                )
+            await asyncio.sleep(RETRY_SECONDS)
+
+    def _describe_non_member(self, name: Name) -> MembershipChangeError:
+        return MembershipChangeError(
+            f"{name} is not a member according to this node, which knows {_format_members(self.members())}"
+        )
 
     async def _wait_until_written(self) -> None:
         """Wait until the addresses are on disk. Raise `MembershipChangeError` if that write has failed."""
@@ -275,40 +306,41 @@ class MembershipManager:
     def _is_reachable(self, member: Name) -> bool:
         return member in self._settings.peers and self._transport.trouble(member) is None
 
-    def _is_gone(self, member: Name) -> bool:
-        """Return whether `member` is an unreachable non-member, which either never joined or has left."""
-        return (
-            member != self._settings.me and member not in self.members() and self._transport.trouble(member) is not None
-        )
+    def _is_running_or_member(self, name: Name) -> bool:
+        return name == self._settings.me or name in self.members() or self._is_reachable(name)
 
     def _check_not_failed(self) -> None:
         if self._replica.failure is not None:
             raise MembershipChangeError(f"{self._settings.me} has failed, so ask another node: {self._replica.failure}")
 
     def _parse_name(self, text: str) -> Name:
-        kind = self._settings.me.kind
-        number = text.removeprefix(kind)
-        if not text.startswith(kind) or not number.isdecimal() or not number.isascii() or number.startswith("0"):
-            raise MembershipChangeError(f"invalid member name {text!r}: expected {kind}1, {kind}2 and so on")
-        if len(number) > len(str(MAX_MEMBER_NUMBER)):
+        founders = self._settings.founder_names
+        if (name := find_member(text, founders)) is None:
+            raise MembershipChangeError(f"invalid member name {text!r}: expected {describe_valid_names(founders)}")
+        (known,) = self.book.find_names((name.number,))
+        if isinstance(known, HostName) and known.label != text:
             raise MembershipChangeError(
-                f"{text}: member numbers go up to {MAX_MEMBER_NUMBER}; use the next number that has never been used"
+                f"{text} is not a member, and maps to the same member number as {known}: choose another name"
             )
-        return Name(kind, int(number) - 1)
+        return name
+
+    # Requests
 
     async def _request_change(self, member: Name, *, stays: bool, told: Callable[[str], None]) -> None:
         confirmation = ChangeConfirmation(member.number, stays)
         granted = self._awaited.setdefault(confirmation, asyncio.Event())
         granted.clear()
-        loop = asyncio.get_running_loop()
-        report_at = loop.time() + STATUS_REPORT_SECONDS
+        timer = _ReportTimer()
         while not granted.is_set():
+            if stays:
+                self.parse_new_name(str(member))
+            elif self._removals.is_removed and member == self._settings.me:
+                return
             self._check_not_failed()
             wish = ChangeRequest(member.number, stays)
             self._grant(wish)
             self._tell(msgspec.msgpack.encode(wish))
-            if loop.time() >= report_at:
-                report_at = loop.time() + 10 * STATUS_REPORT_SECONDS
+            if timer.is_due():
                 told(self._describe_wait(member, stays=stays))
             try:
                 async with asyncio.timeout(RETRY_SECONDS):
@@ -327,19 +359,6 @@ class MembershipManager:
 
     # Notes from peers
 
-    def strangers(self) -> frozenset[Name]:
-        """Return the names of the nodes that may have joined without this node's knowledge.
-
-        Address updates are accepted from them, because all the peers that this node knows may have left in the
-        meantime.
-        """
-        me = self._settings.me
-        return frozenset(Name(me.kind, number) for number in range(MAX_MEMBER_NUMBER)) - {me, *self._known}
-
-    def greeting(self) -> bytes:
-        """Return the note to send first on a new connection."""
-        return msgspec.msgpack.encode(AddressBook(tuple(self._known.values())))
-
     def handle_note(self, text: bytes) -> None:
         """Handle a note from a peer, ignoring notes of other types."""
         try:
@@ -348,18 +367,26 @@ class MembershipManager:
             return
         match note:
             case AddressBook(known):
-                self._merge_addresses(known)
+                self.book.merge(known)
             case ChangeRequest():
                 self._grant(note)
             case ChangeConfirmation():
-                if note == ChangeConfirmation(self._settings.me.number, stays=False):
-                    log.warning("%s was removed from the cluster and should be stopped", self._settings.me)
-                if note in self._awaited:
-                    self._awaited[note].set()
+                self._handle_confirmation(note)
+
+    def _handle_confirmation(self, confirmation: ChangeConfirmation) -> None:
+        was_member = confirmation.number in self._removals.departures.requested | self._settings.founders
+        if was_member and not confirmation.stays:
+            self._removals.record(Departures(removed=frozenset({confirmation.number})))
+        if confirmation in self._awaited:
+            self._awaited[confirmation].set()
 
     def _grant(self, wish: ChangeRequest) -> None:
         """Make the requested change if this node is leader and the spec allows it, and confirm it once it is done."""
         replica, me = self._replica, self._settings.me
+        if wish.stays and wish.number in self._removals.departures.removed:
+            return
+        if not wish.stays and Name(me.kind, wish.number) in self.members():
+            self._removals.record(Departures(requested=frozenset({wish.number})))
         if replica.leading() is None:  # a deposed leader may have an outdated member list
             return
         if (Name(me.kind, wish.number) in self.members()) != wish.stays:
@@ -368,46 +395,11 @@ class MembershipManager:
                 return
             if wish.stays and Name(me.kind, wish.number) not in self._settings.addresses:
                 return
-            self._everyone[me.kind] |= {wish.number}  # a member that is gone may have no address left
+            self.book.everyone[me.kind] |= {wish.number}  # a member that is gone may have no address left
             requested_at = asyncio.get_running_loop().time()
             if replica.ask(ADD if wish.stays else REMOVE, wish.number):
-                self._changed_at = requested_at
+                self._changed_at = requested_at + 1e-6  # A coarse clock gives an earlier heartbeat the same time.
         elif replica.heard_since(self._changed_at):
             granted = ChangeConfirmation(wish.number, wish.stays)
             self._tell(msgspec.msgpack.encode(granted))
-            if granted in self._awaited:
-                self._awaited[granted].set()
-
-    # Member addresses
-
-    def _set_address(self, member: Name, address: str | None) -> None:
-        """Set a member's address, with a timestamp that wins even if the previous writer's clock is ahead."""
-        since = max(time.time_ns(), self._known[member].since + 1 if member in self._known else 0)
-        self._merge_addresses((MemberAddress(member.kind, member.number, address, since),))
-
-    def _merge_addresses(self, entries: Iterable[MemberAddress]) -> None:
-        """Merge the entries that are newer than the known ones, persist them, and pass them on."""
-        me = self._settings.me
-        updates: dict[Name, MemberAddress] = {}
-        for entry in entries:
-            name = Name(entry.kind, entry.number)
-            previous = self._known.get(name)
-            if entry.kind == me.kind and (previous is None or previous.since < entry.since) and _is_valid_entry(entry):
-                updates[name] = self._known[name] = entry
-        if not updates:
-            return
-        try:
-            self._store.store({ROW: self.greeting()})
-        except StorageError as problem:
-            self._replica.stop(problem)
-            return
-        addresses = self._settings.addresses
-        for name in updates.keys() - {me}:
-            old_address = addresses.get(name)
-            _apply_address(addresses, name, updates[name])
-            if addresses.get(name) != old_address:
-                self._transport.drop(name)
-                if name in addresses:
-                    self._transport.add(name, addresses[name])
-        self._everyone.update(self._settings.everyone)
-        self._tell(msgspec.msgpack.encode(AddressBook(tuple(updates.values()))))
+            self._handle_confirmation(granted)

@@ -25,7 +25,7 @@ def describe_predecessor_state(
     predecessor = process.predecessor
     if predecessor is None:
         return None
-    cluster = identity.cluster.rpartition(FOUNDED_BY)[0] if predecessor.founded_anew else identity.cluster
+    cluster = identity.cluster.partition(FOUNDED_BY)[0] if predecessor.founded_anew else identity.cluster
     old_identity = Identity(predecessor.protocol, predecessor.spec_names, cluster, identity.sizes, identity.process)
     advice = "Set `founders` to exactly the previous members, and change the members once the cluster is running"
     migrate = make_migration(process, predecessor, me, everyone, log_takeover=log_takeover)

@@ -71,6 +71,8 @@ class WantedMembersReconciler:
             log.info("%s", text)
 
         try:
+            for member in wanted:
+                electorate.parse_new_name(str(member))
             for member in sorted(wanted.keys() - electorate.members()):
                 leaving = (other for other in electorate.members() if other not in wanted)
                 replaced = next((str(other) for other in leaving if known.get(other) == wanted[member]), None)

@@ -6,14 +6,17 @@ import ipaddress
 import os
 import re
 import socket
-from collections.abc import Collection, Iterable, Mapping
-from typing import Any
+import zlib
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from string import digits
 
 from oneleader.runtime.configuration.errors import ConfigError
-from oneleader.runtime.process import Name, Process
+from oneleader.runtime.process import Name
 from oneleader.runtime.transport.addresses import AddressError, parse_address
 
 HOST_NAME = re.compile("[a-z0-9][a-z0-9._-]{0,62}")
+MAX_MEMBER_NUMBER = 999
+"""The highest number in a member's name."""
 
 
 class HostName(Name):
@@ -42,26 +45,80 @@ def _match_name(text: str, kinds: Collection[str]) -> Name | None:
     return None
 
 
-def number_members(members: Collection[str], kinds: Mapping[str, Process[Any, Any]]) -> dict[str, Name]:
-    """Return the process that each member is. Host names are numbered in sorted order. May raise `ConfigError`."""
+def label_name(name: Name, label: str) -> Name:
+    """Return `name` with a host name, unless `label` is empty."""
+    if not label:
+        return name
+    host = HostName(*name)
+    host.label = label
+    return host
+
+
+def number_members(members: Collection[str], kinds: Collection[str], where: str = "members") -> dict[str, Name]:
+    """Return the process that each fixed or initial member is. Host names are numbered in sorted order.
+
+    Raises:
+        ConfigError: A name under the key `where` is invalid.
+    """
     counts_from_zero = any(f"{kind}0" in members for kind in kinds)
     if not members or (not counts_from_zero and any(_match_name(text, kinds) is not None for text in members)):
-        return {text: parse_name(text, kinds, "members") for text in members}
-    kind, process = next(iter(kinds.items()))
-    if len(kinds) > 1 or process.founders is not None:
-        reason = "has several process types" if len(kinds) > 1 else "can change its members"
+        return {text: parse_name(text, kinds, where) for text in members}
+    kind = next(iter(kinds))
+    if len(kinds) > 1:
         raise ConfigError(
-            f"members: {process.protocol} {reason}, so its members cannot have host names; use names such as {kind}1"
+            f"{where}: the spec has several process types, so its members cannot have host names; use names such as "
+            f"{kind}1"
         )
     names: dict[str, Name] = {}
-    for number, text in enumerate(sorted(members, key=lambda member: (len(member), member))):
+    for number, text in enumerate(sorted(set(members), key=lambda member: (len(member), member))):
         if not HOST_NAME.fullmatch(text):
             raise ConfigError(
-                f"members: invalid node name {text!r}; expected {kind}1, or a lowercase host name such as web-0"
+                f"{where}: invalid node name {text!r}; expected {kind}1, or a lowercase host name such as web-0"
             )
-        names[text] = name = HostName(kind, number)
-        name.label = text
+        names[text] = label_name(Name(kind, number), text)
     return names
+
+
+def find_member(text: str, founders: Sequence[Name]) -> Name | None:
+    """Return the process called `text` in a cluster with these founders, or None if no member can have that name.
+
+    A node needs its number before it has met the cluster, so that of a later host name follows from the name alone.
+    Two names can have the same number, but not if they differ only in a small number at their end.
+    """
+    first = founders[0]
+    if not isinstance(first, HostName):
+        return _match_name(text, (first.kind,))
+    if not HOST_NAME.fullmatch(text):
+        return None
+    if founder := next((name for name in founders if str(name) == text), None):
+        return founder
+    stem = text.rstrip(digits)
+    start = 0 if stem == first.label.rstrip(digits) else zlib.crc32(stem.encode())
+    offset = (start + int(text.removeprefix(stem) or -1)) % (MAX_MEMBER_NUMBER - len(founders))
+    return label_name(Name(first.kind, len(founders) + offset), text)
+
+
+def describe_valid_names(founders: Sequence[Name]) -> str:
+    """Describe the names that `find_member` accepts."""
+    first = founders[0]
+    if isinstance(first, HostName):
+        return f"a lowercase host name such as {first}"
+    return f"{first.kind}1, {first.kind}2 and so on, as in `founders`; numbers go up to {MAX_MEMBER_NUMBER}"
+
+
+def number_changing_members(members: Collection[str], first_members: Collection[str], kind: str) -> dict[str, Name]:
+    """Return the process that each member of a cluster with these founders is. May raise `ConfigError`."""
+    if members and f"{kind}0" not in first_members and all(_match_name(text, (kind,)) for text in members):
+        founders = [parse_name(text, (kind,), "founders") for text in first_members]
+    else:
+        founders = list(number_members(first_members, (kind,), "founders").values())
+    texts: dict[Name, str] = {}
+    for text in members:
+        if (name := find_member(text, founders)) is None:
+            raise ConfigError(f"members: invalid node name {text!r}; expected {describe_valid_names(founders)}")
+        if (other := texts.setdefault(name, text)) != text:
+            raise ConfigError(f"members: {other} and {text} map to the same member number; rename the new node")
+    return {text: name for name, text in texts.items()}
 
 
 def name_addresses(entries: Iterable[object]) -> dict[str, str]:

@@ -8,7 +8,7 @@ import msgspec
 
 from oneleader.runtime.configuration.given import GivenValues
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
-from oneleader.runtime.configuration.member_names import HostName
+from oneleader.runtime.configuration.member_names import HostName, number_members
 from oneleader.runtime.configuration.schema import Config
 from oneleader.runtime.configuration.state_location import Origin
 from oneleader.runtime.coordination import SERVICE
@@ -71,13 +71,25 @@ class Settings(msgspec.Struct, frozen=True):
         """
         if not self.founders:
             return self.config.cluster + _describe_members(self, self.given)
-        founder_names = ", ".join(str(Name(self.me.kind, number)) for number in sorted(self.founders))
-        return f"{self.config.cluster}{FOUNDED_BY}{founder_names}"
+        names = ", ".join(map(str, self.founder_names))
+        return self.config.cluster + FOUNDED_BY + (_abbreviate(names) if isinstance(self.me, HostName) else names)
 
     @property
     def old_cluster(self) -> str:
         """The cluster's identity under the spec that this one replaces, which may have other constants."""
-        return self.cluster if self.founders else self.config.cluster + _describe_members(self, self.old_given)
+        return self.cluster if self.founders else self.old_fixed_cluster
+
+    @property
+    def old_fixed_cluster(self) -> str:
+        """The same, if that spec has fixed members."""
+        return self.config.cluster + _describe_members(self, self.old_given)
+
+    @property
+    def founder_names(self) -> tuple[Name, ...]:
+        """The initial members in order, if membership is dynamic."""
+        if isinstance(self.me, HostName):
+            return tuple(number_members(self.config.founders, (self.me.kind,)).values())
+        return tuple(Name(self.me.kind, number) for number in sorted(self.founders))
 
     @property
     def peers(self) -> tuple[Name, ...]:
@@ -90,8 +102,12 @@ class Settings(msgspec.Struct, frozen=True):
 def _describe_members(settings: Settings, given: GivenValues) -> str:
     parts = [f"{constant} {' '.join(map(str, values.values()))}" for constant, values in given.items()]
     if isinstance(settings.me, HostName):
-        parts.insert(0, f"members {' '.join(map(str, sorted(settings.addresses)))}")
-    text = " and ".join(parts)
-    if len(text) > MAX_DESCRIPTION_CHARACTERS:
-        text = f"{text[:30]}... ({hashlib.sha256(text.encode()).hexdigest()[:32]})"
+        parts.insert(0, f"members {' '.join(map(str, settings.founder_names or sorted(settings.addresses)))}")
+    text = _abbreviate(" and ".join(parts))
     return text and CONFIGURED_WITH + text
+
+
+def _abbreviate(text: str) -> str:
+    if len(text) <= MAX_DESCRIPTION_CHARACTERS:
+        return text
+    return f"{text[:30]}... ({hashlib.sha256(text.encode()).hexdigest()[:32]})"

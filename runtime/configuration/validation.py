@@ -11,7 +11,7 @@ import msgspec
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.given import bind_given, check_assumptions, parse_given
 from oneleader.runtime.configuration.lock_client import validate_client_config
-from oneleader.runtime.configuration.member_names import HostName, number_members, parse_name
+from oneleader.runtime.configuration.member_names import HostName, number_changing_members, number_members, parse_name
 from oneleader.runtime.configuration.old_constants import split_old_constants
 from oneleader.runtime.configuration.schema import Config, expand_node_name
 from oneleader.runtime.configuration.settings import Settings
@@ -42,13 +42,16 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
         ConfigError: The configuration is invalid for this protocol.
     """
     config = expand_node_name(config)
-    names = number_members(config.members, kinds)
+    if config.founders and len(kinds) == 1 and next(iter(kinds.values())).founders is not None:
+        names = number_changing_members(config.members, config.founders, next(iter(kinds)))
+    else:
+        names = number_members(config.members, kinds)
     if config.node not in names and any(isinstance(name, HostName) for name in names.values()):
         raise ConfigError(f"node: {config.node} is not listed in [members], which has {', '.join(names)}")
     me = names.get(config.node) or parse_name(config.node, kinds, "node")
     if config.http is not None:
         _parse_address(config.http, "http")
-    if config.tokens_above and kinds[me.kind].rejoining is None:
+    if config.tokens_above and (kinds[me.kind].rejoining or kinds[me.kind].skipping) is None:
         raise ConfigError(f"tokens-above: nodes of {kinds[me.kind].protocol} cannot skip terms; remove this setting")
     _validate_bootstrap(config, kinds)
     if config.previous_spec is not None and not re.fullmatch("[0-9a-f]{12,64}", config.previous_spec):
@@ -64,7 +67,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
             "lock: it names a lock of the service in `coordination`, which is not set. To grant locks from this node, "
             'set locks = "HOST:PORT"'
         )
-    addresses = {names[text]: _parse_address(where, f"members.{text}") for text, where in config.members.items()}
+    addresses = parse_addresses(config.members, names)
     if not addresses:
         raise ConfigError(
             "members: list the cluster's nodes under [members], or set `coordination` to use a lock service"
@@ -74,9 +77,8 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     if config.tls is not None and None in (config.tls.certificate, config.tls.key):
         raise ConfigError("tls: both `certificate` and `key` are required, because members use mutual TLS")
     founders = _parse_founders(config, me, kinds)
-    _validate_wanted_members(config, me, founders)
+    _validate_wanted_members(config, me, founders, names)
     sizes = _count_members(addresses, founders, kinds)
-    _refuse_shared_addresses(addresses)
     listen = addresses[me] if config.listen is None else _parse_address(config.listen, "listen")
     _validate_lock_hosting(config, kinds[me.kind], (listen, *addresses.values()))
     timers, warnings = parse_timers(config, kinds[me.kind], kinds)
@@ -115,11 +117,14 @@ def _count_members(
     return {kind: count or 1 for kind, count in member_counts.items()}
 
 
-def _refuse_shared_addresses(addresses: Mapping[Name, Address]) -> None:
+def parse_addresses(members: Mapping[str, str], names: Mapping[str, Name]) -> dict[Name, Address]:
+    """Return the address of each member. Raise `ConfigError` if one is invalid, or if two are the same."""
+    addresses = {names[text]: _parse_address(where, f"members.{text}") for text, where in members.items()}
     member_at: dict[Address, Name] = {}
     for member, address in addresses.items():
         if (other := member_at.setdefault(address, member)) != member:
             raise ConfigError(f"members: {other} and {member} have the same address, {address}")
+    return addresses
 
 
 def _validate_lock_hosting(config: Config, process: Process[Any, Any], used: Collection[Address]) -> None:
@@ -163,25 +168,27 @@ def _parse_founders(config: Config, me: Name, kinds: Mapping[str, Process[Any, A
             )
         return frozenset()
     if not config.founders:
-        example = ", ".join(f'"{me.kind}{number}"' for number in (1, 2, 3))
+        example = ", ".join(
+            f'"{text}"' for text, name in number_members(config.members, kinds).items() if name.kind == me.kind
+        )
         raise ConfigError(
             f"founders: list the initial members, such as founders = [{example}]. The list must be the same "
             "on all nodes and must never change"
         )
-    names = [parse_name(text, kinds, "founders") for text in config.founders]
+    names = number_members(config.founders, kinds, "founders").values()
     if other := next((name for name in names if name.kind != me.kind), None):
         raise ConfigError(f"founders: {other} is not a {me.kind}")
     return frozenset(name.number for name in names)
 
 
-def _validate_wanted_members(config: Config, me: Name, founders: frozenset[int]) -> None:
+def _validate_wanted_members(config: Config, me: Name, founders: frozenset[int], names: Mapping[str, Name]) -> None:
     """Raise `ConfigError` if `wanted-members` is invalid."""
     if config.wanted_members and not founders:
         raise ConfigError(
             "wanted-members: this protocol has fixed membership, which [members] defines; remove `wanted-members`"
         )
     for name in config.wanted_members:
-        if name not in config.members or not name.removeprefix(me.kind).isdecimal():
+        if name not in names or names[name].kind != me.kind:
             raise ConfigError(f"wanted-members: {name!r} is not a {me.kind} in [members]; add its address there")
     if len(set(config.wanted_members)) == 1:
         raise ConfigError("wanted-members: list at least two members, because a cluster cannot shrink to one")

@@ -52,30 +52,37 @@ class Handover:
         if to is not None and to not in peers:
             raise ValueError(f"cannot transfer leadership to {to}: the peers are {', '.join(peers) or 'none'}")
         list_successors = self._list_successors if to is None else lambda: [peers[to]]
-        if (successor := await hand_over_soon(self._replica, list_successors, self._find_longest_timeout())) is None:
+        if (successor := await hand_over_soon(self._replica, list_successors, self.find_longest_timeout())) is None:
             return False
         log.info("%s asked %s to take over leadership", self._settings.me, successor)
         self.delay_campaign()
         return True
 
-    async def transfer_before_shutdown(self) -> None:
-        """Ask a connected peer to take over if the spec allows it within an election timeout, or else any peer."""
-        replica, seconds = self._replica, self._find_longest_timeout()
+    async def transfer_before_shutdown(self) -> bool:
+        """Ask a connected peer to take over if the spec allows it within an election timeout, or else any peer.
+
+        Return whether a connected peer was asked.
+        """
+        replica, seconds = self._replica, self.find_longest_timeout()
 
         def list_connected() -> list[Name]:
             peers = self._list_successors()
             return [peer for peer in peers if peer.kind == replica.process.kind and self._transport.connected(peer)]
 
-        if can_choose_successor(replica.process) and await hand_over_soon(replica, list_connected, seconds) is None:
+        if not can_choose_successor(replica.process):
+            return False
+        if (successor := await hand_over_soon(replica, list_connected, seconds)) is None:
             hand_over(replica, self._list_successors())
+        return successor is not None
 
     def delay_campaign(self, min_seconds: float = 0.0) -> None:
         """Delay this node's next campaign by at least `min_seconds`, so that other nodes go first."""
-        self._replica.rest(max(min_seconds, CAMPAIGN_DELAY_FACTOR * self._find_longest_timeout()))
+        self._replica.rest(max(min_seconds, CAMPAIGN_DELAY_FACTOR * self.find_longest_timeout()))
         if isinstance(self._transport, CoordinationTransport):
             self._transport.rest(max(min_seconds, CAMPAIGN_DELAY_FACTOR * min(self._list_timeouts(), default=0.0)))
 
-    def _find_longest_timeout(self) -> float:
+    def find_longest_timeout(self) -> float:
+        """Return the longest election timeout."""
         return max(self._list_timeouts(), default=0.0)
 
     def _list_timeouts(self) -> list[float]:

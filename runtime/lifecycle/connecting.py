@@ -10,6 +10,7 @@ from random import Random
 from typing import Any
 
 from oneleader.runtime.cluster.state_migration import find_concurrent_predecessor
+from oneleader.runtime.configuration.member_names import HostName, find_member
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.rejoin.peer_registry import PeerRegistry
@@ -57,6 +58,7 @@ def create_tcp_transport(
     strangers: Callable[[], frozenset[Name]],
     established: Callable[[Name, bool], None],
     refused: Callable[[Name | None, Refusal], None],
+    removed: Callable[[], frozenset[Name]] = frozenset,
 ) -> TcpTransport:
     """Create the TCP transport that connects the node to the other members. May raise `TlsFilesError`."""
     config, me = settings.config, settings.me
@@ -73,6 +75,14 @@ def create_tcp_transport(
         understood,
         settings.cluster,
     )
+    if founders := settings.founder_names:
+
+        def find_stranger(label: str) -> Name | None:
+            # DNS names are compared in lower case, but a process type may have capitals.
+            is_numbered = not isinstance(me, HostName)
+            return find_member(label.replace(me.kind.lower(), me.kind, 1) if is_numbered else label, founders)
+
+        cluster = replace(cluster, removed=removed, find_stranger=find_stranger)
     files = tls_files(settings)
     return TcpTransport(
         replace(cluster, strangers=strangers, sizes=() if settings.founders else tuple(sorted(settings.sizes.items()))),

@@ -2,22 +2,30 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 
 from oneleader.runtime.leadership.blocks import RunningBlocks
 from oneleader.runtime.leadership.handover import Handover
 from oneleader.runtime.replica import Replica
 
+SUCCESSOR_WAIT_SECONDS = 0.1
+POLL_SECONDS = 0.01
+
 
 async def leave_cluster(
-    replica: Replica, handover: Handover, blocks: RunningBlocks, report_loss: Callable[[], None]
+    replica: Replica,
+    handover: Handover,
+    blocks: RunningBlocks,
+    report_loss: Callable[[], None],
+    knows_leader: Callable[[], bool],
 ) -> None:
     """Transfer leadership if the spec allows it, close the replica, call `report_loss`, and release the grants."""
     lease = replica.lease
-    is_healthy = False
+    is_healthy = has_successor = False
     try:
         try:
-            await handover.transfer_before_shutdown()
+            has_successor = await handover.transfer_before_shutdown()
         finally:
             is_healthy = replica.failure is None and not replica.away
             replica.close()
@@ -27,5 +35,15 @@ async def leave_cluster(
             lease.end_session()
             try:
                 await blocks.wait_until_ended()
+                if has_successor:
+                    await _wait_for_successor(knows_leader)
             finally:
                 lease.close(saves_promise=is_healthy)
+
+
+async def _wait_for_successor(knows_leader: Callable[[], bool]) -> None:
+    """Put off the rest of the shutdown, or the peers would log, probe and redial in the middle of their election."""
+    loop = asyncio.get_running_loop()
+    deadline = loop.time() + SUCCESSOR_WAIT_SECONDS
+    while not knows_leader() and loop.time() < deadline:
+        await asyncio.sleep(POLL_SECONDS)

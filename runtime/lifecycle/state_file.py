@@ -14,7 +14,7 @@ from typing import Any
 
 import msgspec
 
-from oneleader.runtime.cluster import membership
+from oneleader.runtime.cluster import address_book, removals
 from oneleader.runtime.cluster.state_migration import describe_predecessor_state
 from oneleader.runtime.configuration.old_constants import bind_old_constants
 from oneleader.runtime.configuration.settings import Settings
@@ -53,9 +53,10 @@ def open_state(settings: Settings, process: Process[Any, Any], path: Path, *, lo
     me = settings.me
     sizes = {**settings.sizes, me.kind: len(settings.founders)} if settings.founders else settings.sizes
     identity = Identity(process.protocol, process.spec, settings.cluster, sizes, me)
+    was_fixed = process.predecessor is not None and process.predecessor.founded_anew
     predecessor = describe_predecessor_state(
         bind_old_constants(process, settings.old_given, me),
-        replace(identity, cluster=settings.old_cluster),
+        replace(identity, cluster=settings.old_fixed_cluster if was_fixed else settings.old_cluster),
         me,
         settings.everyone,
         log_takeover=log_takeover,
@@ -89,7 +90,9 @@ def _decode_fields(process: Process[Any, Any], fields: Mapping[str, bytes]) -> N
     runtime_decoders: dict[str, msgspec.msgpack.Decoder[Any]] = {
         peer_registry.ROW: peer_registry.STATES,
         rollback_detection.ROW: rollback_detection.KEPT,
-        membership.ROW: membership.PLACES,
+        address_book.ROW: address_book.PLACES,
+        removals.ROW: removals.DEPARTURES,
+        removals.EXCLUSION_ROW: removals.EXCLUSION,
         layer.ROW: layer.STORED,
         mode.ROW: mode.STORED,
     }
@@ -121,9 +124,10 @@ def check_state(settings: Settings, process: Process[Any, Any]) -> bool:
     with _copy_state(path) as copy:
         try:
             with open_state(settings, process, copy, log_takeover=False) as storage:
-                outdated = rollback_detection.find_outdated(storage.load(), settings.me, str(path))
+                fields = storage.load()
         except ForeignStateError as problem:
             raise ForeignStateError(str(problem).replace(str(copy), str(path))) from problem
+    outdated = removals.find_exclusion(fields) or rollback_detection.find_outdated(fields, settings.me, str(path))
     if outdated is not None and not can_rejoin(settings, process):
         raise ForeignStateError(str(outdated))
     return True

@@ -14,13 +14,15 @@ from typing import Any, Protocol
 from oneleader.runtime.base.clock import get_suspended_seconds
 from oneleader.runtime.cluster.admission import Admission
 from oneleader.runtime.cluster.config_consistency import ConsistencyChecker
-from oneleader.runtime.cluster.membership import MembershipManager
+from oneleader.runtime.cluster.membership import MembershipManager, lets_members_change
 from oneleader.runtime.cluster.probe import is_dead
+from oneleader.runtime.cluster.removals import Removals
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.configuration.state_location import record_location
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.service import LockService
 from oneleader.runtime.coordination.transport import CoordinationTransport
+from oneleader.runtime.leadership.leader_move import LeaderMover
 from oneleader.runtime.leadership.withdrawal import Cause, Withdrawal
 from oneleader.runtime.lease.layer import LeaseWorld
 from oneleader.runtime.lease.mode import ExclusiveMode
@@ -30,7 +32,7 @@ from oneleader.runtime.observability.leader_announcer import LeaderAnnouncer
 from oneleader.runtime.observability.stall_warning import StallWarning
 from oneleader.runtime.persistence.write_queue import WriteQueue
 from oneleader.runtime.process import Everyone, Name, Process
-from oneleader.runtime.rejoin.peer_registry import PeerRegistry
+from oneleader.runtime.rejoin.peer_registry import PeerRegistry, StateReplacedError
 from oneleader.runtime.rejoin.rejoiner import Rejoiner, Surroundings
 from oneleader.runtime.rejoin.rollback_detection import Ages
 from oneleader.runtime.replica import Replica, Took, World
@@ -48,6 +50,7 @@ class WiredNode(Protocol):
 
     announcer: LeaderAnnouncer
     electorate: MembershipManager | None
+    mover: LeaderMover | None
     stalls: StallWarning
     withdrawal: Withdrawal
 
@@ -96,7 +99,9 @@ class Wiring:
             rejoin=rejoin,
             known_birth=lambda peer: self.registry.known.get(peer),
         )
-        self.registry = PeerRegistry(self.ages, me, settings.peers, process, path, self._send_note, self._stop, rejoin)
+        self.registry = PeerRegistry(
+            self.ages, me, settings.peers, process, path, self._send_note, self._exclude, rejoin
+        )
         if self.registry.birth is not None:
             record_location(path, settings.origin.file, str(me), is_empty=not self.registry.promises.is_stored)
         tuned = replace(process, timers=settings.timers)
@@ -121,7 +126,7 @@ class Wiring:
             to_peers(settings, self.transport, self._receive_own),
             lambda: self.node.look(),
             fail,
-            record and (lambda took: record(took if self.rejoiner is None else self.rejoiner.annotate(took))),
+            record and (lambda took: record(took if self.admission is None else self.admission.annotate(took))),
             lambda timer: self.node.announcer.leaders.record_timeout(timer),
             get_suspended_seconds,
             self._find_connected_peers,
@@ -133,7 +138,11 @@ class Wiring:
         self.replica = Replica(tuned, me.number, everyone, world)
         self.admission: Admission | None = None
         self.rejoiner: Rejoiner | None = None
+        self.removals: Removals | None = None
         if isinstance(self.transport, TcpTransport):
+            if lets_members_change(process):
+                leave = self.transport.stop_dialling
+                self.removals = Removals(settings, self.replica, self.registry, self.ages, self._send_note, leave)
             surroundings = Surroundings(self.transport, world.loop, random, time.time_ns)
             self.admission = Admission(settings, self.replica, self.registry, self.ages, surroundings, self._withdraw)
             self.rejoiner = self.admission.rejoiner
@@ -163,6 +172,7 @@ class Wiring:
                 self._find_strangers,
                 self._handle_connection,
                 self._handle_refusal,
+                self._find_removed,
             )
         where = config.coordination if config.coordination is not None else "its own lock service"
         name = f"{settings.me}.{config.cluster}"
@@ -220,8 +230,9 @@ class Wiring:
             self.admission.handle_note(sender, text)
         self._consistency.handle_note(sender, text)
         self.node.announcer.leaders.handle_note(sender, text)
-        if self.node.electorate is not None:
-            self.node.electorate.handle_note(text)
+        for part in (self.removals, self.node.electorate, self.node.mover):
+            if part is not None:
+                part.handle_note(text)
 
     def _find_unmet(self) -> str:
         """Return what the proof of one leader at a time lacks for this cluster, counting its former members."""
@@ -243,6 +254,8 @@ class Wiring:
             self.admission.handle_connection(peer)
 
     def _handle_refusal(self, dialled: Name | None, refusal: Refusal) -> None:
+        if self.removals is not None:
+            self.removals.handle_refusal(refusal)
         if self.admission is not None:
             self.admission.handle_refusal(dialled, refusal)
 
@@ -310,12 +323,18 @@ class Wiring:
         return frozenset(peer.number for peer in peers if peer.kind == kind and self.transport.connected(peer))
 
     def _list_greetings(self) -> tuple[bytes, ...]:
-        membership = () if self.node.electorate is None else (self.node.electorate.greeting(),)
+        parts = self.removals, None if self.node.electorate is None else self.node.electorate.book
+        membership = (part.greeting() for part in parts if part is not None)
         mode = () if self.mode is None else (self.mode.greeting(),)
         return (self.registry.greeting(), *self.ages.greetings(), self._consistency.greeting, *mode, *membership)
 
     def _find_strangers(self) -> frozenset[Name]:
-        return frozenset() if self.node.electorate is None else self.node.electorate.strangers()
+        return frozenset() if self.node.electorate is None else self.node.electorate.book.list_strangers()
+
+    def _find_removed(self) -> frozenset[Name]:
+        if self.removals is None or self.node.electorate is None:
+            return frozenset()
+        return frozenset(self.node.electorate.book.find_names(self.removals.departures.removed))
 
     def _send_note(self, note: bytes) -> None:
         if isinstance(self.transport, TcpTransport):
@@ -324,6 +343,12 @@ class Wiring:
     def _rejoin(self, witness: Name, known_birth: int | None = None) -> None:
         if self.rejoiner is not None:
             self.rejoiner.begin(witness, known_birth)
+
+    def _exclude(self, reason: Exception) -> None:
+        if self.removals is not None and isinstance(reason, StateReplacedError):
+            self.removals.exclude(reason)
+        else:
+            self._stop(reason)
 
     def _stop(self, reason: Exception) -> None:
         self.replica.stop(reason)

@@ -111,7 +111,7 @@ class LeaderAnnouncer:
     def explain_no_leader(self) -> str:
         """Describe what may be keeping the nodes from electing a leader."""
         assert isinstance(self._transport, TcpTransport)
-        troubles = {peer: self._transport.trouble(peer) for peer in self._settings.peers}
+        troubles = {peer: self._transport.explain_silence(peer) for peer in self._settings.peers}
         problems = [f"{peer}: {trouble}" for peer, trouble in troubles.items() if trouble is not None]
         if actions := self._find_unrequested(self._replica.process.actions):
             problems.append(

@@ -8,7 +8,7 @@ relay its announcement, for those whose link to it is broken. Nothing else is us
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 
 import msgspec
@@ -102,9 +102,9 @@ class Leaders:
         clock: Callable[[], float],
         wall: Callable[[], float],
         told: Callable[[str], None] = lambda _: None,
-        members: Iterable[Name] = (),
+        members: Collection[Name] = (),
     ) -> None:
-        self._members = {member: member for member in members}
+        self._members = members
         """Maps a process to its name in the configuration, which may be a host name."""
         self.change: Change | None = None
         self.changed_at: float | None = None
@@ -199,7 +199,7 @@ class Leaders:
             return
         self.record_message(peer)
         who = peer if isinstance(note, LeaderNote) else Name(_sanitize(note.leader[0]), note.leader[1])
-        who = self._members.get(who, who)
+        who = next((member for member in self._members if member == who), who)
         if note.token is not None:
             self._handle_announcement(who, note.token, note, itself=who == peer)
         elif self._known is not None and self._known.who == peer:

@@ -62,10 +62,18 @@ def assess_readiness(node: AssessedNode, disk_problem: str | None) -> Readiness:
     if (leader := announcer.leader()) is not None:
         if (isolation := _explain_isolation(node, leader.node)) is not None:
             return Readiness(False, isolation)
-        return Readiness(True, f"{leader.node} is the leader")
+        return Readiness(True, f"{leader.node} is the leader{_describe_missing_calls(node)}")
     if (uncertainty := announcer.explain_uncertainty()) is not None:
         return Readiness(True, f"ok, but {uncertainty}")
-    return Readiness(False, "no known leader")
+    return Readiness(False, f"no known leader{_describe_missing_calls(node)}")
+
+
+def _describe_missing_calls(node: AssessedNode) -> str:
+    """Return a suffix that names the peers which this node reaches, but which do not reach it."""
+    if not isinstance(transport := node.transport, TcpTransport):
+        return ""
+    silences = ((peer, transport.explain_silence(peer)) for peer in node.settings.peers if transport.connected(peer))
+    return "".join(f"; {peer}: {silence}" for peer, silence in silences if silence is not None)
 
 
 def _explain_isolation(node: AssessedNode, leader: str) -> str | None:

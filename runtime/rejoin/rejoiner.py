@@ -7,19 +7,20 @@ import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from random import Random
-from typing import Any, Final, Protocol
+from typing import Protocol
 
 import msgspec
 
 from oneleader.runtime.base.clock import Call, Clock
 from oneleader.runtime.base.time_format import format_duration
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.process import Name, Rejoining
+from oneleader.runtime.process import Name
 from oneleader.runtime.rejoin import machine
+from oneleader.runtime.rejoin.abstention import Abstainer
 from oneleader.runtime.rejoin.machine import Answer, Peer, Progress, Question
 from oneleader.runtime.rejoin.peer_registry import PEER_WAIT_SECONDS, PeerRegistry
 from oneleader.runtime.rejoin.rollback_detection import Ages
-from oneleader.runtime.replica import Replica, Took
+from oneleader.runtime.replica import Replica
 from oneleader.runtime.storage import StorageError
 from oneleader.runtime.transport.handshake import Refusal
 
@@ -30,8 +31,6 @@ RETRY_SECONDS = 0.1
 FIRST_WARNING_SECONDS = 2.0
 WARNING_INTERVAL_SECONDS = 60.0
 NOTES = msgspec.msgpack.Decoder(Question | Answer)
-STEP_NAME: Final = "rejoin"
-"""The name of the start step in a trace for which rejoining or `tokens-above` has set the term and the vote."""
 
 
 class NoteTransport(Protocol):
@@ -39,7 +38,7 @@ class NoteTransport(Protocol):
 
     def send_note(self, to: Name, text: bytes) -> None: ...
 
-    def trouble(self, peer: Name) -> str | None: ...
+    def explain_silence(self, peer: Name) -> str | None: ...
 
     def get_refusal(self, peer: Name) -> Refusal | None: ...
 
@@ -75,7 +74,7 @@ class Rejoiner:
     def __init__(
         self,
         settings: Settings,
-        variables: Rejoining,
+        abstainer: Abstainer,
         replica: Replica,
         registry: PeerRegistry,
         ages: Ages,
@@ -85,11 +84,9 @@ class Rejoiner:
         self._describe_wait = describe_wait
         self.completed = 0
         """How many times the node has rejoined since it started."""
-        self._settings, self._variables, self._replica = settings, variables, replica
+        self._settings, self._abstainer, self._replica = settings, abstainer, replica
         self._registry, self._ages, self._read_time = registry, ages, surroundings.read_time
         self._transport, self._loop, self._random = surroundings.transport, surroundings.loop, surroundings.random
-        self._abstentions: list[tuple[Any, Any]] = []
-        """The states before and after each abstention whose start step has not been recorded."""
         self._peers = {peer.number: peer for peer in settings.peers if peer.kind == settings.me.kind}
         self._state = machine.State(registry.birth or 0, {number: Peer(self._draw_nonce()) for number in self._peers})
         self._began_at = self._warn_at = 0.0
@@ -97,8 +94,7 @@ class Rejoiner:
         self._may_be_backup = registry.promises.is_stored
         self._vouches_from = math.inf
         """When the node starts to answer in round 2. Until then, it may be about to find that its own state is lost."""
-        self._tokens_above = 0 if settings.config.tokens_above == "clock" else settings.config.tokens_above
-        if self._get_term() < self._tokens_above:
+        if self._abstainer.get_term() < abstainer.lowest_term:
             # The state is older than the start-over, and would tell every peer that it has lost its own.
             registry.forget_peers()
 
@@ -111,13 +107,6 @@ class Rejoiner:
         """Record that the node has started."""
         # Only a node with an empty state has already waited for its peers to recognize it.
         self._vouches_from = self._loop.time() + (PEER_WAIT_SECONDS if self._may_be_backup else 0.0)
-
-    def admit(self, floor: int) -> None:
-        """Let a node that is not rejoining take steps, in a term of at least `floor` and `tokens-above`."""
-        if self._get_term() < max(floor, self._tokens_above):
-            self._abstain(floor)
-        elif self._replica.is_suspended:
-            self._replica.resume({})
 
     def abandon(self) -> None:
         """Stop rejoining, because no member has any state left. May raise `StorageError`."""
@@ -136,7 +125,7 @@ class Rejoiner:
         self._began_at = self._loop.time()
         self._warn_at = self._began_at + FIRST_WARNING_SECONDS
         birth = max(self._read_time(), self._state.birth + 1, (known_birth or 0) + 1)
-        self._state = machine.begin(self._state, birth, self._get_term())
+        self._state = machine.begin(self._state, birth, self._abstainer.get_term())
         if self._replica.lease is not None:
             self._replica.lease.forget_promise(0.0, self._began_at)
         self._replica.suspend()
@@ -167,7 +156,7 @@ class Rejoiner:
         terms = self._settings.lease_terms
         promise = 0.0 if terms is None else terms.promise
         state, reply = machine.answer(
-            self._state, sender.number, question, self._get_term(), promise, self._draw_nonce()
+            self._state, sender.number, question, self._abstainer.get_term(), promise, self._draw_nonce()
         )
         self._adopt(state, sender)
         may_vouch = self._loop.time() >= self._vouches_from and not self._replica.is_suspended
@@ -203,27 +192,18 @@ class Rejoiner:
         if self._replica.lease is not None:
             self._replica.lease.forget_promise(result.promise, self._began_at)
         self._registry.confirm_birth(self._settings.me, self._state.birth)
-        self._abstain(result.term)
+        self._abstainer.abstain(result.term)
         if self._replica.failure is None:
             self._ages.set_outdated(None)
             self.completed += 1
             self._vouches_from = self._loop.time()
             elapsed = format_duration(self._loop.time() - self._began_at)
             log.warning(
-                "%s has rejoined the cluster after %s, in term %d", self._settings.me, elapsed, self._get_term()
+                "%s has rejoined the cluster after %s, in term %d",
+                self._settings.me,
+                elapsed,
+                self._abstainer.get_term(),
             )
-
-    def _abstain(self, term: int) -> None:
-        term = max(term, self._tokens_above)
-        durable = {self._variables.term: term, self._variables.vote: self._settings.me.number}
-        self._abstentions.append((self._replica.state, msgspec.structs.replace(self._replica.state, **durable)))
-        self._replica.resume(durable)
-
-    def annotate(self, took: Took) -> Took:
-        """Return the record of a step, with the state that it started from if rejoining has changed that."""
-        if took.event == "start" and self._abstentions and took.before is self._abstentions[0][0]:
-            return took._replace(name=STEP_NAME, arguments=(self._abstentions.pop(0)[1],))
-        return took
 
     def ask_peers(self) -> None:
         """Ask the peers whose answers are missing, if the node is rejoining."""
@@ -250,7 +230,7 @@ class Rejoiner:
             return self._describe_wait()
         missing = [peer for number, peer in sorted(self._peers.items()) if number not in progress.answered]
         silent = "it has not answered yet" if progress.round == 1 else "it is rejoining too, or has not answered yet"
-        details = "; ".join(f"{peer}: {self._transport.trouble(peer) or silent}" for peer in missing)
+        details = "; ".join(f"{peer}: {self._transport.explain_silence(peer) or silent}" for peer in missing)
         if progress.round == 1:
             reason = f"{self._settings.me} is rejoining, and needs an answer from every member. {details}"
         else:
@@ -260,10 +240,6 @@ class Rejoiner:
                 "`tokens-above`"
             )
         return RejoinStatus(progress.round, tuple(map(str, missing)), reason)
-
-    def _get_term(self) -> int:
-        term: int = getattr(self._replica.state, self._variables.term)
-        return term
 
     def _draw_nonce(self) -> int:
         return self._random.getrandbits(62) + 1

@@ -1,6 +1,6 @@
-"""The `members` command of a generated package, which lists and changes the cluster's members.
+"""The `members` and `move-leader` commands of a generated package.
 
-It talks to the local node through a Unix socket next to the state file. Anyone who can write to that socket may make
+They talk to the local node through a Unix socket next to the state file. Anyone who can write to that socket may make
 requests.
 """
 
@@ -10,7 +10,6 @@ import argparse
 import asyncio
 import contextlib
 import logging
-import os
 import socket
 import sys
 from collections.abc import AsyncIterator, Callable
@@ -19,19 +18,24 @@ from pathlib import Path
 import msgspec
 
 from oneleader.runtime.cluster.membership import MembershipChangeError, MembershipManager
+from oneleader.runtime.cluster.removals import RemovedError
+from oneleader.runtime.leadership.leader_move import MoveFailedError, MoveRefusedError
 from oneleader.runtime.node import Node
+from oneleader.runtime.step_down import can_choose_successor
 
 log = logging.getLogger("oneleader")
 
-DONE, REFUSED, INTERRUPTED = 0, 2, 130
+DONE, FAILED, REFUSED, INTERRUPTED = 0, 1, 2, 130
 
 
-class MembersRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class MembersRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """A request from the command to the node. Setting both `add` and `remove` replaces a member."""
 
     add: str | None = None
     address: str | None = None
     remove: str | None = None
+    leader: str | None = None
+    """The member to move the leadership to."""
 
 
 class MembersReply(msgspec.Struct, frozen=True):
@@ -48,9 +52,8 @@ def socket_of(state: Path) -> Path:
 
 @contextlib.asynccontextmanager
 async def serve_members_command(node: Node, state: Path) -> AsyncIterator[None]:
-    """Serve the `members` command during an `async with` block, if the node supports membership changes."""
-    electorate = node.electorate
-    if electorate is None:
+    """Serve both commands during an `async with` block, if the node supports either."""
+    if node.electorate is None and (node.mover is None or not can_choose_successor(node.replica.process)):
         yield
         return
 
@@ -68,7 +71,7 @@ async def serve_members_command(node: Node, state: Path) -> AsyncIterator[None]:
         disconnected = asyncio.ensure_future(
             _read_until_disconnect(reader, request_line := asyncio.get_running_loop().create_future())
         )
-        handling = asyncio.ensure_future(_handle_request(electorate, node, request_line, reply))
+        handling = asyncio.ensure_future(_handle_request(node, request_line, reply))
         try:
             await asyncio.wait((disconnected, handling, closed), return_when=asyncio.FIRST_COMPLETED)
         finally:
@@ -79,15 +82,12 @@ async def serve_members_command(node: Node, state: Path) -> AsyncIterator[None]:
 
     path = socket_of(state)
     try:
-        with contextlib.suppress(FileNotFoundError):
-            path.unlink()  # left by a killed node; the state is locked, so no other node is using it
-        old_umask = os.umask(0o177)
-        try:
-            server = await asyncio.start_unix_server(on_connect, path)
-        finally:
-            os.umask(old_umask)
+        server = await asyncio.start_unix_server(on_connect, sock=_bind_privately(path))
     except OSError as problem:
-        log.warning("the `members` command will not work on this host: %s: %s", path, problem.strerror or problem)
+        level, commands = (logging.INFO, "") if node.electorate is None else (logging.WARNING, "`members` and ")
+        log.log(
+            level, "%s`move-leader` will not work on this host: %s: %s", commands, path, problem.strerror or problem
+        )
         yield
         return
     async with server:
@@ -100,6 +100,17 @@ async def serve_members_command(node: Node, state: Path) -> AsyncIterator[None]:
             await asyncio.gather(*handlers)
 
 
+def _bind_privately(path: Path) -> socket.socket:
+    """Bind a socket that only this user can use. The umask is left alone, because other threads share it."""
+    path.unlink(missing_ok=True)  # left by a killed node; the state is locked, so no other node is using it
+    with contextlib.ExitStack() as on_failure:
+        listener = on_failure.enter_context(socket.socket(socket.AF_UNIX))
+        listener.bind(str(path))
+        path.chmod(0o600)  # Nobody can connect before the socket listens.
+        on_failure.pop_all()
+    return listener
+
+
 async def _read_until_disconnect(reader: asyncio.StreamReader, request_line: asyncio.Future[bytes]) -> None:
     """Pass the first line to `request_line`, and return when the client disconnects."""
     request_line.set_result(await reader.readline())
@@ -107,7 +118,6 @@ async def _read_until_disconnect(reader: asyncio.StreamReader, request_line: asy
 
 
 async def _handle_request(
-    electorate: MembershipManager,
     node: Node,
     request_line: asyncio.Future[bytes],
     reply: Callable[[str, int | None], None],
@@ -117,6 +127,14 @@ async def _handle_request(
 
     try:
         request = msgspec.json.decode(await request_line, type=MembersRequest)
+        if request.leader is not None and node.mover is not None:
+            leader = await node.mover.move(request.leader)
+            reply(f"{leader.node} is the leader, with token {leader.token}", DONE)
+            return
+        if (electorate := node.electorate) is None:
+            raise MembershipChangeError(f"the running node's spec, {node.replica.process.protocol}, has fixed members")
+        if isinstance(node.replica.failure, RemovedError):
+            raise MembershipChangeError(str(node.replica.failure))
         if request.add is not None:
             await electorate.add(request.add, request.address, report, instead_of=request.remove)
             report(f"{request.add} is now a member")
@@ -124,14 +142,18 @@ async def _handle_request(
             await electorate.remove(request.remove, report)
             report(f"{request.remove} was removed: stop it if it is still running")
         reply(_format_members(node, electorate), DONE)
-    except (MembershipChangeError, msgspec.MsgspecError) as problem:
+    except (MembershipChangeError, MoveRefusedError, msgspec.MsgspecError) as problem:
         reply(str(problem), REFUSED)
+    except MoveFailedError as problem:
+        reply(str(problem), FAILED)
 
 
 def _format_members(node: Node, electorate: MembershipManager) -> str:
     leader = node.announcer.leader()
     lines = []
     for member in electorate.members():
+        if member == node.settings.me and isinstance(node.replica.failure, RemovedError):
+            continue  # It stopped before the protocol told it.
         address = node.settings.addresses.get(member)
         is_reachable = member == node.settings.me or node.transport.connected(member)
         if leader is not None and leader.node == str(member):
@@ -155,10 +177,7 @@ def parse_members(name: str, line: list[str]) -> tuple[argparse.Namespace, Membe
         "command.",
         usage=f"{name} members [--node NAME] CONFIG [add NODE HOST:PORT | remove NODE | replace OLD NEW HOST:PORT]",
     )
-    parser.add_argument("config", type=Path, help="the TOML configuration file of this host's node")
-    parser.add_argument(
-        "--node", metavar="NAME", help="the name of that node (default: the `node` key in the configuration)"
-    )
+    _add_node_arguments(parser)
     parser.add_argument("change", nargs="*", help=argparse.SUPPRESS)
     options = parser.parse_args(line)
     match options.change:
@@ -177,6 +196,25 @@ def parse_members(name: str, line: list[str]) -> tuple[argparse.Namespace, Membe
     return options, request
 
 
+def parse_move_leader(name: str, line: list[str]) -> tuple[argparse.Namespace, MembersRequest]:
+    """Parse the arguments of the `move-leader` command. Exit the program if they are invalid."""
+    parser = argparse.ArgumentParser(
+        prog=f"{name} move-leader",
+        description="Move the leadership to a member through the node that runs on this host, and wait for the result.",
+    )
+    _add_node_arguments(parser)
+    parser.add_argument("member", help="the name of the next leader")
+    options = parser.parse_args(line)
+    return options, MembersRequest(leader=options.member)
+
+
+def _add_node_arguments(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("config", type=Path, help="the TOML configuration file of this host's node")
+    parser.add_argument(
+        "--node", metavar="NAME", help="the name of that node (default: the `node` key in the configuration)"
+    )
+
+
 def ask(state: Path, request: MembersRequest) -> int:
     """Send a request to the node that owns `state`, print its reply, and return the exit status."""
     path = socket_of(state)
@@ -190,7 +228,7 @@ def ask(state: Path, request: MembersRequest) -> int:
             connection.sendall(msgspec.json.encode(request) + b"\n")
             for line in connection.makefile("rb"):
                 reply = msgspec.json.decode(line, type=MembersReply)
-                print(reply.text, file=sys.stderr if reply.status == REFUSED else sys.stdout, flush=True)
+                print(reply.text, file=sys.stderr if reply.status else sys.stdout, flush=True)
                 if reply.status is not None:
                     return reply.status
         except KeyboardInterrupt:
@@ -199,4 +237,4 @@ def ask(state: Path, request: MembersRequest) -> int:
         except (OSError, msgspec.DecodeError):  # the node was killed while reading or replying
             pass
     print("the node has stopped: repeat the command after it restarts, or on another node", file=sys.stderr)
-    return 1
+    return FAILED

@@ -8,6 +8,7 @@ from functools import cached_property, partial
 from random import Random
 from typing import Any, Literal
 
+from oneleader.runtime.cluster.removals import Departures
 from oneleader.runtime.cluster.state_migration import make_migration
 from oneleader.runtime.configuration.given import GivenValues, bind_given
 from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
@@ -76,6 +77,12 @@ class Member:
     listed: int | None = None
     """The number of members that its configuration lists from its next start, if that differs from the cluster's."""
     guard: Guard | None = None
+    address: int = 0
+    """How often it has moved to a new address."""
+    peer_addresses: dict[Name, int] = field(default_factory=dict)
+    """The addresses in its configuration of the peers that have moved."""
+    has_returned: bool = False
+    """Whether it was replaced, and may now start with an empty disk. Its steps are then none of the spec's."""
 
     @property
     def elected(self) -> int:
@@ -114,7 +121,8 @@ class Cluster:
     def start(self, name: Name) -> None:
         """Start a process from the state on its disk, if it is down or has failed."""
         member = self.members[name]
-        if member.is_gone or (member.replica is not None and member.replica.failure is None):
+        is_stopped = member.is_gone and not member.has_returned
+        if is_stopped or (member.replica is not None and member.replica.failure is None):
             return
         self.kill(name)
         member.disk.cut = None
@@ -147,7 +155,7 @@ class Cluster:
             if isinstance(problem, Impossible):
                 raise ImpossibleStepError(name, problem)
 
-        seen = self.seen
+        seen = None if member.has_returned else self.seen
         process = _scale_timers(member.process, member.timer_factor)
         lease = None
         if self.lease is not None and process.confirmation is not None:
@@ -216,6 +224,24 @@ class Cluster:
         if member.listed is not None:
             self.kill(name)
             member.listed, member.disk.fields = None, {}
+
+    def move(self, name: Name) -> None:
+        """Kill a process, and give it an address that its peers do not know."""
+        self.kill(name)
+        self.members[name].address += 1
+
+    def reload_addresses(self, name: Name) -> None:
+        """Give a process the current addresses of its peers."""
+        self.members[name].peer_addresses = {peer: member.address for peer, member in self.members.items()}
+
+    def bring_back(self, name: Name, leader: Name) -> None:
+        """Let `leader` record that it has removed a process, and start that process with an empty disk."""
+        if (guard := self.members[leader].guard) is not None and guard.removals is not None:
+            news = Departures(removed=frozenset({name.number}))
+            self.members[leader].loop.happens(partial(guard.removals.record, news))
+        member = self.members[name]
+        member.has_returned, member.disk.fields, member.disk.before = True, {}, {}
+        self.start(name)
 
     def start_all(self) -> None:
         for name in self.members:
@@ -358,10 +384,10 @@ def cluster_of(
         bootstrap: The nodes' setting `bootstrap`. With it, they compare member lists and rejoin as real nodes do.
 
     Raises:
-        ValueError: `bootstrap` is given for a spec with several process types or with membership changes.
+        ValueError: `bootstrap` is given for a spec with several process types.
     """
-    if bootstrap is not None and (len(processes) > 1 or any(process.founders for process in processes.values())):
-        raise ValueError("bootstrap: the simulator supports this only for one process type with fixed members")
+    if bootstrap is not None and len(processes) > 1:
+        raise ValueError("bootstrap: the simulator supports this only for one process type")
     random = Random(seed)
     loop = VirtualLoop()
     network = Network(loop, Random(random.getrandbits(64)), link)

@@ -1,7 +1,8 @@
-"""Run a real node's handshakes, peer registry, rejoining and admission for a simulated process.
+"""Run a real node's handshakes, peer registry, rejoining, admission and removals for a simulated process.
 
-A handshake takes no time, and succeeds if both processes are running and the link works in both directions. Everything
-else crosses the simulated network, and counts only on the connection on which it was sent. Backups are not simulated.
+A handshake takes no time, and succeeds if both processes are running, the caller has the current address, and the link
+works in both directions. Everything else crosses the simulated network, and counts only on the connection on which it
+was sent. Backups and the gossip of addresses are not simulated.
 """
 
 from __future__ import annotations
@@ -15,12 +16,13 @@ import msgspec
 
 from oneleader.runtime.cluster import admission
 from oneleader.runtime.cluster.admission import Admission
+from oneleader.runtime.cluster.removals import Removals
 from oneleader.runtime.configuration.schema import Config
-from oneleader.runtime.configuration.settings import Settings
+from oneleader.runtime.configuration.settings import FOUNDERS, Settings
 from oneleader.runtime.lifecycle.state_file import can_rejoin
-from oneleader.runtime.process import Name, Process
+from oneleader.runtime.process import Everyone, Name, Process
 from oneleader.runtime.rejoin import peer_registry
-from oneleader.runtime.rejoin.peer_registry import PeerRegistry, States, is_promise
+from oneleader.runtime.rejoin.peer_registry import PeerRegistry, StateReplacedError, States, is_promise
 from oneleader.runtime.rejoin.rejoiner import Surroundings
 from oneleader.runtime.rejoin.rollback_detection import Ages
 from oneleader.runtime.replica import Replica, Took
@@ -45,6 +47,9 @@ class GuardedMember(Protocol):
     disk: Disk
     loop: ProcessLoop
     starts: int
+    address: int
+    peer_addresses: dict[Name, int]
+    has_returned: bool
     guard: Guard | None
 
 
@@ -54,6 +59,7 @@ class GuardedCluster(Protocol):
     seed: int
     loop: VirtualLoop
     network: Network
+    everyone: Everyone
     bootstrap: Literal["quorum", "all"] | None
 
     @property
@@ -74,7 +80,9 @@ class Guard:
         me, nowhere = member.name, Address("simulated", 0)
         config = Config("simulated", str(me), "its simulated disk", bootstrap=cluster.bootstrap)
         addresses = {Name(me.kind, number): nowhere for number in range(size)}
-        self._settings = Settings(config, me, addresses, nowhere, {me.kind: size}, {}, ())
+        founders = cluster.everyone.get(FOUNDERS, frozenset())
+        self._settings = Settings(config, me, addresses, nowhere, {me.kind: size}, {}, (), founders=founders)
+        self.removals: Removals | None = None
         if peer_registry.ROW not in member.disk.fields:
             member.disk.fields = {peer_registry.ROW: msgspec.msgpack.encode(States(self._read_time()))}
         rejoin = self._rejoin if can_rejoin(self._settings, member.process) else None
@@ -82,7 +90,7 @@ class Guard:
             member.disk, me, config.state, self._run, lambda: self.registry.birth, lambda _: None, self._stop, rejoin
         )
         self.registry = PeerRegistry(
-            self._ages, me, self._settings.peers, member.process, config.state, self._tell, self._stop, rejoin
+            self._ages, me, self._settings.peers, member.process, config.state, self._tell, self._exclude, rejoin
         )
         self._outgoing: dict[Name, Guard] = {}
         self._incoming: dict[Name, tuple[int, int]] = {}
@@ -99,10 +107,14 @@ class Guard:
         random = Random(f"guard {self._cluster.seed} {self._member.name} {self._run}")
         surroundings = Surroundings(self, self._member.loop, random, self._read_time)
         self.admission = Admission(settings, replica, self.registry, self._ages, surroundings, lambda: None)
+        if settings.founders:
+            self.removals = Removals(settings, replica, self.registry, self._ages, self._tell, lambda: None)
         return self._receive
 
     def start(self) -> None:
         """Start the process, in the order of `open_node`."""
+        if self.removals is not None:
+            self.removals.begin()
         self._ages.begin()
         if self._run == 1:  # A fault at time 0 can still delay the first start.
             self._member.loop.call_at(self._member.loop.time() + FIRST_DIAL_SECONDS, self._dial_peers)
@@ -117,7 +129,7 @@ class Guard:
         return self.registry.birth or 0
 
     def annotate(self, took: Took) -> Took:
-        return took if self.admission.rejoiner is None else self.admission.rejoiner.annotate(took)
+        return self.admission.annotate(took)
 
     def _read_time(self) -> int:
         """Return a time of day that differs between two runs, even if they start at the same instant."""
@@ -126,6 +138,12 @@ class Guard:
     def _rejoin(self, witness: Name, known_birth: int | None = None) -> None:
         if self.admission.rejoiner is not None:
             self.admission.rejoiner.begin(witness, known_birth)
+
+    def _exclude(self, reason: Exception) -> None:
+        if self.removals is not None and isinstance(reason, StateReplacedError):
+            self.removals.exclude(reason)
+        else:
+            self._stop(reason)
 
     def _stop(self, reason: Exception) -> None:
         self._replica.stop(reason)
@@ -144,7 +162,7 @@ class Guard:
     def send_note(self, to: Name, text: bytes) -> None:
         self.send(to, text, is_note=True)
 
-    def trouble(self, peer: Name) -> str | None:
+    def explain_silence(self, peer: Name) -> str | None:
         return None if peer in self._outgoing else "it is not connected"
 
     def get_refusal(self, peer: Name) -> Refusal | None:
@@ -174,6 +192,8 @@ class Guard:
     def _handle_note(self, sender: Name, text: bytes) -> None:
         self.registry.handle_note(sender, text)
         self.admission.handle_note(sender, text)
+        if self.removals is not None:
+            self.removals.handle_note(text)
 
     # Handshakes
 
@@ -181,7 +201,7 @@ class Guard:
         if self._is_closed:
             return
         self._member.loop.call_at(self._member.loop.time() + DIAL_INTERVAL_SECONDS, self._dial_peers)
-        for name in self._settings.peers:
+        for name in filter(self._should_dial, self._settings.peers):
             if name not in self._outgoing or self._outgoing[name]._is_closed:
                 self._outgoing.pop(name, None)
                 self._refusals.pop(name, None)
@@ -194,9 +214,22 @@ class Guard:
                 self.admission.rejoiner.start()
             self.registry.begin()
 
+    def _should_dial(self, name: Name) -> bool:
+        """Return whether a real node would call `name`. One that has returned lists only the founders."""
+        if self.removals is None:
+            return True
+        is_listed = not self._member.has_returned and name not in self._find_removed()
+        return not self.removals.is_removed and (is_listed or name.number in self._settings.founders)
+
+    def _find_removed(self) -> frozenset[Name]:
+        numbers = () if self.removals is None else self.removals.departures.removed
+        return frozenset(Name(self._member.name.kind, number) for number in numbers)
+
     def _reach(self, name: Name) -> Guard | None:
         me, member = self._member.name, self._cluster.members.get(name)
         if member is None or member.guard is None or not member.guard._has_begun or member.loop.is_paused:
+            return None
+        if self._member.peer_addresses.get(name, 0) != member.address:
             return None
         return member.guard if self._cluster.network.cut.isdisjoint({(me, name), (name, me)}) else None
 
@@ -211,7 +244,8 @@ class Guard:
             registry.birth,
             registry.known,
             accepts_rejoining=registry.accepts_rejoining,
-            sizes=tuple(settings.sizes.items()),
+            sizes=() if settings.founders else tuple(settings.sizes.items()),
+            removed=self._find_removed(),
             is_empty=not registry.promises.is_stored,
         )
         return Handshake(terms, dialled, None)
@@ -228,16 +262,19 @@ class Guard:
                 peer._member.loop.happens(lambda: peer._handle_refusal(None, refusal))
             return
         self._outgoing[name], peer._incoming[me] = peer, (self._run, self._sent)
-        greeting = self.registry.greeting()
+        greetings = [part.greeting() for part in (self.registry, self.removals) if part is not None]
 
         def accept() -> None:
             peer._handle_connection(me, last.met)
-            peer._handle_note(me, greeting)
+            for greeting in greetings:
+                peer._handle_note(me, greeting)
 
         peer._member.loop.happens(accept)
         self._handle_connection(name, turn.met)
 
     def _handle_refusal(self, dialled: Name | None, refusal: Refusal) -> None:
+        if self.removals is not None:
+            self.removals.handle_refusal(refusal)
         self.admission.handle_refusal(dialled, refusal)
         if (peer := dialled or refusal.claimed) is not None and refusal.by_peer and refusal.reason is Reason.STATE:
             self.registry.handle_refusal(peer, refusal.met)

@@ -37,6 +37,8 @@ class OperatedCluster(Protocol):
 
     def kill(self, name: Name) -> None: ...
 
+    def bring_back(self, name: Name, leader: Name) -> None: ...
+
 
 @dataclass
 class Operator:
@@ -44,6 +46,8 @@ class Operator:
 
     cluster: OperatedCluster
     wishes: deque[tuple[Name, bool, float]] = field(default_factory=deque)
+    returning: Name | None = None
+    """The process that starts again once it has been replaced."""
 
     def change(self, name: Name) -> None:
         """Remove `name` if it is a member, or else add it.
@@ -55,10 +59,11 @@ class Operator:
         if members and not self.wishes and not (is_member and len(members) <= MIN_MEMBERS):
             self._enqueue((name, not is_member, self.cluster.loop.time() + CHANGE_TIMEOUT_SECONDS))
 
-    def replace(self, name: Name) -> None:
+    def replace(self, name: Name, *, returns: bool = False) -> None:
         """Stop member `name` permanently, as if it had lost its disk, and replace it with a non-member.
 
-        Do nothing if there is no spare process, or if the remaining members would not be a majority.
+        Do nothing if there is no spare process, or if the remaining members would not be a majority. If the member
+        `returns`, it starts again afterwards, with an empty disk.
         """
         members = self._members()
         everyone = self.cluster.members
@@ -70,6 +75,7 @@ class Operator:
         if spare is not None and not self.wishes and name.number in members and 2 * remaining > len(members):
             self.cluster.kill(name)
             everyone[name].is_gone = True
+            self.returning = name if returns else None
             self._enqueue((spare, True, float("inf")), (name, False, float("inf")))
 
     def _leader(self) -> Name | None:
@@ -91,6 +97,9 @@ class Operator:
         leader = self._leader()
         if self.cluster.loop.time() > until or (leader is not None and (name.number in self._members()) == stays):
             self.wishes.popleft()
+            if name == self.returning and leader is not None:
+                self.returning = None
+                self.cluster.bring_back(name, leader)
         elif leader is not None:
             self.cluster.ask(leader, ADD if stays else REMOVE, name.number)
         if self.wishes:

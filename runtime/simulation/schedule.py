@@ -42,6 +42,9 @@ class Fault(Enum):
     RESTORE_LIST = "restore the member list of"
     CHANGE_MEMBER = "add or remove"
     REPLACE = "lose the disk of, and replace"
+    RETURN = "replace, and restart with an empty disk,"
+    MOVE = "kill and change the address of"
+    RELOAD = "reload the addresses on"
     CHANGE_SPEC = "kill and change the spec of"
     CHANGE_TIMERS = "kill and change the timers of"
     REFUSE = "refuse connections to"
@@ -90,6 +93,8 @@ RECOVERY_EVENTS = {
     Fault.CHANGE_LIST: (Fault.START,),
     Fault.CHANGE_MEMBER: (),
     Fault.REPLACE: (),
+    Fault.RETURN: (),
+    Fault.MOVE: (Fault.START,),
     Fault.REFUSE: (),
     Fault.PAUSE: (Fault.RESUME,),
     Fault.SEPARATE: (Fault.HEAL,),
@@ -157,6 +162,9 @@ def generate_faults(
         ]
         if fault is Fault.CHANGE_LIST and (restore_at := repair_at + random.expovariate(1 / lasting)) < seconds:
             events += [FaultEvent(restore_at, event, chosen) for event in (Fault.RESTORE_LIST, Fault.START)]
+        if fault is Fault.MOVE:
+            reloads = (FaultEvent(at + random.expovariate(1 / lasting), Fault.RELOAD, (name,)) for name in names)
+            events += [event for event in reloads if event.at < seconds]
         at += random.expovariate(1 / each)
     return tuple(sorted(events, key=lambda event: event.at))
 
@@ -213,6 +221,12 @@ def inject_fault(cluster: Cluster, one: FaultEvent) -> None:
             cluster.operator.change(name)
         case Fault.REPLACE, (name,):
             cluster.operator.replace(name)
+        case Fault.RETURN, (name,):
+            cluster.operator.replace(name, returns=True)
+        case Fault.MOVE, (name,):
+            cluster.move(name)
+        case Fault.RELOAD, (name,):
+            cluster.reload_addresses(name)
         case Fault.ASK, (name,):
             cluster.ask(name, one.asked, *one.arguments)
         case Fault.BEFORE_STORE, (name,):

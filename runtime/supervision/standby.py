@@ -17,6 +17,8 @@ from pathlib import Path
 from typing import Any
 
 from oneleader.runtime.at_work import run_node
+from oneleader.runtime.cluster.address_reload import read_members
+from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.lifecycle.state_file import can_rejoin
 from oneleader.runtime.node import Node, NodeFailedError
@@ -174,4 +176,14 @@ class NodeRunner:
                 log.info("process %d has taken over %s", os.getpid(), me)
                 if failed is not None:
                     node.adopt_callbacks(failed)
+                _refresh_addresses(node)
                 return node
+
+
+def _refresh_addresses(node: Node) -> None:
+    """Apply the addresses that were changed in the configuration file while this process stood by."""
+    try:
+        if node.settings.origin.file is not None and read_members(node.settings) != node.settings.config.members:
+            node.reload_addresses()
+    except ConfigError as problem:
+        log.warning("cannot reload the addresses, so the previous ones stay in use: %s", problem)

@@ -37,6 +37,10 @@ class Cluster:
     strangers: Callable[[], frozenset[Name]] = frozenset
     """Returns the non-peers that may connect and send notes. Their messages are dropped until they become peers."""
     sizes: Sizes = ()
+    removed: Callable[[], frozenset[Name]] = frozenset
+    """Returns the nodes that were removed from the cluster, which are told so when they connect."""
+    find_stranger: Callable[[str], Name | None] = lambda _: None
+    """Returns the node that a name in a stranger's certificate stands for."""
 
     def __post_init__(self) -> None:
         if self.me in self.peers:

@@ -107,7 +107,7 @@ class Dialler:
         failures = short_lived = 0
         while True:
             self._link.wanted.clear()
-            connection = await self._dial()
+            connection = await self.dial()
             if connection is None:
                 failures += 1
             else:
@@ -124,7 +124,7 @@ class Dialler:
                 async with asyncio.timeout(pause):
                     await self._link.wanted.wait()
 
-    async def _dial(self) -> Connection | None:
+    async def dial(self) -> Connection | None:
         """Return an established connection, or None if nothing answers or the handshake fails."""
         try:
             *others, last = await self._resolve()

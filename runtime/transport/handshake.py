@@ -91,14 +91,20 @@ class _Refuse(msgspec.Struct, frozen=True, array_like=True, tag="refuse"):
 
 
 class _RefuseRival(_Refuse, frozen=True, array_like=True, tag="refuse"):
-    """A refusal that describes its sender. Releases before 0.4.0 neither send nor read the last entry."""
+    """A refusal that describes its sender. Releases before 0.4.0 neither send nor read `rival`."""
 
     rival: Rival | None = None
 
 
+class _RefuseRemoved(_RefuseRival, frozen=True, array_like=True, tag="refuse"):
+    """A refusal that says whether its receiver was removed. Releases before 0.5.0 ignore the last entry."""
+
+    is_removed: bool = False
+
+
 _encode = msgspec.msgpack.Encoder().encode
 _hello_decoder = msgspec.msgpack.Decoder(_Hello)
-_rival_decoder = msgspec.msgpack.Decoder(_RefuseRival)
+_rival_decoder = msgspec.msgpack.Decoder(_RefuseRemoved)
 _message_decoder = msgspec.msgpack.Decoder(_AnyHello | _Ready | _Refuse)
 
 
@@ -132,6 +138,8 @@ class Terms:
     sizes: Sizes = ()
     is_empty: bool = False
     """Whether this node has not stored any promise yet."""
+    removed: frozenset[Name] = frozenset()
+    """The nodes that were removed from the cluster."""
 
     @property
     def own(self) -> ProtocolIdentity:
@@ -158,6 +166,8 @@ class Refusal:
     claimed: Name | None = None
     met: int | None = None
     rival: Rival | None = None
+    is_removed: bool = False
+    """Whether the side that was rejected has been removed from the cluster."""
 
 
 @dataclass(frozen=True)
@@ -215,7 +225,7 @@ def advance_handshake(handshake: Handshake, body: bytes) -> Turn:
     match message:
         case _Refuse():
             extended = _try_decode(_rival_decoder, body) if message.version == WIRE_VERSION else None
-            return Turn(None, _build_peer_refusal(handshake, message, None if extended is None else extended.rival))
+            return Turn(None, _build_peer_refusal(handshake, message, extended))
         case _AnyHello() if message.version != WIRE_VERSION:
             return _refuse(Reason.VERSION, f"wire version {message.version}, not {WIRE_VERSION}")
         case _AnyHello() if handshake.claimed is None:
@@ -281,8 +291,12 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
         return _refuse(Reason.CLUSTER, detail, claimed)
     if not beside and not _runs_spec(hello, terms.own) and not _claims_spec(hello, terms.own):
         return _refuse_other_spec(terms, hello, other, claimed)
+    if sender in terms.removed:
+        detail = f"{next(name for name in terms.removed if name == sender)} was removed from the cluster"
+        reply = _encode(_RefuseRemoved(WIRE_VERSION, Reason.STRANGER.value, detail, is_removed=True))
+        return Turn(reply, Refusal(Reason.STRANGER, detail, is_removed=True))
     if claimed is None:
-        detail = f"{_quote(str(sender))} is not a peer of {terms.me}"
+        detail = _describe_stranger(sender, terms.me)
         return _refuse_rival(terms, hello, Reason.STRANGER, detail) if terms.sizes else _refuse(Reason.STRANGER, detail)
     if to != terms.me:
         return _refuse(
@@ -306,6 +320,15 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
     if claimed != handshake.dialled:
         return _refuse(Reason.ADDRESSEE, f"expected {handshake.dialled}, but reached {claimed}", claimed)
     return Turn(_encode(_Ready()), claimed, hello.notes, beside, hello.layers, hello.met)
+
+
+def _describe_stranger(sender: Name, me: Name) -> str:
+    return f"{_quote(str(me if sender == me else sender))} is not a peer of {me}"
+
+
+def is_from_namesake(refusal: Refusal, me: Name) -> bool:
+    """Return whether a node with this node's own name refused it, as when an old DNS record leads it to itself."""
+    return refusal.detail == _shorten(_describe_stranger(me, me))
 
 
 def _name_in(cluster: str) -> str:
@@ -355,11 +378,12 @@ def _refuse_rival(terms: Terms, hello: _Hello, reason: Reason, detail: str, clai
     return Turn(_encode(_RefuseRival(WIRE_VERSION, reason.value, detail, own)), refusal)
 
 
-def _build_peer_refusal(handshake: Handshake, message: _Refuse, rival: Rival | None) -> Refusal:
+def _build_peer_refusal(handshake: Handshake, message: _Refuse, extended: _RefuseRemoved | None) -> Refusal:
     reason = Reason(message.reason) if message.reason in set(Reason) else Reason.OTHER
     claimed = handshake.dialled or handshake.claimed
     detail = _shorten(message.detail).encode("unicode_escape").decode("ascii")
-    return Refusal(reason, detail, by_peer=True, claimed=claimed, met=handshake.met, rival=rival)
+    refusal = Refusal(reason, detail, by_peer=True, claimed=claimed, met=handshake.met)
+    return refusal if extended is None else replace(refusal, rival=extended.rival, is_removed=extended.is_removed)
 
 
 def _quote(text: str) -> str:

@@ -25,6 +25,7 @@ from oneleader.runtime.process import Name
 from oneleader.runtime.transport import NOTE, Broken, MalformedPayloadError, Noted, Received
 from oneleader.runtime.transport.accepting import Acceptor
 from oneleader.runtime.transport.addresses import Address
+from oneleader.runtime.transport.calling import FailedCall, call_once
 from oneleader.runtime.transport.cluster import Cluster
 from oneleader.runtime.transport.connection import Connection
 from oneleader.runtime.transport.dialling import ConnectionContext, Dialler
@@ -35,7 +36,7 @@ from oneleader.runtime.transport.notices import Notices
 from oneleader.runtime.transport.renewal import Certificate, OwnCertificate
 from oneleader.runtime.transport.sockets import listen
 from oneleader.runtime.transport.stats import DropReason, Reason, Stats
-from oneleader.runtime.transport.tls import Contexts, TlsFiles, certificate_names, find_certified_nodes
+from oneleader.runtime.transport.tls import Contexts, TlsFiles, certificate_names, find_certified_nodes, list_dns_names
 
 logger = logging.getLogger(__name__)
 
@@ -110,6 +111,7 @@ class TcpTransport:
         self._alive: set[Name] = set()
         """The peers that have had a connection established since they were last reported as broken."""
         self._closed = False
+        self._may_dial = True
         self.writes: WriteBarrier = NO_PENDING_WRITES
         """The disk writes that payloads, notes and greetings wait for, because they may depend on them."""
         self._spec_refused: Counter[Name] = Counter()
@@ -139,7 +141,7 @@ class TcpTransport:
         if self.own is not None:
             self.own.log_problems()
             self._renewal_task = asyncio.create_task(self.own.watch())
-        for dialler in self._diallers.values():
+        for dialler in self._diallers.values() if self._may_dial else ():
             dialler.start()
 
     def add(self, peer: Name, where: Address) -> None:
@@ -149,8 +151,35 @@ class TcpTransport:
         self._links[peer] = Link(self._limits, self._stats, time.monotonic, self.cluster.understood)
         self._certificate_names |= certificate_names((peer,), self.cluster.name)
         self._terms = replace(self._terms, peers=self._terms.peers | {peer})
+        self._start_dialling(peer, where)
+
+    def move(self, peer: Name, where: Address) -> None:
+        """Dial a peer at another address from now on."""
+        self._diallers[peer].cancel()
+        for connection in tuple(self._open):
+            if connection.peer == peer and connection.dialled:
+                connection.abort()
+        self._links[peer].trouble, self._links[peer].refusal = "", None
+        self._start_dialling(peer, where)
+
+    def _start_dialling(self, peer: Name, where: Address) -> None:
         self._diallers[peer] = Dialler(self._meeting, peer, where, self._links[peer], self._random)
-        self._diallers[peer].start()
+        if self._may_dial and not self._closed:
+            self._diallers[peer].start()
+
+    def stop_dialling(self) -> None:
+        """Open no further connection to any peer."""
+        self._may_dial = False
+        for dialler in self._diallers.values():
+            dialler.cancel()
+
+    async def call(self, node: Name, where: Address, *, is_welcome: bool) -> FailedCall | None:
+        """Make one handshake with `node`, and return None if it succeeds.
+
+        If the node `is_welcome`, it is accepted even if it is no peer.
+        """
+        begin = partial(self._start_handshake, node, guests=frozenset({node} if is_welcome else ()))
+        return await call_once(self._meeting, node, where, begin, self._random)
 
     def drop(self, peer: Name) -> None:
         """Remove a peer and close its connections. Do nothing if it is not a peer."""
@@ -229,6 +258,14 @@ class TcpTransport:
         if link.resolving is not None and not link.trouble:
             return f"the lookup of {link.resolving} has not finished yet"
         return link.trouble or "it has not responded yet"
+
+    def explain_silence(self, peer: Name) -> str | None:
+        """Return why messages cannot travel both to and from `peer`, or None if they can."""
+        if (trouble := self.trouble(peer)) is not None or peer in self._incoming:
+            return trouble
+        me = self.cluster.me
+        fix = "correct [members] there and reload it" if self.cluster.sizes else f"run `members add {me} HOST:PORT`"
+        return f"it accepts connections, but is not calling {me}. If it lacks the current address of {me}, {fix}"
 
     def get_refusal(self, peer: Name) -> Refusal | None:
         """Return the failed handshake in which the last attempt to reach `peer` ended, if it did."""
@@ -355,16 +392,19 @@ class TcpTransport:
     def _contexts(self) -> Contexts | None:
         return None if self.own is None else self.own.contexts
 
-    def _start_handshake(self, dialled: Name | None, certificate: Mapping[str, Any] | None) -> Handshake:
-        strangers = self.cluster.strangers()
+    def _start_handshake(
+        self, dialled: Name | None, certificate: Mapping[str, Any] | None, guests: frozenset[Name] = frozenset()
+    ) -> Handshake:
+        peers = guests | self._terms.peers | self.cluster.strangers()
         birth = None if self._registry is None else self._registry.birth
         is_empty = self._registry is not None and self._registry.is_empty
-        terms = replace(self._terms, peers=self._terms.peers | strangers, birth=birth, is_empty=is_empty)
+        terms = replace(self._terms, peers=peers, birth=birth, is_empty=is_empty, removed=self.cluster.removed())
         names = None
         if self.own is not None:
-            names = find_certified_nodes(
-                certificate, certificate_names(strangers, self.cluster.name) | self._certificate_names
-            )
+            labels = (dns.removesuffix(f".{self.cluster.name.lower()}") for dns in list_dns_names(certificate))
+            strangers = certificate_names(filter(None, map(self.cluster.find_stranger, labels)), self.cluster.name)
+            wanted = strangers | self._certificate_names | certificate_names(guests, self.cluster.name)
+            names = find_certified_nodes(certificate, wanted)
         return Handshake(terms, dialled, names, tried=0 if dialled is None else self._spec_refused[dialled])
 
     def _on_refusal(self, dialled: Name | None, address: str, refusal: Refusal) -> None:
@@ -378,6 +418,8 @@ class TcpTransport:
             self._spec_refused[dialled] += 1
             if self._spec_refused[dialled] < len(self._terms.ways):
                 return  # the peer may know the spec by another identifier, so dial again
+        if refusal.is_removed and refusal.by_peer:
+            return  # The node has reported its removal, and the members keep calling it.
         peer = dialled or refusal.claimed
         if self._registry is not None and peer is not None and refusal.by_peer and refusal.reason is Reason.STATE:
             self._registry.handle_refusal(peer, refusal.met)

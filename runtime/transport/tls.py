@@ -67,9 +67,14 @@ def find_certified_nodes(certificate: Mapping[str, Any] | None, wanted: Mapping[
 
     Names are compared in full, so `*` is not a wildcard.
     """
-    entries = (certificate or {}).get("subjectAltName", ())
-    dns_names = {value.lower() for entry_type, value in entries if entry_type == "DNS"}
+    dns_names = list_dns_names(certificate)
     return frozenset(name for name, dns in wanted.items() if dns.lower() in dns_names)
+
+
+def list_dns_names(certificate: Mapping[str, Any] | None) -> set[str]:
+    """Return the DNS names in a certificate, in lower case."""
+    entries = (certificate or {}).get("subjectAltName", ())
+    return {value.lower() for entry_type, value in entries if entry_type == "DNS"}
 
 
 def explain_rejection(loaded: Contexts, name: str, other: Contexts | None = None) -> str | None:

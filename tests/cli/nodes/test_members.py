@@ -19,6 +19,7 @@ from tests.cli.nodes.nodes_support import Nodes, nodes
 from tests.cli.proving.certificates_support import FILES
 from tests.paths import PYTHONPATH, ROOT
 from tests.support.commands import run_cli
+from tests.support.ports import free_ports
 from tests.support.waiting import eventually
 
 SPEC = list_builtin_specs()["production_members"]
@@ -112,7 +113,7 @@ def test_membership_follows_config_file_on_reload(command: tuple[str, ...], tmp_
     def logged(words: str, of: int = 1) -> None:
         eventually(lambda: words in (tmp_path / f"node{of}.log").read_text(encoding="utf-8") or None, words)
 
-    with nodes(command, tmp_path, size=4, founders=3) as cluster:
+    with nodes(command, tmp_path, size=5, founders=3) as cluster:
         eventually(cluster.leader, "a leader")
         eventually(lambda: cluster.status(1), "a node that answers")
         cluster.start(4)
@@ -125,7 +126,8 @@ def test_membership_follows_config_file_on_reload(command: tuple[str, ...], tmp_
         logged("finished applying wanted-members")
         eventually(lambda: members(cluster, 4) == ["node1", "node2", "node4"] or None, "a member that has heard of it")
         logged("node3 was removed from the cluster", of=3)
-        ask(cluster, 1, "add", "node3", cluster.addresses[3])
+        cluster.start(5)
+        ask(cluster, 1, "add", "node5", cluster.addresses[5])
         cluster.running[1].send_signal(signal.SIGHUP)  # as for a new certificate
         logged("wanted-members is unchanged")
 
@@ -153,6 +155,21 @@ def test_a_member_moves_to_another_address(command: tuple[str, ...], tmp_path: P
         cluster.start(3)
         assert ask(cluster, 1, "add", "node3", cluster.addresses[4])[0].startswith("moving node3 from")
         eventually(lambda: reaches(2) or None, "another member that has found it")
+
+
+def test_sighup_reloads_addresses_and_the_moved_node_can_lead(tmp_path: Path) -> None:
+    with nodes((sys.executable, "-m", "oneleader.generated.production"), tmp_path) as cluster:
+        eventually(lambda: all((cluster.status(n) or {}).get("leader") for n in (1, 2, 3)), "a leader")
+        lose_disk(cluster, 3)
+        address = f"127.0.0.1:{free_ports(1)[0]}"
+        for file in map(cluster.file, (1, 2, 3)):
+            file.write_text(file.read_text(encoding="utf-8").replace(cluster.addresses[3], address), encoding="utf-8")
+        cluster.start(3)
+        for number in (1, 2):
+            cluster.running[number].send_signal(signal.SIGHUP)
+        eventually(lambda: (cluster.status(3) or {}).get("readiness", {}).get("ready"), "a node that has rejoined")
+        line = [*cluster.command, "move-leader", str(cluster.file(3)), "node3"]
+        eventually(lambda: subprocess.run(line, timeout=60, check=False).returncode == 0, "a move")
 
 
 def test_reachable_member_address_cannot_be_reassigned(command: tuple[str, ...], tmp_path: Path) -> None:
@@ -225,10 +242,15 @@ def test_member_without_address_can_be_removed(command: tuple[str, ...], tmp_pat
         cluster.start(4)
         ask(cluster, 1, "add", "node4", cluster.addresses[4])
         lose_disk(cluster, 4)
+        cluster.kill(2)
+        cluster.kill(3)  # Without a majority, the replacement gets no further than the address.
+        moved = cluster.file(5).read_text(encoding="utf-8").replace(cluster.addresses[5], cluster.addresses[4])
+        cluster.file(5).write_text(moved, encoding="utf-8")
+        cluster.start(5)
+        eventually(lambda: cluster.status(5) and not (cluster.status(1) or {})["token"], "a node that does not lead")
         change = ("replace", "node4", "node5", cluster.addresses[4])
         with subprocess.Popen([*command, "members", str(cluster.file(1)), *change], stdout=subprocess.PIPE) as waiting:
-            for number in (1, 2, 3):
-                eventually(lambda n=number: "node5" in (cluster.status(n) or {})["connected"] or None, "its address")
+            eventually(lambda: "node5" in (cluster.status(1) or {})["connected"], "its address")
             waiting.kill()
         cluster.stop()
         for number in (1, 2, 3):

@@ -6,15 +6,11 @@ from dataclasses import replace
 import pytest
 
 from oneleader import AsyncElection
-from oneleader.api.guarantees import check_runtime_support
-from oneleader.codegen.python.package import generate_package
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.config import ConfigError, load_settings
 from oneleader.runtime.lifecycle.state_file import can_rejoin
-from oneleader.tools.simulate.runs import load_processes
-from tests.modelcheck.proof.trusted.runtime_models.edits_support import edit
+from tests.runtime.cluster.runbook_support import follow
 from tests.runtime.lease.cluster_support import open_cluster
-from tests.support.ports import free_ports
 from tests.support.waiting import eventually_async
 
 UP_TO_TWO = replace(
@@ -59,30 +55,16 @@ def test_guarantee_is_not_in_force_above_the_size(size, is_covered, tmp_path):
     asyncio.run(main())
 
 
-def test_sixth_name_ends_the_guarantee_of_changing_members(tmp_path):
-    protocol = edit((), "production_members")
-    modules = generate_package(protocol, "oneleader.runtime", None, check_runtime_support(protocol))
+def test_former_members_count_toward_a_proof_for_a_limited_size(tmp_path_factory):
+    async def procedure(hosts):
+        process = hosts.processes["node"]
+        hosts.processes = {"node": replace(process, confirmation=replace(process.confirmation, largest_size=3))}
+        leader, _, old = await hosts.found()
+        await eventually_async(lambda: hosts.nodes[leader].status().exclusive.in_force)
+        assert await hosts.run("members", leader, "replace", old, "node4", await hosts.prepare("node4")) == 0
+        assert not hosts.nodes[leader].status().exclusive.in_force
+        await hosts.stop(leader)
+        await hosts.start(leader)
+        assert hosts.nodes[leader].electorate.count_nodes() == 4
 
-    async def main(election_class):
-        founders = ["node1", "node2"]
-        async with open_cluster(
-            tmp_path, 2, election_class=election_class, founders=founders, exclusive=True
-        ) as cluster:
-            await cluster.start_all()
-            node = cluster.nodes["node1"]
-            await eventually_async(lambda: node.status().exclusive.in_force)
-            in_force = []
-            for number, port in enumerate(free_ports(4), 3):
-                # The name becomes known at once, although its node never starts.
-                adding = asyncio.create_task(node.electorate.add(f"node{number}", f"127.0.0.1:{port}"))
-                await asyncio.sleep(0)
-                adding.cancel()
-                await node.electorate.remove(f"node{number}")
-                in_force.append(node.status().exclusive.in_force)
-            assert in_force == [True, True, True, False]
-            await cluster.stop("node1")
-            await cluster.start("node1")
-            assert cluster.nodes["node1"].electorate.count_nodes() == 6
-
-    with load_processes(protocol, {module.name: module.text for module in modules}) as processes:
-        asyncio.run(main(type("Election", (AsyncElection,), {"processes": processes})))
+    follow(procedure, tmp_path_factory, "production_members")

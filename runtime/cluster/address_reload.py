@@ -1,0 +1,74 @@
+"""Apply new addresses from `[members]` to a running node. Addresses are not part of a cluster's identity."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Mapping
+
+from oneleader.runtime.cluster.membership import MembershipChangeError, MembershipManager
+from oneleader.runtime.config import ConfigError, Settings, read_config
+from oneleader.runtime.configuration.validation import parse_addresses
+from oneleader.runtime.process import Name
+from oneleader.runtime.transport.addresses import Address
+from oneleader.runtime.transport.tcp import TcpTransport
+
+log = logging.getLogger("oneleader")
+
+
+def read_members(settings: Settings) -> Mapping[str, str]:
+    """Return the `[members]` that the node's configuration file has now. May raise `ConfigError`."""
+    if (file := settings.origin.file) is None:
+        raise ConfigError("members: this node has no configuration file, so pass the addresses")
+    config = read_config(file, settings.config.node)
+    if config.cluster != settings.config.cluster:
+        raise ConfigError(f"{file}: cluster: it is now {config.cluster}, but this node is in {settings.config.cluster}")
+    return config.members
+
+
+class AddressReloader:
+    """Updates the addresses at which one node dials its peers. Use it only from the node's event loop."""
+
+    def __init__(self, settings: Settings, transport: TcpTransport, electorate: MembershipManager | None) -> None:
+        self._settings, self._transport, self._electorate = settings, transport, electorate
+        self._listed = dict(settings.config.members)
+        self._moves: dict[Name, asyncio.Task[None]] = {}
+
+    def reload(self, members: Mapping[str, str]) -> None:
+        """Apply a table of members, or raise `ConfigError` and apply none of it."""
+        current, me = self._settings.addresses, self._settings.me
+        names = {str(name): name for name in current}
+        if self._electorate is None and members.keys() != names.keys():
+            raise ConfigError(
+                f"members: only the addresses can change, so list exactly {', '.join(names)}. To resize the cluster, "
+                'follow "Change the number of nodes" in the manual'
+            )
+        listed = parse_addresses({text: where for text, where in members.items() if text in names}, names)
+        if listed.get(me, current[me]) != current[me] and self._settings.config.listen is None:
+            raise ConfigError(f"members.{me}: this node listens on {current[me]}; restart it to change its own address")
+        for peer, where in listed.items():
+            if self._electorate is None:
+                if where != current[peer] and peer != me:
+                    self._transport.move(peer, where)
+                    log.info("%s now calls %s at %s", me, peer, where)
+                current[peer] = where
+            elif peer != me and members[str(peer)] != self._listed.get(str(peer)):
+                # An unchanged line may be older than the address that the cluster has stored.
+                if peer in self._moves:
+                    self._moves[peer].cancel()
+                self._moves[peer] = asyncio.create_task(self._move(self._electorate, peer, where))
+        self._listed = dict(members)
+
+    async def _move(self, electorate: MembershipManager, peer: Name, where: Address) -> None:
+        try:
+            await electorate.place(peer, where, lambda text: log.warning("%s", text))
+        except MembershipChangeError as problem:
+            self._listed.pop(str(peer), None)  # The next reload tries again.
+            log.error("cannot apply the new address of %s: %s", peer, problem)
+        else:
+            log.info("%s now calls %s at %s", self._settings.me, peer, where)
+
+    def close(self) -> None:
+        """Stop waiting for peers to answer at their new addresses."""
+        for move in self._moves.values():
+            move.cancel()

@@ -1,0 +1,113 @@
+"""Move the leadership to a named node, at the request of any member."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection
+
+import msgspec
+
+from oneleader.runtime.leadership.handover import Handover
+from oneleader.runtime.observability.leaders import Leader
+from oneleader.runtime.process import Name
+from oneleader.runtime.replica import Replica
+from oneleader.runtime.step_down import can_choose_successor
+from oneleader.runtime.transport.tcp import TcpTransport
+
+POLL_SECONDS = 0.02
+MARGIN_SECONDS = 6.0
+"""How long a move may take beyond its elections and the old leader's promises. Its blocks may get five seconds."""
+
+
+class MoveRequest(msgspec.Struct, frozen=True, array_like=True, tag="move leader"):
+    """A request to the leader with `token` to hand over to the node with `number`."""
+
+    number: int
+    token: int
+
+
+REQUESTS = msgspec.msgpack.Decoder(MoveRequest)
+
+
+class MoveRefusedError(Exception):
+    """The leadership cannot move to the named node, and nothing was changed."""
+
+
+class MoveFailedError(Exception):
+    """The named node did not become the leader in time."""
+
+
+class LeaderMover:
+    """Makes and serves one node's requests. Use it only from the node's event loop."""
+
+    def __init__(
+        self,
+        replica: Replica,
+        transport: TcpTransport,
+        handover: Handover,
+        list_members: Callable[[], Collection[Name]],
+        get_leader: Callable[[], Leader | None],
+    ) -> None:
+        self._replica, self._transport, self._handover = replica, transport, handover
+        self._list_members, self._get_leader = list_members, get_leader
+        self._transfer: asyncio.Task[bool] | None = None
+
+    async def move(self, name: str) -> Leader:
+        """Ask the leader to hand over to `name`, and return that node once it acts as the leader.
+
+        Raises:
+            MoveRefusedError: `name` is no reachable member, or this node has failed.
+            MoveFailedError: There is no leader, or another node still leads.
+        """
+        target, loop = self._check_target(name), asyncio.get_running_loop()
+        lease = self._replica.lease
+        promise = 0.0 if lease is None or lease.terms is None else lease.terms.promise
+        deadline = loop.time() + 2 * self._handover.find_longest_timeout() + promise + MARGIN_SECONDS
+        asked: Leader | None = None
+        while (leader := self._get_leader()) is None or leader.node != name:
+            if loop.time() > deadline:
+                raise MoveFailedError(_describe_failure(name, asked, leader))
+            # Only one leader is asked, or a target that declines would cause one election after another.
+            if (asked := asked or leader) is not None:
+                self._transport.note(request := msgspec.msgpack.encode(MoveRequest(target.number, asked.token)))
+                self.handle_note(request)
+            await asyncio.sleep(POLL_SECONDS)
+        return leader
+
+    def _check_target(self, name: str) -> Name:
+        me, process = self._transport.cluster.me, self._replica.process
+        members = {str(member): member for member in self._list_members()}
+        if not can_choose_successor(process):
+            raise MoveRefusedError(describe_missing_transfer(process.protocol, process.kind))
+        if self._replica.failure is not None:
+            raise MoveRefusedError(f"{me} has failed, so ask another node: {self._replica.failure}")
+        if name not in members:
+            raise MoveRefusedError(f"{name} is not a member according to this node, which knows {', '.join(members)}")
+        if members[name] != me and not self._transport.connected(members[name]):
+            raise MoveRefusedError(f"{me} cannot reach {name}: start it, or name another member")
+        return members[name]
+
+    def handle_note(self, text: bytes) -> None:
+        """Handle a note from a peer, ignoring notes of other types."""
+        try:
+            request = REQUESTS.decode(text)
+        except (msgspec.MsgspecError, ValueError):
+            return
+        is_busy = self._transfer is not None and not self._transfer.done()
+        if self._replica.token == request.token and not is_busy and can_choose_successor(self._replica.process):
+            for member in self._list_members():
+                if member.number == request.number and self._transport.connected(member):
+                    self._transfer = asyncio.create_task(self._handover.transfer(str(member)))
+
+
+def describe_missing_transfer(protocol: str, kind: str) -> str:
+    return f"a leader of {protocol} cannot name its successor, because the spec has no input `transfer(to: {kind})`"
+
+
+def _describe_failure(name: str, asked: Leader | None, leader: Leader | None) -> str:
+    if leader is None:
+        return f"{name} has not become the leader, and this node knows of no leader: check /readyz on each member"
+    advice = f"check /status of {name}"
+    if asked is not None and asked.token == leader.token:
+        advice += f", and that {leader.node} runs release 0.5.0 or later"
+    return f"{name} has not become the leader, and {leader.node} leads with token {leader.token}: {advice}"

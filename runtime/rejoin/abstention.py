@@ -1,0 +1,44 @@
+"""Move a node to a higher term in which it votes for no other node, as rejoining and `tokens-above` do."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import msgspec
+
+from oneleader.runtime.process import Rejoining
+from oneleader.runtime.replica import Replica, Took
+
+STEP_NAME: Final = "rejoin"
+"""The name of the start step in a trace for which rejoining or `tokens-above` has set the term and the vote."""
+
+
+class Abstainer:
+    """Sets one replica's term and vote, never to a term below `lowest_term`."""
+
+    def __init__(self, replica: Replica, variables: Rejoining, lowest_term: int) -> None:
+        self.lowest_term = lowest_term
+        self._replica, self._variables = replica, variables
+        self._unrecorded: list[tuple[Any, Any]] = []
+        """The states before and after each abstention whose start step has not been recorded."""
+
+    def get_term(self) -> int:
+        term: int = getattr(self._replica.state, self._variables.term)
+        return term
+
+    def skip_to(self, floor: int) -> None:
+        """Abstain if the term is below `floor` or `lowest_term`."""
+        if self.get_term() < max(floor, self.lowest_term):
+            self.abstain(floor)
+
+    def abstain(self, term: int) -> None:
+        """Restart the replica in `term`, with a vote for itself."""
+        durable = {self._variables.term: max(term, self.lowest_term), self._variables.vote: self._replica.me}
+        self._unrecorded.append((self._replica.state, msgspec.structs.replace(self._replica.state, **durable)))
+        self._replica.resume(durable)
+
+    def annotate(self, took: Took) -> Took:
+        """Return the record of a step, with the state that it started from if an abstention has changed that."""
+        if took.event == "start" and self._unrecorded and took.before is self._unrecorded[0][0]:
+            return took._replace(name=STEP_NAME, arguments=(self._unrecorded.pop(0)[1],))
+        return took

@@ -1,0 +1,94 @@
+"""A node that was removed never founds or joins a cluster under its name."""
+
+from http import HTTPStatus
+
+import pytest
+
+from oneleader.runtime.cluster.removals import RemovedError
+from oneleader.runtime.http import _check_health
+from oneleader.runtime.lifecycle.state_file import check_state
+from oneleader.runtime.storage import ForeignStateError
+from oneleader.runtime.transport.stats import Reason
+from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
+
+
+def is_removed(node):
+    return isinstance(node.replica.failure, RemovedError)
+
+
+@pytest.mark.parametrize(
+    ("returns", "bootstrap", "names"),
+    [
+        ("before", "all", NUMBERED),
+        ("after", "all", HOST_NAMES),
+        ("last", "all", NUMBERED),
+        ("last", "quorum", HOST_NAMES),
+    ],
+)
+def test_replaced_founders_found_no_second_cluster(follow, returns, bootstrap, names):
+    async def procedure(hosts):
+        hosts.config["bootstrap"] = bootstrap
+        founders = await hosts.found(names[:3])
+        for old, new in zip(founders, names[3:6], strict=True):
+            await hosts.wipe(old)
+            del hosts.config["members"][old]
+            leader = await hosts.settle()
+            await hosts.start(*[old] * (returns == "before"))
+            assert await hosts.run("members", leader, "replace", old, new, await hosts.prepare(new)) == 0
+            await hosts.start(*[old] * (returns == "after"))
+            await hosts.settle()
+        if returns == "last":  # No founder lists a current member, and the last member lists no founder.
+            await hosts.stop(*names[3:6])
+            await hosts.start(names[5], *founders)
+        await wait_for(lambda: all(is_removed(hosts.nodes[name]) for name in founders))
+        await hosts.stop(*hosts.nodes)
+        await hosts.start(*founders)
+        for node in hosts.nodes.values():
+            assert is_removed(node)
+            assert _check_health(node)[0] == HTTPStatus.SERVICE_UNAVAILABLE
+            with pytest.raises(ForeignStateError, match="was removed"):
+                check_state(node.settings, hosts.processes["node"])
+
+    follow(procedure, "production_members")
+
+
+def test_founder_remembers_that_it_has_lost_its_state(follow):
+    async def procedure(hosts):
+        *others, lost = await hosts.found()
+        await hosts.wipe(lost)
+        await hosts.start(lost)
+        await wait_for(lambda: hosts.nodes[lost].replica.failure)
+        await hosts.stop(lost, *others)
+        await hosts.start(lost)
+        assert hosts.nodes[lost].replica.failure is not None
+
+    follow(procedure, "production_members")
+
+
+def test_founder_that_reaches_itself_is_not_removed(follow):
+    async def procedure(hosts):
+        hosts.config["founders"] = names = HOST_NAMES[:2]
+        own, _ = map(hosts.assign_address, names)
+        hosts.configure(names[0], listen=own, members={names[0]: hosts.create_address(), names[1]: own})
+        await hosts.start(names[0])
+        await wait_for(lambda: hosts.nodes[names[0]].transport.stats.refused_by_peer[Reason.STRANGER])
+        await hosts.stop(names[0])
+        hosts.configure(*names)
+        await hosts.start(*names)
+        await hosts.settle()
+
+    follow(procedure, "production_members")
+
+
+def test_node_that_was_down_during_its_removal_learns_of_it_and_cannot_be_added(follow):
+    async def procedure(hosts):
+        leader, other, _ = await hosts.found()
+        address = await hosts.prepare("node4")
+        assert await hosts.run("members", leader, "add", "node4", address) == 0
+        await hosts.stop("node4")
+        assert await hosts.run("members", leader, "remove", "node4") == 0
+        await hosts.start("node4")
+        await wait_for(lambda: is_removed(hosts.nodes["node4"]))
+        assert await hosts.run("members", other, "add", "node4", address) == 2
+
+    follow(procedure, "production_members")

@@ -1,0 +1,200 @@
+"""The procedures of "Operate a cluster" and "Change a cluster's members or protocol", step by step.
+
+`follow` asserts for each that no blocks overlapped and that the tokens rose. `tests/released` has the procedures that
+need an earlier release.
+"""
+
+from functools import partial
+
+import pytest
+
+from oneleader.runtime.cluster.wanted_members import WantedMembersReconciler
+from oneleader.runtime.config import load_settings
+from oneleader.runtime.storage import ForeignStateError
+from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
+
+with_each_spec = pytest.mark.parametrize("spec", [None, "production_members"], ids=["fixed", "changing"])
+with_each_naming = pytest.mark.parametrize("names", [NUMBERED, HOST_NAMES], ids=["numbers", "hosts"])
+
+
+@with_each_spec
+def test_restart_nodes(follow, spec):
+    async def procedure(hosts):
+        await hosts.found()
+        await hosts.restart_in_turn()
+        assert len(hosts.list_tokens()) == 2
+
+    follow(procedure, spec)
+
+
+@with_each_spec
+def test_move_the_leader(follow, spec):
+    async def procedure(hosts):
+        first, second, third = await hosts.found(HOST_NAMES[:3])
+        for asked, target in ((first, second), (first, third), (first, first), (second, first)):
+            assert await hosts.run("move-leader", asked, target) == 0
+            assert await hosts.settle() == target
+        assert len(hosts.list_tokens()) == 4
+
+    follow(procedure, spec)
+
+
+def test_turn_on_one_leader_at_a_time(follow):
+    async def procedure(hosts):
+        hosts.config["exclusive"] = False
+        await hosts.found()
+        hosts.config["exclusive"] = True
+        await hosts.restart_in_turn()
+        await wait_for(lambda: all(node.status().exclusive.in_force for node in hosts.nodes.values()))
+
+    follow(procedure)
+
+
+@pytest.mark.parametrize(("spec", "keeps_disk"), [(None, True), (None, False), ("production_members", True)])
+def test_move_a_node_to_another_host(follow, spec, keeps_disk):
+    async def procedure(hosts):
+        leader, other, moved = await hosts.found()
+        await (hosts.stop if keeps_disk else hosts.wipe)(moved)
+        hosts.assign_address(moved)
+        hosts.configure(leader, other, moved)
+        await hosts.start(moved)
+        await wait_for(lambda: hosts.nodes[moved].assess_readiness().reason.count(f"is not calling {moved}") == 2)
+        for name in (leader, other):
+            hosts.nodes[name].reload_addresses()
+        await hosts.settle()
+        assert len(hosts.list_tokens()) == 1
+        await hosts.stop(leader)
+        await hosts.settle()
+
+    follow(procedure, spec)
+
+
+def test_recover_from_a_lost_disk(follow):
+    async def procedure(hosts):
+        leader, _, lost = await hosts.found()
+        await hosts.wipe(lost)
+        await hosts.start(lost)
+        await hosts.settle()
+        assert len(hosts.list_tokens()) == 1
+        await hosts.stop(leader)
+        await hosts.settle()
+
+    follow(procedure)
+
+
+@pytest.mark.parametrize("size", [3, 5], ids=["after-losses", "with-more-nodes"])
+def test_start_over(follow, size):
+    async def procedure(hosts):
+        await hosts.wipe(*await hosts.found())
+        hosts.config["tokens-above"] = floor = hosts.list_tokens()[-1] + 1_000_000
+        await hosts.found(NUMBERED[:size])
+        assert hosts.list_tokens()[-1] > floor
+
+    follow(procedure)
+
+
+@pytest.mark.parametrize("floor", [1_000_000, "clock"])
+def test_start_over_with_changing_members(follow, floor):
+    async def procedure(hosts):
+        await hosts.wipe(*await hosts.found())
+        hosts.config["tokens-above"] = floor
+        leader, *_ = await hosts.found(NUMBERED[3:6])
+        tokens = hosts.list_tokens()
+        assert tokens[-1] > 1_000_000
+        assert await hosts.run("members", leader, "add", "node7", await hosts.prepare("node7")) == 0
+        await hosts.settle()
+        assert hosts.list_tokens() == tokens
+
+    follow(procedure, "production_members")
+
+
+def test_correct_a_mistyped_cluster_name(follow):
+    async def procedure(hosts):
+        for name in NUMBERED[:3]:
+            hosts.assign_address(name)
+        hosts.configure("node1", "node2")
+        hosts.configure("node3", cluster="tset")
+        await hosts.start(*NUMBERED[:3])
+        await wait_for(lambda: hosts.nodes["node1"].status().failure)
+        await hosts.stop("node3")
+        hosts.configure("node3")
+        with pytest.raises(ForeignStateError):
+            await hosts.start("node3")
+        await hosts.wipe("node3")
+        await hosts.start("node3")
+        await hosts.settle()
+
+    follow(procedure)
+
+
+@with_each_naming
+def test_add_replace_move_and_remove_members(follow, names):
+    async def procedure(hosts):
+        files = {"certificate": "{node}.pem", "key": "{node}.key", "authority": "authority.pem"}
+        hosts.config["tls"] = {key: f"{hosts.directory}/{file}" for key, file in files.items()}
+        leader, lost, other = await hosts.found(names[:3])
+        assert await hosts.run("members", other, "add", names[3], await hosts.prepare(names[3])) == 0
+        await hosts.wipe(lost)
+        address = hosts.config["members"][names[4]] = hosts.config["members"].pop(lost)
+        hosts.configure(names[4])
+        await hosts.start(names[4])
+        for host in (other, leader):  # A command can be repeated.
+            assert await hosts.run("members", host, "replace", lost, names[4], address) == 0
+        await hosts.stop(names[3])
+        assert await hosts.run("members", other, "add", names[3], await hosts.prepare(names[3])) == 0
+        await hosts.settle()
+        for host in (other, leader):
+            assert await hosts.run("members", host, "remove", other) == 0
+        assert await hosts.run("members", leader, "add", names[5], await hosts.prepare(names[5])) == 0
+        await hosts.settle()
+        assert len(hosts.list_tokens()) == 1
+        assert await hosts.run("members", leader, "remove", leader) == 0
+        status = hosts.nodes[await hosts.settle()].status()
+        assert (set(status.state["members"]), status.exclusive.in_force) == (set(names[3:6]), True)
+        assert {hosts.nodes[name].status().leader.node for name in names[3:6]} == {status.node}
+
+    follow(procedure, "production_members")
+
+
+@with_each_naming
+def test_change_members_through_the_configuration_file(follow, names):
+    async def procedure(hosts):
+        leader, other, leaving = await hosts.found(names[:3])
+        await hosts.prepare(names[3])
+        hosts.configure(other, **{"wanted-members": [leader, other, names[3]]})
+        node = hosts.nodes[other]
+        read = partial(load_settings, hosts.locate_config(other), hosts.processes)
+        reconciler = WantedMembersReconciler(node.electorate, node.settings, read)
+        node.reload_addresses()
+        reconciler.reload()
+        await wait_for(lambda: leaving not in node.status().connected)
+        assert set(node.status().state["members"]) == {leader, other, names[3]}
+        assert len(hosts.list_tokens()) == 1
+
+    follow(procedure, "production_members")
+
+
+def test_upgrade_to_another_spec_and_roll_back(follow):
+    async def procedure(hosts):
+        await hosts.found()
+        for new, old in (("production", "raft"), ("raft", "production")):
+            hosts.install(new, old)
+            await hosts.restart_in_turn()
+            assert {node.status().spec_identity for node in hosts.nodes.values()} == {hosts.processes["node"].spec[0]}
+
+    follow(procedure, "raft")
+
+
+@with_each_naming
+def test_upgrade_with_a_full_cluster_restart(follow, names):
+    async def procedure(hosts):
+        hosts.config["tokens-above"] = 100
+        founders = await hosts.found(names[:3])
+        await hosts.stop(*founders)
+        hosts.install("production_members", "production")
+        hosts.config["founders"] = founders
+        hosts.configure(*founders)
+        await hosts.start(*founders)
+        assert await hosts.run("members", await hosts.settle(), "add", names[3], await hosts.prepare(names[3])) == 0
+
+    follow(procedure)
