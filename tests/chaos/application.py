@@ -104,6 +104,15 @@ async def report_readiness(node: Node) -> None:
         await asyncio.sleep(READINESS_INTERVAL_SECONDS)
 
 
+async def follow_addresses(node: Node, config: Path) -> None:
+    """Reload the addresses whenever the file has changed. A signal could kill a process that is still starting."""
+    changed_at = 0
+    while node.electorate is None:
+        if changed_at != (changed_at := config.stat().st_mtime_ns):
+            node.reload_addresses(read_config(config).members)
+        await asyncio.sleep(READINESS_INTERVAL_SECONDS)
+
+
 async def transfer_at_random(node: Node) -> None:
     while True:
         await asyncio.sleep(random.expovariate(1 / MEAN_SECONDS_BEFORE_TRANSFER))
@@ -179,7 +188,7 @@ async def main(
         with contextlib.closing(open_database(writes)) as connection:
             async with open_node(settings, process, record) as node:
                 work = [report_readiness(node), transfer_at_random(node), *([] if beside is None else [beside(node)])]
-                more = [asyncio.create_task(coroutine) for coroutine in work]
+                more = [asyncio.create_task(coroutine) for coroutine in (*work, follow_addresses(node, config))]
                 try:
                     await serve(node, connection)
                 finally:

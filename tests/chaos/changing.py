@@ -1,6 +1,7 @@
-"""A chaos run in which an operator adds, removes and replaces members, and nodes switch between two specs.
+"""A chaos run in which an operator adds, removes, replaces and moves members, and nodes switch between two specs.
 
-The hosts stay the same. A node that joins gets the next name, an empty disk and a configuration of its own.
+The hosts stay the same. A node that joins gets the next name, an empty disk and a configuration of its own. Now and
+then, a node that was removed returns with an empty disk.
 """
 
 from __future__ import annotations
@@ -37,6 +38,7 @@ PATIENCE = 8.0
 STUCK = 180.0
 """The seconds after which a change counts as stuck."""
 STAYS_OUT = "stays out of elections, because it does not know how it voted"
+WAS_REMOVED = "never takes part under this name again"
 
 Steps = AsyncGenerator[None, None]
 """What the operator does; it yields wherever faults may happen."""
@@ -119,6 +121,9 @@ class Changing(World):
     async def delay_start(self) -> bool:
         return False  # The operator's steps start the nodes that they need, and wait for them.
 
+    async def change_address(self) -> bool:
+        return False  # This is one of the operator's steps.
+
     def more_faults(self) -> list[Fault]:
         return [Fault("node restarted with the other spec", 2, self._upgrade)]
 
@@ -146,6 +151,8 @@ class Changing(World):
             free = [host for host in range(self.count) if host not in self.names]
             ways = [
                 self._replace,
+                self._move,
+                *([self._bring_back] if free and len(self.ever) > len(self.names) else []),
                 *([self._add] if free else []),
                 *([self._remove] if len(self.names) > FOUNDERS else []),
             ]
@@ -170,6 +177,35 @@ class Changing(World):
         async for _ in self._wait():  # it runs on for a while
             yield
         await self.kill(host)
+        del self.names[host], self.packages[host]
+
+    async def _move(self) -> Steps:
+        host = self.random.choice(list(self.names))
+        await self.kill(host)
+        self.network.move(host)
+        self._configure(host)
+        await self.start(host)
+        async for _ in self._say("add", self.names[host], self.network.address(host), but=host, counted_as="move"):
+            yield
+
+    async def _bring_back(self) -> Steps:
+        """Run a removed node, often a founder, with an empty disk until it reports its removal."""
+        host = self.random.choice([host for host in range(self.count) if host not in self.names])
+        removed = [name for name in self.ever if name not in self.names.values()]
+        await self._lose_disk(host)
+        self.names[host] = self.random.choice(self.random.choice((removed, removed[:FOUNDERS])))
+        self.emptied, self.packages[host] = host, self.rolled_out
+        self._configure(host)
+        self.log(host).touch()
+        begins, limit = self.log(host).stat().st_size, time.monotonic() + STUCK
+        await self.start(host)
+        while WAS_REMOVED.encode() not in self.log(host).read_bytes()[begins:] and not self.problems:
+            if time.monotonic() > limit:
+                self.problems.append(f"{self.names[host]} has returned, and was not told that it had been removed")
+            yield
+        self.changes["removed nodes that returned empty"] += 1
+        await self.kill(host)
+        self.emptied = None
         del self.names[host], self.packages[host]
 
     async def _replace(self) -> Steps:
@@ -205,7 +241,7 @@ class Changing(World):
         self._configure(host)
         await self.start(host)
 
-    async def _say(self, *change: str, but: int) -> Steps:
+    async def _say(self, *change: str, but: int, counted_as: str = "") -> Steps:
         """Gives the command on one host after another, until it says that it is done."""
         limit, said = time.monotonic() + STUCK, self.folder / "operator.log"
         while time.monotonic() < limit:
@@ -232,7 +268,7 @@ class Changing(World):
             if "Traceback" in text:
                 self.problems.append(f"`members {' '.join(change)}` has said: {text}")
             if command.wait() == 0:
-                self.changes[change[0]] += 1
+                self.changes[counted_as or change[0]] += 1
                 return
             yield
         self.problems.append(f"`members {' '.join(change)}` was not done in {STUCK:g} s")
@@ -250,7 +286,7 @@ class Changing(World):
         await super().settle()
         for name in self.ever:
             said = (self.folder / f"{name}.log").read_text(encoding="utf-8", errors="replace")
-            if STAYS_OUT in said or "Traceback" in said:
+            if STAYS_OUT in said or (WAS_REMOVED in said and name in self.names.values()) or "Traceback" in said:
                 self.problems.append(f"{name} has stayed out, or logged a traceback: see {name}.log")
         emptied = self.folder / "emptied.log"
         self.changes["of them told to stay out"] = emptied.read_text().count(STAYS_OUT) if emptied.exists() else 0

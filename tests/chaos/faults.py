@@ -36,6 +36,9 @@ class Network(Protocol):
         """Return the address at which running nodes reach a node that joins later."""
         ...
 
+    def move(self, node: int) -> None:
+        """Give a stopped node a new address."""
+
     def command(self, node: int) -> list[str]:
         """What a node's command has to begin with."""
         ...

@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from random import Random
@@ -28,7 +29,9 @@ add table inet chaos
 add chain inet chaos in { type filter hook input priority 0; }
 flush chain inet chaos in
 """
-REFUSAL = f"add rule inet chaos in tcp dport {PORT} reject with tcp reset\n"
+PORT_COUNT = 1000
+"""The number of ports that a node goes through when it moves."""
+REFUSAL = f"add rule inet chaos in tcp dport {PORT}-{PORT + PORT_COUNT} reject with tcp reset\n"
 
 
 class NamespaceError(Exception):
@@ -47,6 +50,7 @@ class Namespaces:
     unplugged: set[int] = field(default_factory=set)
     slow: set[int] = field(default_factory=set)
     lossy: set[int] = field(default_factory=set)
+    moves: Counter[int] = field(default_factory=Counter)
     delays: bool = False
     losses: bool = False
 
@@ -94,10 +98,13 @@ class Namespaces:
         self.losses = which("nft") is not None and all(self._lose(node, 0) for node in range(self.count))
 
     def addresses(self, node: int) -> list[str]:
-        return [f"{_host(other)}:{PORT}" for other in range(self.count)]
+        return [f"{_host(other)}:{PORT + self.moves[other] % PORT_COUNT}" for other in range(self.count)]
 
     def address(self, node: int) -> str:
         return self.addresses(node)[node]
+
+    def move(self, node: int) -> None:
+        self.moves[node] += 1
 
     def command(self, node: int) -> list[str]:
         return ["nsenter", f"--net=/run/netns/{self._inside(node)}"]

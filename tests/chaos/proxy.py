@@ -112,6 +112,12 @@ class Proxies:
     def address(self, node: int) -> str:
         return f"127.0.0.1:{self.links[node, node].port}"
 
+    def move(self, node: int) -> None:
+        links = [link for (_, to), link in self.links.items() if to == node]
+        taken = {*self.ports, *(link.port for link in self.links.values())}  # Those of stopped nodes look free.
+        for link, port in zip(links, set(free_ports(len(links) + len(taken))) - taken, strict=False):
+            link.port = port
+
     def command(self, node: int) -> list[str]:
         return []
 

@@ -139,13 +139,14 @@ class World:
         founded = f"founders = {json.dumps(founders)}\n" if founders else ""
         listed = "".join(f'{name} = "{where}"\n' for name, where in members.items())
         election, heartbeat = self.timers.get(node, TIMERS[0])
-        path.write_text(
+        draft = path.with_suffix(".draft")
+        draft.write_text(
             f'cluster = "chaos"\nnode = "{self.name(node)}"\nstate = "{self.state(node)}"\ninsecure = true\n'
             f'bootstrap = "{bootstrap}"\n'
             f'{trace}{founded}[members]\n{listed}[timers]\nelection = "{election}"\nheartbeat = "{heartbeat}"\n',
             encoding="utf-8",
         )
-        return path
+        return draft.replace(path)  # The node may be reading the file.
 
     async def kill(self, node: int) -> bool:
         process = self.running.get(node)
@@ -175,6 +176,16 @@ class World:
             return False
         self.timers[node] = self.random.choice(TIMERS)
         self.reconfigure(node)
+        return await self.start(node)
+
+    async def change_address(self) -> bool:
+        """Restart a node at a new address. Its peers keep running, and reload their configurations."""
+        node = self.random.randrange(self.count)
+        if not await self.kill(node):
+            return False
+        self.network.move(node)
+        for peer in self.running:
+            self.configuration(peer)
         return await self.start(node)
 
     def reconfigure(self, node: int) -> None:
@@ -237,6 +248,7 @@ class World:
             Fault("node killed", 3, lambda: self.kill(self.random.randrange(self.count))),
             Fault("node paused", 2, self.pause),
             Fault("timers changed", 1, self.change_timers),
+            Fault("address changed", 1, self.change_address),
             Fault("node started late", 1, self.delay_start),
             *self.network.faults(),
             *self.disks.faults(),

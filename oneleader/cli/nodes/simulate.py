@@ -146,7 +146,7 @@ def build_world(protocol: Protocol, request: SimulateOptions, both: MixedCluster
     assert not isinstance(founders, frozenset)  # a parsed row holds a count, not a set
     timers = parse_timer_durations(protocol, request.timers)
     faults = _parse_faults(effective, request.faults, sizes, upgrades=both is not None)
-    if "members" in faults and within is None and founders is None:
+    if {"members", "return"} & set(faults) and within is None and founders is None:
         sizes, founders = (sizes[0] + SPARE_NODES,), sizes[0]
     every, lasting, asks = (time for time, _ in times)
     world = World(sizes, request.seconds, faults, every, lasting, asks, link, store, request.drift, timers, founders)

@@ -311,7 +311,8 @@ class SimulateOptions:
             "Inject these faults: kill, power (power failure), full (full disk), wipe (empty disk), pause, cut "
             "(one-way link failure), partition, refuse (connections to a live node are refused), timers (a node "
             "restarts with other timers), late (late first starts), list (an emptied node has another member list), "
-            "members (membership change), upgrade, lie (a disk loses an acknowledged write), or none.",
+            "members (membership change), return (a replaced node restarts with an empty disk), move (a node gets a "
+            "new address), upgrade, lie (a disk loses an acknowledged write), or none.",
             metavar="LIST",
             shown="the faults that the spec allows",
         ),

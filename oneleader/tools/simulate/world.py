@@ -43,11 +43,14 @@ FAULTS = {
     "late": (Fault.START_LATE,),
     "list": (Fault.CHANGE_LIST,),
     "members": (Fault.CHANGE_MEMBER, Fault.REPLACE),
+    "return": (Fault.RETURN,),
+    "move": (Fault.MOVE,),
     "upgrade": (Fault.CHANGE_SPEC,),
 }
 """The faults by their names on the command line."""
 NOT_BY_DEFAULT = {"lie", "slow", "sync"}
 """No spec survives `lie`. The others are left out so that a seed gives the same run as in earlier releases."""
+OPERATIONS = {"late", "list", "return", "move"}
 RESTARTING = {"kill", "power", "full", "sync", "lie", "timers"}
 
 
@@ -95,7 +98,7 @@ class World:
 def list_operations(protocol: Protocol, words: Iterable[str]) -> list[str]:
     """Return the faults among `words` that the runtime handles instead of the spec, with `bootstrap = "all"`."""
     declares_loss = StateLoss.DISK in find_state_losses(protocol.faults)
-    return [word for word in words if word in {"late", "list"} or (word == "wipe" and not declares_loss)]
+    return [word for word in words if word in OPERATIONS or (word == "wipe" and not declares_loss)]
 
 
 def explain_unsupported_fault(
@@ -107,7 +110,7 @@ def explain_unsupported_fault(
     """
     if word == "upgrade" and not upgrades:
         return "it needs the previous spec; pass --upgrades OLD"
-    if word == "members" and not _has_dynamic_membership(protocol):
+    if word in {"members", "return"} and not _has_dynamic_membership(protocol):
         return (
             "the spec has fixed membership; membership changes need a single process type, `founders`, and the "
             "inputs `add` and `remove`"
@@ -121,13 +124,17 @@ def explain_unsupported_fault(
     is_operation = bool(list_operations(protocol, (word,)))
     if (word in RESTARTING or is_operation) and StateLoss.MEMORY not in losses:
         return "the spec declares neither the `restart` nor the `crash` fault"
-    if is_operation and (upgrades or StateLoss.DISK in losses or not _has_fixed_members_with_state(protocol)):
+    needs_fixed_members = word not in {"return", "move"}
+    has_wrong_members = needs_fixed_members and bool(find_founder_variables(protocol))
+    if is_operation and (
+        upgrades or StateLoss.DISK in losses or has_wrong_members or not _has_one_kind_with_state(protocol)
+    ):
         return (
-            "it needs one process type with fixed members and durable variables, and neither --upgrades nor the "
-            "`disk loss` fault"
+            f"it needs one process type with {'fixed members and ' * needs_fixed_members}durable variables, and "
+            "neither --upgrades nor the `disk loss` fault"
         )
     if (
-        word in RESTARTING | {"wipe", "late", "list", "cut", "partition", "members", "upgrade"}
+        word in RESTARTING | OPERATIONS | {"wipe", "cut", "partition", "members", "upgrade"}
         and not protocol.network.loss
     ):
         return "this fault drops messages in flight, but the spec's network does not allow message loss"
@@ -136,9 +143,9 @@ def explain_unsupported_fault(
     return None
 
 
-def _has_fixed_members_with_state(protocol: Protocol) -> bool:
+def _has_one_kind_with_state(protocol: Protocol) -> bool:
     kind, *others = protocol.kinds
-    return not others and not find_founder_variables(protocol) and any(item.durable for item in kind.variables)
+    return not others and any(item.durable for item in kind.variables)
 
 
 def _has_dynamic_membership(protocol: Protocol) -> bool:
@@ -175,7 +182,7 @@ def schedule_of(protocol: Protocol, world: World, seed: int, both: MixedCluster 
     faults = tuple(fault for word in world.faults for fault in FAULTS[word])
     restarts = [fault.up_to for fault in protocol.faults if fault.kind in list_faults_losing(StateLoss.MEMORY)]
     wipes = [fault.up_to for fault in protocol.faults if fault.kind in list_faults_losing(StateLoss.DISK)]
-    restarting = DEADLY - {Fault.WIPE} | {*FAULTS["full"], *FAULTS["sync"]}
+    restarting = DEADLY - {Fault.WIPE} | {*FAULTS["full"], *FAULTS["sync"], Fault.MOVE}
     budgets = [
         (kinds, sum(limit for limit in limits if limit is not None))
         for kinds, limits in ((restarting, restarts), (frozenset({Fault.WIPE}), wipes))
