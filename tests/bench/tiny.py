@@ -68,6 +68,7 @@ RUNS = {
     "growth": TinyRun(
         "--out {directory}", {"NODES": (2,), "TERMS": (1,), "TERMS_FOR_FAULTS": 1, "FAULTS": ("restart",)}, saves=False
     ),
+    "handover": TinyRun("--trials 1", saves=False, expected_output="acts as the leader"),
     "intervals": TinyRun("--parts 2 --jobs 1", {"SETTINGS": intervals.SETTINGS[:1]}, saves=False),
     "kept": TinyRun("", {"ROW": "3 nodes, term <= 2", "DEPTH": 6}),
     "lateness": TinyRun("--runs 1", {"list_builtin_specs": lambda _: {"tiny": TINY_TIMED_SPEC}}, saves=False),
