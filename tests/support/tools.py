@@ -59,6 +59,7 @@ _PROGRAMS = (
     "lean",
     "mount",
     "node",
+    "promtool",
     "rumur",
     "spin",
     "strace",

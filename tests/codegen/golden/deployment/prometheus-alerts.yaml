@@ -3,11 +3,15 @@
 #     scrape_configs:
 #       - job_name: raft-election
 #         static_configs: [{targets: ["node1.example.com:8000"]}]  # and all other nodes
+# The labels `namespace` and `cluster` tell clusters apart. If several share this job and a namespace, give the targets
+# of each their own `cluster` label. All targets of one cluster must agree on both labels.
 groups:
   - name: raft-election
     rules:
       - alert: NoLeader
-        expr: sum(oneleader_leader{job="raft-election"}) == 0 or absent(oneleader_leader{job="raft-election"})
+        expr: >-
+          sum by (namespace, cluster) (oneleader_leader{job="raft-election"} or 0 * up{job="raft-election"}) == 0
+          or absent(oneleader_leader{job="raft-election"} or up{job="raft-election"})
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -15,7 +19,7 @@ groups:
           description: Search the nodes' logs for "has had no known leader", which is followed by the cause.
 
       - alert: TwoLeaders
-        expr: sum(oneleader_leader{job="raft-election"}) > 1
+        expr: sum by (namespace, cluster) (oneleader_leader{job="raft-election"}) > 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -24,7 +28,8 @@ groups:
 
       - alert: TokenFell
         expr: >-
-          (max(oneleader_token{job="raft-election"}) > 0) < max(max_over_time(oneleader_token{job="raft-election"}[1d]))
+          (max by (namespace, cluster) (oneleader_token{job="raft-election"}) > 0)
+          < max by (namespace, cluster) (max_over_time(oneleader_token{job="raft-election"}[1d]))
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -63,7 +68,8 @@ groups:
           description: Make the leadership block end sooner, or raise the setting `cleanup`.
 
       - alert: LeaderChangesOften
-        expr: max(changes(oneleader_leader_changed_timestamp_seconds{job="raft-election"}[1h])) > 10
+        expr: >-
+          max by (namespace, cluster) (changes(oneleader_leader_changed_timestamp_seconds{job="raft-election"}[1h])) > 10
         labels: {severity: warning}
         annotations:
           summary: The leader of raft-election keeps changing.
@@ -86,10 +92,9 @@ groups:
 
       - alert: SlowStores
         expr: >-
-          histogram_quantile(0.99, sum by (le, instance) (rate(oneleader_store_seconds_bucket{job="raft-election"}[10m])))
-          > 0.1
+          histogram_quantile(0.99, rate(oneleader_store_seconds_bucket{job="raft-election"}[10m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The disk of a node of raft-election is slow.
-          description: A node blocks while it writes its state, so slow writes delay its heartbeats.
+          description: Votes wait for the disk, so elections and hand-overs are slow. Use a faster disk, or raise the timeouts.
