@@ -30,7 +30,7 @@ from oneleader.runtime.cli.arguments import (
 from oneleader.runtime.cli.check import BAD_CONFIG, FAILED, report_checks
 from oneleader.runtime.cluster.membership import lets_members_change
 from oneleader.runtime.cluster.wanted_members import WantedMembersReconciler
-from oneleader.runtime.config import ConfigError, Settings, load_settings, read_settings, whom
+from oneleader.runtime.config import ConfigError, Settings, load_settings, whom
 from oneleader.runtime.coordination.addresses import CoordinationUrlError
 from oneleader.runtime.coordination.transport import NotAClientError
 from oneleader.runtime.execution.actions import describe_requests
@@ -138,7 +138,7 @@ def _ask_node(
     name: str, processes: Mapping[str, Process[Any, Any]], options: argparse.Namespace, request: MembersRequest
 ) -> int:
     try:
-        settings = read_settings(options.config, processes, options.node)
+        settings = load_settings(options.config, processes, options.node)
     except ConfigError as problem:
         print(f"{name}: {problem}", file=sys.stderr)
         return BAD_CONFIG

@@ -27,8 +27,19 @@ ASSUMED_CLIENT_COUNT = 99
 """The assumed number of lock service clients. The real number is unknown, but all traces must agree on it."""
 
 
+def can_use_lock_service(kinds: Mapping[str, Process[Any, Any]]) -> bool:
+    """Return whether a spec has a process type for which an external lock service can stand in."""
+    return SERVICE.kind in kinds and LEASE in kinds[SERVICE.kind].timers
+
+
 def validate_client_config(config: Config, url: str, me: Name, kinds: Mapping[str, Process[Any, Any]]) -> Settings:
     """Validate the configuration of a client of an external lock service. Raise `ConfigError` if it is invalid."""
+    process = kinds[me.kind]
+    if not can_use_lock_service(kinds):  # This comes first, because the other errors advise how to be a client.
+        raise ConfigError(
+            f"coordination: {process.protocol} cannot use a lock service, because its spec has no "
+            f"{SERVICE.kind} process with a `{LEASE}` timer"
+        )
     if config.members:
         raise ConfigError(
             "members: a client of a lock service has no members; remove either [members] or `coordination`"
@@ -40,18 +51,12 @@ def validate_client_config(config: Config, url: str, me: Name, kinds: Mapping[st
             "locks: a client of a lock service cannot grant locks. To name the lock that it holds, set `lock` instead"
         )
     refuse_lease_settings(config, "the timers of a lock service client set its safety margin")
-    process = kinds[me.kind]
     if config.founders or config.wanted_members:
         raise ConfigError("a client of a lock service has no members; remove `founders` and `wanted-members`")
     if config.given or process.given:
         raise ConfigError("given: a client of a lock service has no peers with which to agree on `given` constants")
     if process.assumptions:
         raise ConfigError("a client of a lock service does not know the other clients, so it cannot check `assume`")
-    if SERVICE.kind not in kinds or LEASE not in kinds[SERVICE.kind].timers:
-        raise ConfigError(
-            f"coordination: {process.protocol} cannot use a lock service, because its spec has no "
-            f"{SERVICE.kind} process with a `{LEASE}` timer"
-        )
     if SERVICE.kind not in process.receives.values():
         raise ConfigError(
             f"node: `coordination` applies only to clients of a {SERVICE.kind}, and a {me.kind} is not one"

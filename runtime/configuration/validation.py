@@ -10,7 +10,7 @@ import msgspec
 
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.given import bind_given, check_assumptions, parse_given
-from oneleader.runtime.configuration.lock_client import validate_client_config
+from oneleader.runtime.configuration.lock_client import can_use_lock_service, validate_client_config
 from oneleader.runtime.configuration.member_names import HostName, number_changing_members, number_members, parse_name
 from oneleader.runtime.configuration.old_constants import split_old_constants
 from oneleader.runtime.configuration.schema import Config, expand_node_name
@@ -52,7 +52,10 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     if config.http is not None:
         _parse_address(config.http, "http")
     if config.tokens_above and (kinds[me.kind].rejoining or kinds[me.kind].skipping) is None:
-        raise ConfigError(f"tokens-above: nodes of {kinds[me.kind].protocol} cannot skip terms; remove this setting")
+        raise ConfigError(
+            f"tokens-above: nodes of {kinds[me.kind].protocol} cannot skip terms; remove this setting. "
+            "If you are starting over, reset your fences instead"
+        )
     _validate_bootstrap(config, kinds)
     if config.previous_spec is not None and not re.fullmatch("[0-9a-f]{12,64}", config.previous_spec):
         raise ConfigError(
@@ -63,15 +66,13 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     if config.coordination is not None:
         return msgspec.structs.replace(validate_client_config(config, config.coordination, me, kinds), actions=actions)
     if config.lock is not None:
-        raise ConfigError(
-            "lock: it names a lock of the service in `coordination`, which is not set. To grant locks from this node, "
-            'set locks = "HOST:PORT"'
-        )
+        can_grant = kinds[me.kind].confirmation is not None
+        advice = 'To grant locks from this node, set locks = "HOST:PORT"' if can_grant else "Remove `lock`"
+        raise ConfigError(f"lock: it names a lock of the service in `coordination`, which is not set. {advice}")
     addresses = parse_addresses(config.members, names)
     if not addresses:
-        raise ConfigError(
-            "members: list the cluster's nodes under [members], or set `coordination` to use a lock service"
-        )
+        alternative = ", or set `coordination` to use a lock service" if can_use_lock_service(kinds) else ""
+        raise ConfigError(f"members: list the cluster's nodes under [members]{alternative}")
     if me not in addresses:
         raise ConfigError(f"node: {config.node} is not listed in [members], which has {', '.join(config.members)}")
     if config.tls is not None and None in (config.tls.certificate, config.tls.key):

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection
+from typing import Protocol
 
 import msgspec
 
 from oneleader.runtime.leadership.handover import Handover
-from oneleader.runtime.observability.leaders import Leader
 from oneleader.runtime.process import Name
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.step_down import can_choose_successor
@@ -17,6 +17,16 @@ from oneleader.runtime.transport.tcp import TcpTransport
 POLL_SECONDS = 0.02
 MARGIN_SECONDS = 6.0
 """How long a move may take beyond its elections and the old leader's promises. Its blocks may get five seconds."""
+
+
+class Leader(Protocol):
+    """The name and the fencing token of a known leader."""
+
+    @property
+    def node(self) -> str: ...
+
+    @property
+    def token(self) -> int: ...
 
 
 class MoveRequest(msgspec.Struct, frozen=True, array_like=True, tag="move leader"):

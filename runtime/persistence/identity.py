@@ -166,7 +166,10 @@ def check_identity(path: Path, identity: Identity, stored: Mapping[str, str], ot
             "To change the spec, build the wheel with `oneleader bundle NEW_SPEC --upgrades OLD_SPEC`."
         )
     elif "cluster" in names and CONFIGURED_WITH in identity.cluster + stored.get("cluster", ""):
-        advice = "Restore the previous names in [members] and the previous [given] values. They cannot be changed."
+        advice = (
+            "Restore the previous names in [members] and the previous [given] values. They cannot be changed.\n"
+            "If the spec has `founders`, list exactly those names there."
+        )
     elif "cluster" in names:
         advice = (
             "Restore the `founders` that the node was started with.\nIf those were wrong and the node was "

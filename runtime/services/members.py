@@ -175,11 +175,13 @@ def parse_members(name: str, line: list[str]) -> tuple[argparse.Namespace, Membe
         prog=f"{name} members",
         description="List or change the members through the node that runs on this host. It is safe to interrupt the "
         "command.",
-        usage=f"{name} members [--node NAME] CONFIG [add NODE HOST:PORT | remove NODE | replace OLD NEW HOST:PORT]",
+        usage=f"{name} members [--node NAME] [CONFIG] [add NODE HOST:PORT | remove NODE | replace OLD NEW HOST:PORT]",
     )
     _add_node_arguments(parser)
     parser.add_argument("change", nargs="*", help=argparse.SUPPRESS)
-    options = parser.parse_args(line)
+    options = parser.parse_intermixed_args(line)
+    if str(options.config) in ("add", "remove", "replace") and not options.config.is_file():
+        options.config, options.change = None, [str(options.config), *options.change]
     match options.change:
         case []:
             request = MembersRequest()
@@ -204,12 +206,19 @@ def parse_move_leader(name: str, line: list[str]) -> tuple[argparse.Namespace, M
     )
     _add_node_arguments(parser)
     parser.add_argument("member", help="the name of the next leader")
-    options = parser.parse_args(line)
+    options = parser.parse_intermixed_args(line)
+    if options.config is None and options.member.endswith(".toml"):
+        parser.error("missing member: name the next leader after the configuration file")
     return options, MembersRequest(leader=options.member)
 
 
 def _add_node_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("config", type=Path, help="the TOML configuration file of this host's node")
+    parser.add_argument(
+        "config",
+        type=Path,
+        nargs="?",
+        help="the TOML configuration file of this host's node (default: the ONELEADER_* variables)",
+    )
     parser.add_argument(
         "--node", metavar="NAME", help="the name of that node (default: the `node` key in the configuration)"
     )
@@ -228,6 +237,8 @@ def ask(state: Path, request: MembersRequest) -> int:
             connection.sendall(msgspec.json.encode(request) + b"\n")
             for line in connection.makefile("rb"):
                 reply = msgspec.json.decode(line, type=MembersReply)
+                if reply.status == REFUSED and "unknown field `leader`" in reply.text:
+                    reply = MembersReply("the running node is older than `move-leader`: restart it first", REFUSED)
                 print(reply.text, file=sys.stderr if reply.status else sys.stdout, flush=True)
                 if reply.status is not None:
                     return reply.status
