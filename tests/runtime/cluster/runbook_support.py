@@ -55,10 +55,11 @@ class Hosts(Cluster):
         self.directory, self._stack = directory, stack
         self._ports = iter(free_ports(16))
         self.config = {"cluster": "test", "state": f"{directory}/{{node}}.state", "bootstrap": "all", "members": {}}
-        self.processes = AsyncElection.processes
+        self.election_class, self.processes = AsyncElection, AsyncElection.processes
 
     def install(self, spec, upgrades=None):
         modules = self._stack.enter_context(load_modules(*generate_files(spec, upgrades)))
+        self.election_class = AsyncElection
         self.processes = {kind: module.PROCESS for kind, module in modules.items()}
 
     def create_address(self):
@@ -81,7 +82,7 @@ class Hosts(Cluster):
 
     async def start(self, *names):
         for name in names:
-            election = type("Election", (AsyncElection,), {"processes": self.processes})(self.locate_config(name))
+            election = type("Election", (self.election_class,), {"processes": self.processes})(self.locate_config(name))
             await election.__aenter__()
             self._running[name] = election, asyncio.create_task(self._work(name, election))
             self.nodes[name] = election.node

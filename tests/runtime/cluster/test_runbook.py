@@ -4,12 +4,14 @@
 need an earlier release.
 """
 
+import asyncio
 from functools import partial
 
 import pytest
 
 from oneleader.runtime.cluster.wanted_members import WantedMembersReconciler
 from oneleader.runtime.config import load_settings
+from oneleader.runtime.main import main
 from oneleader.runtime.storage import ForeignStateError
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
 
@@ -198,3 +200,17 @@ def test_upgrade_with_a_full_cluster_restart(follow, names):
         assert await hosts.run("members", await hosts.settle(), "add", names[3], await hosts.prepare(names[3])) == 0
 
     follow(procedure)
+
+
+def test_commands_read_the_environment_of_a_statefulset(follow, monkeypatch):
+    async def procedure(hosts):
+        leader, successor, _ = await hosts.found(HOST_NAMES[:3])
+        members = ",".join(f"{name}={address}" for name, address in hosts.config["members"].items())
+        settings = hosts.config | {"node": successor, "members": members, "founders": ",".join(HOST_NAMES[:3])}
+        for key, value in settings.items():
+            monkeypatch.setenv(f"ONELEADER_{key.upper()}", value)
+        for line in (["members"], ["move-leader", successor], ["members", "remove", leader]):
+            assert await asyncio.to_thread(main, hosts.processes, line) == 0
+        assert (await hosts.settle(), len(hosts.nodes[successor].list_members())) == (successor, 2)
+
+    follow(procedure, "production_members")

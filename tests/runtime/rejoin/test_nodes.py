@@ -17,7 +17,7 @@ PATIENT = {"election": "2 s .. 2.5 s", "heartbeat": "30 ms"}
 
 
 def read_files(directory, name):
-    return {path: path.read_bytes() for path in directory.glob(f"{name}.state*")}
+    return {path: path.read_bytes() for path in directory.glob(f"{name}.state*") if path.is_file()}
 
 
 def replace_files(directory, name, files):

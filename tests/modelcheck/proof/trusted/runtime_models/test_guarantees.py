@@ -141,6 +141,12 @@ def test_unsafe_membership_change_is_not_exclusive(fault):
     assert obligation in list_unmet("production_members", old, new)[EXCLUSIVE]
 
 
+def test_cvc5_proves_exclusivity_for_any_number_of_changing_members():
+    protocol, _ = load(list_builtin_specs()["production_members"])
+    for file in build_guarantee_obligations(protocol, EXCLUSIVE):
+        assert cvc5_answers(file.text, 30) == [UNSAT] * len(file.goals), file.name
+
+
 def test_cvc5_proves_exclusivity_for_changing_members():
     protocol, _ = load(list_builtin_specs()["production_members"])
     for file in build_guarantee_obligations(protocol, EXCLUSIVE, 5):
