@@ -187,7 +187,7 @@ def _prove_safety(task: ProofTask, run: RunContext) -> Conclusion | Reason:
     if not violations and (proof.proved or has_only_fixed_sizes(proof)):
         task.proof, task.should_save = proof, may_reuse(run)
     elif violations:
-        return proof, violations[0]
+        return make_unattempted_proof(task.protocol, task.options), violations[0]
     else:
         task.proof = replace(_add_found_clauses(task, proof, run), has_unused_time=has_unused_time)
         task.has_failed = True

@@ -18,7 +18,7 @@ from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, is_only_thread
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver, News, find_relating_properties
-from oneleader.modelcheck.proof.search.attempts import Attempts, count_proved_sizes, make_unattempted_proof
+from oneleader.modelcheck.proof.search.attempts import Attempts, count_proved_sizes, list_unfinished_sizes, make_proof
 from oneleader.modelcheck.proof.search.ic3.system import find_unsupported
 from oneleader.modelcheck.proof.search.searches import Search
 from oneleader.modelcheck.proof.search.stored_invariants import may_reuse
@@ -33,6 +33,7 @@ RELATING_SHARE = 0.3
 PATIENCE_SECONDS = 90.0
 """The CPU time for which the templates may try to cover any number of processes, if the fixed sizes are proved."""
 POLL_SECONDS = 0.1
+REFUTED = "a property is violated at one of the sizes; `oneleader prove` shows the run"
 
 
 class SideSearch:
@@ -95,7 +96,9 @@ class SideSearch:
                 time.sleep(POLL_SECONDS)
         self.close()
         if self._is_refuted:
-            return make_unattempted_proof(attempts.protocol, attempts.options)
+            sizes = list_unfinished_sizes(attempts.protocol, attempts.options, attempts.assumptions)
+            refuted = tuple(replace(size, refused=REFUTED) for size in sizes)
+            return make_proof(attempts.protocol, (), refuted, attempts.assumptions)
         rivals = map(count_proved_sizes, filter(None, (attempts.best, attempts.unfinished)))
         if self.proof is None or count_proved_sizes(self.proof) <= max(rivals, default=0):
             return Reason.INCONCLUSIVE

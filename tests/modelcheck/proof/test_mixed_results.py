@@ -10,6 +10,7 @@ from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof import induction
+from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.fixed_sizes import FixedSizeProver
 from oneleader.modelcheck.proof.search import searches
 from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions
@@ -68,11 +69,15 @@ def test_own_property_is_proved_unaided():
     assert api.prove(load_commits(), sizes=[3, 4, 5], jobs=1, recovery_seconds=1e-9).answer == "proved"
 
 
-@pytest.mark.exhaustive
 @pytest.mark.usefixtures("failing_templates")
-def test_violation_beyond_the_checks_decides_the_verdict():
-    result = api.prove(load_commits(("inherited := max(inherited, seen)", "pass")), sizes=[3], jobs=2)
-    assert result.counterexample.violated_property == OWN
+def test_violation_beyond_the_checks_decides_the_verdict(monkeypatch):
+    monkeypatch.setattr(counterexamples, "explore_checks", lambda *_, **__: None)
+    protocol = api.parse("protocol late\nprocess node:\n    x: nat = 0\naction go: x := x + 1\nsafety low: x < 12\n")
+    result = api.prove(protocol, sizes=[2], jobs=2)
+    assert (result.to_json()["exit_status"], len(result.counterexample)) == (1, 12)
+    assert "low" in result.to_text().splitlines()[-1]
+    compared = prove_sizes(protocol, (2,), RunContext(jobs=1), is_required=True, is_violated=lambda: False)
+    assert compared.safety[2].status != PROVED
 
 
 def test_stalled_search_hands_over_its_clauses():

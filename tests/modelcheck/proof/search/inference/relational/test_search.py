@@ -68,6 +68,7 @@ def test_search_gives_up_when_numbers_overflow_tables():
     assert found_in(TEXT.replace(" if offered == 0", "").replace("kept_in + 1", "ballot * 100 + 1")) is None
 
 
+@pytest.mark.usefixtures("without_learned_clauses")
 def test_too_few_distinct_values_leave_spec_unproved():
     protocol = changed(("    done:", "    given id: distinct int 1..2\n    done:"))
     (size,) = prove(protocol, ProofOptions((2,), seconds=60.0)).sizes
