@@ -14,7 +14,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.search.drup.refutations import refute
 from oneleader.modelcheck.proof.search.inferred_clauses import count_learned
-from oneleader.modelcheck.proof.search.recovery.extend import instantiate
+from oneleader.modelcheck.proof.search.recovery.extend import instantiate, list_recovery_clauses
 from oneleader.modelcheck.proof.trusted.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.trusted.certificate.directory import replace_directory_atomically
 from oneleader.modelcheck.proof.trusted.certificate.drup import write_dimacs, write_drup
@@ -153,6 +153,8 @@ def _build_files(proof: Proof, version: str, run: RunContext, contents: Certific
         manifest.setdefault("guarantees", []).append(claimed)
         for script in build_guarantee_obligations(proof.original, result.guarantee, result.largest, result.basis):
             files[f"{GUARANTEES}{result.guarantee.value}/{script.name}.smt2"] = script.text.encode()
+    if proof.recovery and (unused := set(proof.clauses).difference(list_recovery_clauses(proof))):
+        manifest["unused_in_recovery"] = sorted(unused)
     for recovery_proof in proof.recovery:
         for name, text in write_queries(*instantiate(proof, recovery_proof.size), recovery_proof):
             files[f"{RECOVERY}{format_size(recovery_proof.size)}/{name}.smt2"] = text.encode()

@@ -25,6 +25,9 @@ from oneleader.tools.report.proofs import build_proof_sections, list_proved_prop
 from tests.modelcheck.proof.search.ic3.specs_support import CERTIFICATE, OWN, load_commits
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 
+ADDITIONS = ("reduced", "recovery", "unused_in_recovery")
+"""The fields of the stored certificate that need format 6. Its recovery schedules call an input."""
+
 
 @pytest.fixture
 def certificate(tmp_path):
@@ -98,9 +101,10 @@ def test_stored_certificate_of_format_6_holds(certificate):
     ]
 
 
-@pytest.mark.parametrize("removed", ["reduced", "recovery"])
-def test_format_5_has_neither_addition(certificate, removed):
-    changed(certificate, lambda manifest: (manifest.update(version=5), manifest.pop(removed)))
+@pytest.mark.parametrize("kept", ADDITIONS)
+def test_format_5_has_none_of_the_additions(certificate, kept):
+    changed(certificate, lambda manifest: [manifest.pop(name) for name in ADDITIONS if name != kept])
+    changed(certificate, lambda manifest: manifest.update(version=5))
     with pytest.raises(InvalidCertificateError, match="version 5"):
         read_manifest(certificate)
 

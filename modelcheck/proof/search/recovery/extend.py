@@ -9,6 +9,7 @@ from functools import lru_cache, partial
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes
+from oneleader.modelcheck.proof.search.inferred_clauses import LEARNED_ROLE
 from oneleader.modelcheck.proof.search.recovery.goals import is_provable, prove_goal
 from oneleader.modelcheck.proof.search.recovery.lemmas import (
     TOKEN_LEMMA,
@@ -118,9 +119,15 @@ def is_election_promising(protocol: Protocol) -> bool:
     return False
 
 
+def list_recovery_clauses(proof: Proof) -> tuple[str, ...]:
+    """Return the clauses that recovery proofs assume. Learned clauses have too many instances."""
+    learned = {clause.name for clause in proof.inferred if clause.role == LEARNED_ROLE}
+    return tuple(name for name in proof.clauses if name not in learned)
+
+
 def instantiate(proof: Proof, size: int | None) -> tuple[Setting, Sequence[StatePredicate]]:
     """Return the setting and the invariant of a proof for one size."""
-    return _instantiate(proof.protocol, proof.clauses, proof.assumptions, size)
+    return _instantiate(proof.protocol, list_recovery_clauses(proof), proof.assumptions, size)
 
 
 @lru_cache(maxsize=8)
@@ -142,7 +149,9 @@ def _add_lemmas(proof: Proof, wanted: ProofOptions, run: RunContext) -> Proof | 
     """Return the proof with a stronger invariant, or None if there are no lemmas that hold for all its sizes."""
     with suppress(UnprovableError):
         setting = replace(proof.setting(LEMMA_SIZE), quantified=True)
-        lemmas = derive_lemmas(setting, build_invariant(setting, proof.clauses), about_tokens=True, run=run)
+        lemmas = derive_lemmas(
+            setting, build_invariant(setting, list_recovery_clauses(proof)), about_tokens=True, run=run
+        )
         if not lemmas:
             return None
         added = tuple(ClauseDeclaration(lemma.name, lemma.description, lemma.expression) for lemma in lemmas)

@@ -29,7 +29,15 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text
 
-FIELDS_ADDED = {"recovery": 3, "guarantees": 4, "counters": 4, "source_check": 5, "assume": 5, "reduced": 6}
+FIELDS_ADDED = {
+    "recovery": 3,
+    "guarantees": 4,
+    "counters": 4,
+    "source_check": 5,
+    "assume": 5,
+    "reduced": 6,
+    "unused_in_recovery": 6,
+}
 """The first version of the format that allows each field."""
 BASIS_ADDED = 5
 INPUT_ROUNDS_ADDED = 6
@@ -164,6 +172,8 @@ class Manifest(_Part, frozen=True):
     source_check: _SourceCheck | None = None
     assume: tuple[OneLine, ...] = ()
     reduced: _Reduced | None = None
+    unused_in_recovery: tuple[str, ...] = ()
+    """Clauses that the recovery proofs do not assume. Omitting hypotheses cannot prove more."""
 
     @property
     def is_legacy(self) -> bool:

@@ -33,6 +33,7 @@ def check_recovery(
     manifest, group = claimed.manifest, claimed.groups[0]
     queries: dict[str, str] = {}
     wrong = []
+    clauses = set(manifest.invariant).difference(manifest.unused_in_recovery)
     for proof in manifest.recovery:
         size = format_size(proof.size)
         if size not in manifest.proved:
@@ -40,7 +41,7 @@ def check_recovery(
             continue
         setting = group.setting(whole, size)
         try:
-            for name, text in write_queries(setting, build_invariant(setting, manifest.invariant).claims, proof):
+            for name, text in write_queries(setting, build_invariant(setting, clauses).claims, proof):
                 if queries.setdefault(f"{RECOVERY}{size}/{name}.smt2", text) is not text:
                     wrong.append(f"{RECOVERY}{size}: {proof.goal} is claimed twice")
             for side, strategy in zip(list_sides(setting, proof.goal), proof.strategies, strict=True):
