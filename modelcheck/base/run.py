@@ -10,8 +10,8 @@ import math
 import os
 import threading
 import time
-from collections.abc import Callable, Hashable
-from contextlib import ExitStack
+from collections.abc import Callable, Hashable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -197,3 +197,14 @@ def is_only_thread() -> bool:
     The searches and the status line use daemon threads, which do not count.
     """
     return all(thread.daemon or thread is threading.current_thread() for thread in threading.enumerate())
+
+
+@contextmanager
+def limit_default_jobs(jobs: int) -> Iterator[None]:
+    """Apply a command's `--jobs` to the work that takes no context. Only the owner of the process may call this."""
+    previous = DEFAULT_RUN.jobs
+    object.__setattr__(DEFAULT_RUN, "jobs", jobs)
+    try:
+        yield
+    finally:
+        object.__setattr__(DEFAULT_RUN, "jobs", previous)

@@ -12,7 +12,7 @@ import os
 import sys
 import traceback
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cache
 from importlib import import_module
 from io import TextIOWrapper
@@ -108,6 +108,7 @@ def _make_runner(name: str) -> Callable[[Any], None]:
         is_silent = name not in ACTIVITIES or options.progress is False or getattr(options, "quiet", False)
         with (
             nullcontext() if name in INTERACTIVE_COMMANDS else _unwind_on_signals(),
+            nullcontext() if getattr(options, "jobs", None) is None else _limit_jobs(options.jobs),
             nullcontext() if is_silent else show_status_when_slow(ACTIVITIES[name]),
         ):
             try:
@@ -127,6 +128,15 @@ def _exit_if_mistranslated(error: Exception) -> None:
 
         with exit_on_error():
             raise error
+
+
+def _limit_jobs(jobs: int) -> AbstractContextManager[None]:
+    from oneleader.cli.output.console import fail
+    from oneleader.modelcheck.base.run import limit_default_jobs
+
+    if jobs < 1:
+        fail("--jobs: expected 1 or more")
+    return limit_default_jobs(jobs)
 
 
 @contextmanager

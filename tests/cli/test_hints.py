@@ -37,7 +37,7 @@ def test_member_and_timer_may_have_the_name_of_a_key():
 
 
 @pytest.mark.parametrize(
-    ("command", "flag", "hint"), [("check", "--jobs", "--threads"), ("prove", "--threads", "--jobs")]
+    ("command", "flag", "hint"), [("prove", "--within", "--nodes"), ("prove", "--threads", "--jobs")]
 )
 def test_option_of_another_command_gets_its_synonym(command, flag, hint):
     result = run_cli(command, "raft", flag, "1")

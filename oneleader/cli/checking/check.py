@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import os
 import signal
 import time
 from collections.abc import Iterator
@@ -203,9 +202,6 @@ def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
     within = resolve_rows(protocol, request.nodes, request.within, request.checks)
     if request.within is not None and request.checks:
         fail("--within cannot be combined with --check, because it replaces the spec's checks")
-    threads = request.threads if request.threads is not None else os.cpu_count() or 1
-    if threads < 1:
-        fail("--threads: expected 1 or more")
     if request.depth is not None and request.depth < 0:
         fail("--depth: expected 0 or more")
     if request.seconds is not None and not request.seconds > 0:
@@ -229,7 +225,10 @@ def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
             has_time_limit=request.seconds is not None,
         )
     limits = Limits(
-        threads=threads, memory_bytes=parse_memory(request.memory), seconds=seconds, max_depth=request.depth
+        threads=request.jobs or DEFAULT_RUN.jobs,
+        memory_bytes=parse_memory(request.memory),
+        seconds=seconds,
+        max_depth=request.depth,
     )
     options = replace(plan.options, limits=limits, choice=_choose_engine(request), sampling=sampling)
     if request.resume is not None and (request.sample or request.engine == EngineKind.PYTHON.value):

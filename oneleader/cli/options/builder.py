@@ -32,7 +32,6 @@ TYPES: dict[type, click.ParamType[Any]] = {
 SYNONYMS = {
     "--within": ("--nodes", "To set the cluster size, pass --nodes 3."),
     "--sizes": ("--nodes", "To set the cluster size, pass --nodes 3."),
-    "--jobs": ("--threads", "To set the number of cores, pass --threads N."),
     "--threads": ("--jobs", "To set the number of cores, pass --jobs N."),
 }
 """For a flag that only some commands have, the flag with the same purpose in others, and the advice to use that."""

@@ -96,8 +96,8 @@ class CheckOptions:
             "Choose the search engine. `auto` uses the native engine if a C compiler is installed.", choices=ENGINES
         ),
     ] = "auto"
-    threads: Annotated[
-        int | None, Option("Use this many threads in the native engine.", metavar="N", shown="all cores")
+    jobs: Annotated[
+        int | None, Option("Use this many cores.", ("--jobs", "--threads"), metavar="N", shown="all cores")
     ] = None
     without: Annotated[
         tuple[str, ...],
@@ -341,6 +341,7 @@ class LeaseOptions:
     exact_ttl: Annotated[
         bool, Option("etcd, ZooKeeper: the server grants the TTL as given, even outside its default limits.")
     ] = False
+    jobs: Jobs = None
     resume: Resume = None
     as_json: Annotated[bool, json_option("lease")] = False
     progress: Annotated[bool | None, PROGRESS] = None

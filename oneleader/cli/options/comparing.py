@@ -11,6 +11,7 @@ from oneleader.cli.options.shared import (
     PROGRESS,
     Begin,
     Faults,
+    Jobs,
     Network,
     Nodes,
     Resume,
@@ -122,6 +123,7 @@ class UpgradeOptions:
             shown="not saved",
         ),
     ] = None
+    jobs: Jobs = None
     resume: Resume = None
     verbose: Annotated[
         bool, Option("Print the assumptions in full, and the statistics of each search.", ("--verbose", "-v"))

@@ -76,6 +76,7 @@ class GenerateOptions:
     begin: Begin = ()
     nodes: UpgradedNodes = None
     within: UpgradedWithin = None
+    jobs: Jobs = None
     resume: Resume = None
     with_deployment: Deployment = None
     with_tests: Annotated[
@@ -113,6 +114,7 @@ class BundleOptions:
     begin: Begin = ()
     nodes: UpgradedNodes = None
     within: UpgradedWithin = None
+    jobs: Jobs = None
     resume: Resume = None
     with_deployment: Deployment = None
     quiet: Quiet = False

@@ -126,6 +126,7 @@ class RecheckOptions:
     with_proofs: Annotated[
         Path | None, Option("Write cvc5's own proofs to this new directory.", metavar="DIR", shown="none")
     ] = None
+    jobs: Jobs = None
     resume: Resume = None
     as_json: Annotated[bool, json_option("recheck")] = False
     progress: Annotated[bool | None, PROGRESS] = None
@@ -166,6 +167,7 @@ class RefinesOptions:
         False
     )
     seconds: Annotated[float, Option("Limit the time of each solver query.", ("--time",), metavar="SECONDS")] = 60.0
+    jobs: Jobs = None
     resume: Resume = None
     as_json: Annotated[bool, json_option("refines")] = False
     progress: Annotated[bool | None, PROGRESS] = None

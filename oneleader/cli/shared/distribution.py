@@ -78,7 +78,7 @@ def open_distribution(
         return
     run.report("starting Ray" if request.on == LOCAL else "connecting to Ray")
     workers = request.workers or (LOCAL_WORKERS if request.on == LOCAL else None)
-    with exit_on_cluster_error(request.on), connect_to_cluster(request.on), RayPool(workers, request.threads) as pool:
+    with exit_on_cluster_error(request.on), connect_to_cluster(request.on), RayPool(workers, request.jobs) as pool:
         yield Distribution(pool, directory)
 
 

@@ -43,8 +43,6 @@ def open_run(request: Any, command: str, *specs: str) -> Iterator[RunContext]:
         specs: The hashes of the specs. Built-in specs may be identified by name instead.
     """
     jobs = getattr(request, "jobs", None)
-    if jobs is not None and jobs < 1:
-        fail("--jobs: expected 1 or more")
     with (
         nullcontext(NO_CACHE) if request.resume is None else _open_checkpoint(request, command, specs) as cache,
         progress_line(False if getattr(request, "quiet", False) else getattr(request, "progress", None)) as report,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -123,7 +122,7 @@ def _make_options(protocol: Protocol, settings: Settings, query: Query) -> Optio
         faults.append("drift")
     timing = parse_timing(", ".join(clauses), protocol, "lease")
     return Options(
-        Limits(threads=os.cpu_count() or 1),
+        Limits(threads=DEFAULT_RUN.jobs),
         network=parse_network("reliable", protocol, "lease") if query.is_reliable else None,
         faults=parse_faults(", ".join(faults) or "none", protocol, "lease"),
         only=frozenset({query.property_name}),
