@@ -203,9 +203,11 @@ app = _SectionedGroup(
     3 if the result is unknown, and 130 if the command is interrupted.""",
     epilog="""\b
 Examples:
-  oneleader check vote_forgotten    show how a forgotten vote elects two leaders
-  oneleader demo                    run a local cluster and inject faults
-  oneleader new lighthouse          start a spec of your own""",
+  oneleader specs production --copy my.elect   copy the default election
+  oneleader check my.elect                     look for counterexamples
+  oneleader generate my.elect --out elector    generate a node
+  oneleader compare my.elect                   compare 3, 4 and 5 nodes
+  oneleader report my.elect --out report.html  write a proof for a review""",
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
 click.version_option(__version__, prog_name="oneleader", message="%(prog)s %(version)s")(app)

@@ -17,6 +17,7 @@ from oneleader.cli import main as main_module
 from oneleader.cli.checking.check import REDUCTIONS
 from oneleader.cli.main import COMMANDS, app, main
 from oneleader.cli.options import checking
+from oneleader.cli.options.groups import COMMON_FLAGS
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.search.options import EngineKind
 from oneleader.spec.builtin import list_builtin_specs
@@ -215,3 +216,12 @@ def test_jobs_limits_all_work_of_a_command(command, monkeypatch):
     arguments = (command, "raft", *(("--out", "unused") if command in ("generate", "bundle") else ()), "--jobs")
     assert [run_cli(*arguments, jobs).returncode for jobs in ("77", "0")] == [0, 2]
     assert (seen, DEFAULT_RUN.jobs) == ([77], before)
+
+
+@pytest.mark.parametrize("command", COMMON_FLAGS)
+def test_help_starts_with_the_common_options_and_an_example(command):
+    start, _, rest = run_cli(command, "-h").stdout.partition("Examples:")
+    assert set(re.findall(r"^  (?:-\w, )?(--[\w-]+)", start.partition("options:")[2], re.MULTILINE)) == set(
+        COMMON_FLAGS[command].split()
+    )
+    assert start.count("\n") <= 36 and "--jobs" in rest

@@ -16,6 +16,7 @@ from typing import Any, Union, get_args, get_origin, get_type_hints
 import click
 from click.shell_completion import CompletionItem
 
+from oneleader.cli.options.groups import COMMON, COMMON_FLAGS, TITLES, choose_section
 from oneleader.spec.immutable import immutable
 
 Completer = Callable[[Sequence[str], str], Iterable[CompletionItem]]
@@ -28,6 +29,8 @@ TYPES: dict[type, click.ParamType[Any]] = {
     bool: click.BOOL,
     Path: click.Path(path_type=Path),
 }
+
+MAX_FLAG_COLUMNS = 22
 
 SYNONYMS = {
     "--within": ("--nodes", "To set the cluster size, pass --nodes 3."),
@@ -88,7 +91,7 @@ class _Positional(click.Argument):
 
 
 class _Command(click.Command):
-    """A command whose `--help` also lists its positional arguments."""
+    """A command whose `--help` lists its arguments, its common options and examples, and then the other options."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         try:
@@ -106,7 +109,19 @@ class _Command(click.Command):
         if rows:
             with formatter.section("Arguments"):
                 formatter.write_dl(rows)
-        super().format_options(ctx, formatter)
+        sections: dict[str, list[tuple[str, str]]] = {title: [] for title in TITLES}
+        for option in self.get_params(ctx):
+            if isinstance(option, click.Option) and (record := option.get_help_record(ctx)):
+                sections[choose_section(self.name or "", option.opts[0])].append(record)
+        for title, records in sections.items():
+            if records:
+                with formatter.section(title if self.name in COMMON_FLAGS else "Options"):
+                    formatter.write_dl(records, col_max=MAX_FLAG_COLUMNS)
+            if title == COMMON:
+                super().format_epilog(ctx, formatter)
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Print nothing, because the examples follow the common options."""
 
 
 def build_command(name: str, options: type, run: Callable[[Any], None]) -> click.Command:
@@ -144,9 +159,10 @@ def _build_parameter(field: Field[Any], hint: Any) -> click.Parameter:
     names = declaration.names or (f"--{field.name.replace('_', '-')}",)
     if kind is bool:
         attributes |= {"is_flag": True} if "/" not in names[0] else {}
+    default = "none" if required else _describe_default(field.default, declaration)
     return click.Option(
         [field.name, *names],
-        help=declaration.help + ("" if required else f"  [default: {_describe_default(field.default, declaration)}]"),
+        help=declaration.help + ("" if default in ("off", "none") else f"  [default: {default}]"),
         metavar=declaration.metavar,
         multiple=is_multiple,
         show_default=False,

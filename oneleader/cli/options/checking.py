@@ -40,10 +40,7 @@ class CheckOptions:
     Examples:
       oneleader check vote_forgotten
       oneleader check raft --nodes 5
-      oneleader check raft --within '3 nodes, term <= 4'
-      oneleader check my.elect --for '2 min'
-      oneleader check my.elect --property one_leader_per_token --faults 'crash up to 2'
-      oneleader check specs/
+      oneleader check my.elect --within '3 nodes, term <= 4'
     """
 
     spec: Spec

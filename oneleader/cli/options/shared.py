@@ -61,11 +61,12 @@ Nodes = Annotated[
     Option(
         "Use these cluster sizes, for example 5 or 3,5. The bounds come from the spec's closest check.",
         metavar="SIZES",
-        shown="as for --within",
+        shown="the sizes in the spec's checks",
     ),
 ]
 NodeCount = Annotated[
-    str | None, Option("Use a cluster of this many nodes.", ("--nodes",), metavar="N", shown="as for --within")
+    str | None,
+    Option("Use a cluster of this many nodes.", ("--nodes",), metavar="N", shown="the first size in the spec's checks"),
 ]
 
 # Options for checks and proofs
@@ -213,7 +214,9 @@ Upgrades = Annotated[
 UpgradedNodes = Annotated[
     str | None,
     Option(
-        "Check the upgrade with these cluster sizes, for example 5 or 3,5.", metavar="SIZES", shown="as for --within"
+        "Check the upgrade with these cluster sizes, for example 5 or 3,5.",
+        metavar="SIZES",
+        shown="the spec's first check",
     ),
 ]
 UpgradedWithin = Annotated[
