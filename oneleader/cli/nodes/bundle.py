@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
 
 from oneleader import __version__
@@ -49,6 +50,10 @@ def run(request: BundleOptions) -> None:
     write_new(deployment)
     if not request.quiet:
         print_package_summary(path, request.spec, protocol, generated)
+        if deployment:
+            print(f"  deployment files in {request.with_deployment}: {', '.join(file.name for file in deployment)}")
+        print(f"  Next, install it on each host with: pip install {shlex.quote(wheel.file)}")
+        print(f"  Then import `{wheel.package}` in your service, or run a standalone node; see `{wheel.name} --help`.")
         print_upgrade_advice(predecessor)
         if follows is not None and not request.name and (old_name := wheel_name(follows[0].old)) != wheel.name:
             print(
