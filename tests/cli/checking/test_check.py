@@ -179,7 +179,7 @@ def test_check_rejects_non_spec_files(tmp_path: Path) -> None:
         (("--check", "quick", "--memory", "8X"), "--memory: invalid size `8X`"),
         (("--check", "quick", "--memory", "-1G"), "--memory: expected at least 1 byte"),
         (("--check", "quick", "--memory", "nan"), "--memory: invalid size `nan`"),
-        (("--check", "quick", "--threads", "0"), "--threads: expected 1 or more"),
+        (("--check", "quick", "--threads", "0"), "--jobs: expected 1 or more"),
         (("--check", "quick", "--threads", "two"), "--threads"),
         (("--check", "quick", "--depth", "-1"), "--depth: expected 0 or more"),
         (("--check", "quick", "--time", "0"), "--time: expected more than 0 seconds"),
