@@ -16,7 +16,7 @@ README = ROOT / "README.md"
 
 
 def format_figures() -> str:
-    """Return the figures as a Markdown list, with the same digits as in the manual's tables."""
+    """Return the figures as a Markdown list, rounded to what differs little between runs."""
     sentences = (_describe_search(), _describe_proof(), _describe_failover())
     return "".join(textwrap.fill(text, 120, initial_indent="- ", subsequent_indent="  ") + "\n" for text in sentences)
 
@@ -32,8 +32,9 @@ def _describe_search() -> str:
     (ours,) = [row for row in rows if (row.engine, row.setting) == (OURS, "symmetry off, 1 thread")]
     spin_seconds = min(row.cpu_seconds for row in rows if row.engine == "spin" and row.states == ours.states)
     return (
-        f"The model checker explores {ours.states / 1e6:.1f} million states in {ours.cpu_seconds:.3g} CPU seconds on "
-        f"one thread, which is {spin_seconds / ours.cpu_seconds:.3g} times as fast as SPIN on the same model."
+        f"The model checker explores {ours.states / 1e6:.1f} million states in about {ours.cpu_seconds:.0f} CPU "
+        f"seconds on one thread, which is about {spin_seconds / ours.cpu_seconds:.0f} times as fast as SPIN "
+        "on the same model."
     )
 
 
@@ -41,8 +42,8 @@ def _describe_proof() -> str:
     rows = proofs.results_from(_read_results("proofs")).rows
     (row,) = [row for row in rows if (row.table, row.task, row.answer) == ("command", f"raft{FROM_SCRATCH}", "proved")]
     return (
-        f"Proving Raft's election safe for any number of nodes takes {row.figures['cpu']:.3g} CPU seconds, with no "
-        "hand-written invariant."
+        f"Proving Raft's election safe for any number of nodes takes about {row.figures['cpu']:.0f} CPU seconds, "
+        "with no hand-written invariant."
     )
 
 
