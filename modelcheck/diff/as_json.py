@@ -1,4 +1,4 @@
-"""Convert the comparison of two protocols to JSON. `docs/diff.schema.json` describes the format."""
+"""Convert the comparison of two protocols to JSON. `docs/schemas/diff.schema.json` describes the format."""
 
 from __future__ import annotations
 

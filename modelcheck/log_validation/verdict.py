@@ -1,4 +1,4 @@
-"""The result of log validation. `docs/validate-logs.schema.json` is generated from these types."""
+"""The result of log validation. `docs/schemas/validate-logs.schema.json` is generated from these types."""
 
 from __future__ import annotations
 

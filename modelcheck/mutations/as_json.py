@@ -1,4 +1,4 @@
-"""Convert mutation testing results to JSON. `docs/mutate.schema.json` describes the format."""
+"""Convert mutation testing results to JSON. `docs/schemas/mutate.schema.json` describes the format."""
 
 from __future__ import annotations
 

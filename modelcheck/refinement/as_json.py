@@ -1,4 +1,4 @@
-"""Convert a refinement result to JSON. `docs/refines.schema.json` describes the format."""
+"""Convert a refinement result to JSON. `docs/schemas/refines.schema.json` describes the format."""
 
 from __future__ import annotations
 

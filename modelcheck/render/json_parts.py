@@ -1,6 +1,6 @@
 """Shared building blocks for the JSON output of commands.
 
-Each command's output is a msgspec type, and `docs/*.schema.json` is generated from these types, so the schemas match
+Each command's output is a msgspec type, and `docs/schemas/*.schema.json` is generated from these types, so they match
 the output exactly. A field is described by its annotation, and a struct by its docstring.
 """
 

@@ -1,4 +1,4 @@
-"""Convert a verdict to JSON. `docs/verdict.schema.json` describes the format."""
+"""Convert a verdict to JSON. `docs/schemas/verdict.schema.json` describes the format."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Declare the JSON form of a verdict, from which `docs/verdict.schema.json` is generated."""
+"""Declare the JSON form of a verdict, from which `docs/schemas/verdict.schema.json` is generated."""
 
 from __future__ import annotations
 

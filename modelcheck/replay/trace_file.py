@@ -1,6 +1,6 @@
 """Read trace files with strict validation. `modelcheck.replay.trace_writer` writes them.
 
-`docs/trace.schema.json` defines the format. A file is untrusted input: its claims count only once
+`docs/schemas/trace.schema.json` defines the format. A file is untrusted input: its claims count only once
 `modelcheck.replay.run` has replayed its steps.
 """
 

@@ -1,4 +1,4 @@
-"""Write traces as JSON files in the format of `docs/trace.schema.json`.
+"""Write traces as JSON files in the format of `docs/schemas/trace.schema.json`.
 
 `modelcheck.replay.trace_file` reads them back.
 """

@@ -1,4 +1,4 @@
-"""Convert trace validation results to JSON. `docs/validate-trace.schema.json` describes the format."""
+"""Convert trace validation results to JSON. `docs/schemas/validate-trace.schema.json` describes the format."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Convert the result of an upgrade check to JSON. `docs/upgrade.schema.json` describes the format."""
+"""Convert the result of an upgrade check to JSON. `docs/schemas/upgrade.schema.json` describes the format."""
 
 from __future__ import annotations
 

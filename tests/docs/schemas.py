@@ -58,7 +58,7 @@ DOCUMENTS = {
 
 
 def schema_text(name: str) -> str:
-    """Return the expected contents of `docs/NAME.schema.json`."""
+    """Return the expected contents of `docs/schemas/NAME.schema.json`."""
     document = DOCUMENTS[name]
     (whole, *_), parts = msgspec.json.schema_components(
         (document.whole, *document.beside), ref_template="#/$defs/{name}"

@@ -94,9 +94,7 @@ def prepare(folder: Path) -> None:
     for name in ("protocols", "broken"):
         if (ROOT / "spec" / name).is_dir():
             shutil.copytree(ROOT / "spec" / name, folder / "spec" / name)
-    (folder / "docs").mkdir()
-    for schema in (ROOT / "docs").glob("*.schema.json"):
-        shutil.copy(schema, folder / "docs")
+    shutil.copytree(ROOT / "docs/schemas", folder / "docs/schemas")
     tools = folder / ".tools"
     tools.mkdir()
     command = tools / "oneleader"

@@ -20,7 +20,9 @@ from tests.paths import ROOT
 from tests.support.commands import run_cli
 
 NAMES = ("proof", "recheck", "bmc", "trace")
-SCHEMAS = {name: json.loads((ROOT / "docs" / f"{name}.schema.json").read_text(encoding="utf-8")) for name in NAMES}
+SCHEMAS = {
+    name: json.loads((ROOT / "docs/schemas" / f"{name}.schema.json").read_text(encoding="utf-8")) for name in NAMES
+}
 REGISTRY: Registry[Any] = Registry().with_resources(
     (f"{name}.schema.json", Resource.from_contents(schema)) for name, schema in SCHEMAS.items()
 )

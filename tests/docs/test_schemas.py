@@ -1,4 +1,4 @@
-"""The files docs/*.schema.json match the types of the printed JSON. `UPDATE_GOLDEN=1` rewrites them."""
+"""The files docs/schemas/*.schema.json match the types of the printed JSON. `UPDATE_GOLDEN=1` rewrites them."""
 
 from __future__ import annotations
 
@@ -11,4 +11,4 @@ from tests.paths import ROOT
 
 @pytest.mark.parametrize("name", DOCUMENTS)
 def test_schema_file_matches_types(name: str) -> None:
-    assert_golden(ROOT / "docs" / f"{name}.schema.json", schema_text(name))
+    assert_golden(ROOT / "docs/schemas" / f"{name}.schema.json", schema_text(name))

@@ -1,4 +1,4 @@
-"""docs/verdict.schema.json describes what `oneleader check --json` prints, and no more."""
+"""docs/schemas/verdict.schema.json describes what `oneleader check --json` prints, and no more."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from oneleader.spec.typechecking.typecheck import check
 from tests.paths import ROOT
 
 SCHEMAS = {
-    name: json.loads((ROOT / "docs" / name).read_text(encoding="utf-8"))
+    name: json.loads((ROOT / "docs/schemas" / name).read_text(encoding="utf-8"))
     for name in ("verdict.schema.json", "trace.schema.json")
 }
 REGISTRY: Registry[Any] = Registry().with_resources(

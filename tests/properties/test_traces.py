@@ -32,7 +32,7 @@ from tests.paths import ROOT
 from tests.properties.protocols import Explored, models
 from tests.support.profiles import examples
 
-SCHEMA = json.loads((ROOT / "docs" / "trace.schema.json").read_text(encoding="utf-8"))
+SCHEMA = json.loads((ROOT / "docs/schemas" / "trace.schema.json").read_text(encoding="utf-8"))
 VALIDATOR = jsonschema.Draft202012Validator(SCHEMA)
 LONGEST = 8
 

@@ -160,7 +160,7 @@ def list_modules(checkout):
 
 
 def record_names(checkout):
-    schemas = sorted(checkout.glob("docs/*.schema.json"))
+    schemas = sorted(checkout.glob("docs/**/*.schema.json"))
     save("modules", list_modules(checkout))
     save("commands", commands())
     save("schemas", {path.name: schema_keys(json.loads(path.read_text(encoding="utf-8"))) for path in schemas})

@@ -1,4 +1,4 @@
-"""Convert the result of `recheck` to JSON. The format is documented in `docs/recheck.schema.json`."""
+"""Convert the result of `recheck` to JSON. The format is documented in `docs/schemas/recheck.schema.json`."""
 
 from __future__ import annotations
 

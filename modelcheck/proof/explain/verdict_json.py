@@ -1,4 +1,4 @@
-"""Convert the result of `prove` to JSON. The format is documented in `docs/proof.schema.json`."""
+"""Convert the result of `prove` to JSON. The format is documented in `docs/schemas/proof.schema.json`."""
 
 from __future__ import annotations
 

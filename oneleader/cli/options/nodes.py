@@ -250,7 +250,7 @@ class ValidateTraceOptions:
         Option(
             "Read ordinary logs with this map: etcd, hashicorp-raft, nats, sentinel, zookeeper or a TOML file. "
             "--json then follows "
-            "docs/validate-logs.schema.json.",
+            "docs/schemas/validate-logs.schema.json.",
             metavar="MAP",
             shown="none",
         ),

@@ -186,7 +186,7 @@ Deployment = Annotated[
 
 def json_option(schema: str) -> Option:
     """Return a `--json` option whose help refers to the given schema."""
-    return Option(f"Print the result as JSON, as described in docs/{schema}.schema.json.", ("--json",))
+    return Option(f"Print the result as JSON, as described in docs/schemas/{schema}.schema.json.", ("--json",))
 
 
 PROGRESS = Option("Print progress on standard error.", ("--progress/--no-progress",), shown="when slow")

@@ -1,4 +1,4 @@
-"""Export a comparison as JSON. The structs define docs/compare.schema.json."""
+"""Export a comparison as JSON. The structs define docs/schemas/compare.schema.json."""
 
 from __future__ import annotations
 

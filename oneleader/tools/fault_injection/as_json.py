@@ -1,4 +1,4 @@
-"""Export the results as JSON. The structs define `docs/try.schema.json`."""
+"""Export the results as JSON. The structs define `docs/schemas/try.schema.json`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Format an analysis as JSON. `docs/lease.schema.json` is generated from these types."""
+"""Format an analysis as JSON. `docs/schemas/lease.schema.json` is generated from these types."""
 
 from __future__ import annotations
 

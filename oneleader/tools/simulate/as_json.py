@@ -1,4 +1,4 @@
-"""Export simulation results as JSON. The structs define docs/simulate.schema.json."""
+"""Export simulation results as JSON. The structs define docs/schemas/simulate.schema.json."""
 
 from __future__ import annotations
 

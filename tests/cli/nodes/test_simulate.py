@@ -24,7 +24,7 @@ RAFT = "spec/protocols/raft.elect"
 BROKEN = "spec/broken/leader_takes_new_term.elect"
 WRONG = (BROKEN, "--runs", "60")
 SCHEMAS = {
-    name: json.loads((ROOT / "docs" / name).read_text(encoding="utf-8"))
+    name: json.loads((ROOT / "docs/schemas" / name).read_text(encoding="utf-8"))
     for name in ("simulate.schema.json", "trace.schema.json", "validate-trace.schema.json")
 }
 REGISTRY: Registry[Any] = Registry().with_resources(

@@ -13,7 +13,7 @@ from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
-SCHEMA = json.loads((ROOT / "docs" / "validate-logs.schema.json").read_text(encoding="utf-8"))
+SCHEMA = json.loads((ROOT / "docs/schemas" / "validate-logs.schema.json").read_text(encoding="utf-8"))
 GOLDEN = ROOT / "tests" / "cli" / "golden"
 MAP = r"""identity = 'I am (\w+)'
 always_logged = ["term", "role=leader", "send vote"]

@@ -25,7 +25,7 @@ from tests.paths import ROOT
 from tests.support.commands import Result, run_cli
 
 SPEC = "spec/protocols/raft.elect"
-SCHEMA = json.loads((ROOT / "docs" / "validate-trace.schema.json").read_text(encoding="utf-8"))
+SCHEMA = json.loads((ROOT / "docs/schemas" / "validate-trace.schema.json").read_text(encoding="utf-8"))
 FILES = simulated(4)
 
 

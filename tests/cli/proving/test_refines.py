@@ -22,7 +22,7 @@ def run(folder: Path, full: str, *more: str) -> Result:
 def test_refines_finds_abstract_spec_in_same_directory(tmp_path: Path) -> None:
     done = run(tmp_path, FULL, "--sizes", "2,3", "--json")
     said = json.loads(done.stdout)
-    validate(said, json.loads((ROOT / "docs" / "refines.schema.json").read_text(encoding="utf-8")))
+    validate(said, json.loads((ROOT / "docs/schemas" / "refines.schema.json").read_text(encoding="utf-8")))
     assert (done.returncode, said["answer"], said["proved"]) == (0, "proved", [2, 3])
 
 

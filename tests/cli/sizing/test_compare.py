@@ -26,7 +26,9 @@ RING = str(ROOT / "spec" / "protocols" / "ring.elect")
 HALF = str(ROOT / "spec" / "broken" / "half_is_enough.elect")
 SMALL = ("--nodes", "2,3", "--bounds", "term <= 1", "--trials", "40", "--samples", "200", "--time", "100")
 SEARCH = (*SMALL, "--no-prove")
-VALIDATOR = Draft202012Validator(json.loads((ROOT / "docs" / "compare.schema.json").read_text(encoding="utf-8")))
+VALIDATOR = Draft202012Validator(
+    json.loads((ROOT / "docs/schemas" / "compare.schema.json").read_text(encoding="utf-8"))
+)
 
 
 run = partial(run_cli, "compare", cwd=ROOT)

@@ -14,7 +14,7 @@ from tests.paths import ROOT
 from tests.support.commands import BAD_INPUT, run_cli
 
 pytestmark = needs_compiler
-SCHEMA = Draft202012Validator(json.loads((ROOT / "docs" / "compare.schema.json").read_text(encoding="utf-8")))
+SCHEMA = Draft202012Validator(json.loads((ROOT / "docs/schemas" / "compare.schema.json").read_text(encoding="utf-8")))
 QUICK = {"bounds": "term <= 1", "trials": 20, "samples": 300, "jobs": 1}
 
 

@@ -26,7 +26,7 @@ from tests.paths import ROOT
 from tests.support.commands import cli_command, run_cli
 
 RAFT = "spec/protocols/raft.elect"
-SCHEMA = json.loads((ROOT / "docs" / "tune.schema.json").read_text(encoding="utf-8"))
+SCHEMA = json.loads((ROOT / "docs/schemas" / "tune.schema.json").read_text(encoding="utf-8"))
 VALIDATOR = Draft202012Validator(SCHEMA)
 HARMLESS = ("--loss", "0", "--pauses", "none", "--start", "50 ms", "--spread", "50 ms", "--heartbeat", "20 ms")
 """Nothing rare can go wrong, so nothing has to be forced, which is quick."""

@@ -25,7 +25,7 @@ from tests.modelcheck.fault_tolerance.reference_support import spec
 from tests.paths import ROOT
 
 pytestmark = needs_compiler
-SCHEMA = Draft202012Validator(json.loads((ROOT / "docs" / "compare.schema.json").read_text(encoding="utf-8")))
+SCHEMA = Draft202012Validator(json.loads((ROOT / "docs/schemas" / "compare.schema.json").read_text(encoding="utf-8")))
 QUICK = {"trials": 5, "samples": 50, "jobs": 1, "prove": False}
 VOTING = """protocol voting
 process node:

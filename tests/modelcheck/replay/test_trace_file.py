@@ -19,7 +19,7 @@ from tests.modelcheck.behaviours import RAFT, forgetful_trace, locks_trace, spli
 from tests.modelcheck.trace_validation.runs import simulated, validate_files
 from tests.paths import ROOT
 
-SCHEMA = json.loads((ROOT / "docs" / "trace.schema.json").read_text(encoding="utf-8"))
+SCHEMA = json.loads((ROOT / "docs/schemas" / "trace.schema.json").read_text(encoding="utf-8"))
 VALIDATOR = jsonschema.Draft202012Validator(SCHEMA)
 TRACES = [forgetful_trace(), split_trace(), split_trace(5), locks_trace(), witness_trace()]
 

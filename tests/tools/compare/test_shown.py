@@ -34,7 +34,9 @@ from oneleader.tools.tune.estimates import Estimate
 from tests.paths import ROOT
 from tests.tools.compare.made import LOCKS, RAFT, comparison, of_size, tolerance
 
-VALIDATOR = Draft202012Validator(json.loads((ROOT / "docs" / "compare.schema.json").read_text(encoding="utf-8")))
+VALIDATOR = Draft202012Validator(
+    json.loads((ROOT / "docs/schemas" / "compare.schema.json").read_text(encoding="utf-8"))
+)
 NEVER = Estimate(math.inf, 1.0, math.inf)
 
 
