@@ -1,6 +1,6 @@
 """The three nodes of the quick start elect a leader, and then a successor. `test_console.py` runs the rest."""
 
-import json
+import re
 import signal
 import subprocess
 import sys
@@ -24,18 +24,18 @@ def test_successor_has_a_higher_token(tmp_path):
     nodes = {}
 
     def list_leaders():
-        events = ((json.loads(line), log) for log in nodes for line in log.read_text().split("\n")[:-1])
-        return sorted((event["token"], log) for event, log in events if event.get("token") is not None)
+        pattern = r"became the leader \(token (\d+)\)"
+        return sorted((int(token), log) for log in nodes for token in re.findall(pattern, log.read_text()))
 
     with ExitStack() as cleanup:
         for _, *arguments in map(str.split, FILES["nodes.sh"].splitlines()):
             log = tmp_path / f"{arguments[-1]}.log"
             output = cleanup.enter_context(log.open("w"))
             nodes[log] = cleanup.enter_context(
-                subprocess.Popen([sys.executable, *arguments], cwd=tmp_path, stdout=output)
+                subprocess.Popen([sys.executable, *arguments], cwd=tmp_path, stderr=output)
             )
             cleanup.callback(nodes[log].kill)
-        eventually(list_leaders)
+        eventually(lambda: bool(list_leaders()))
         token, log = list_leaders()[-1]
         nodes[log].send_signal(signal.SIGINT)
         eventually(lambda: any(later > token and other != log for later, other in list_leaders()))
