@@ -335,6 +335,7 @@ def _merge_enumerations(before: tuple[Item, ...], after: tuple[Item, ...]) -> tu
 
 def _widen_types(items: tuple[Item, ...], merged: dict[str, tuple[Word, ...]]) -> tuple[Item, ...]:
     types = {item.name.text: item.values for item in items if isinstance(item, syntax.TypeItem)}
+    result: list[Item] = []
 
     def own(of: syntax.TypeExpression) -> tuple[Word, ...]:
         match of:
@@ -348,9 +349,13 @@ def _widen_types(items: tuple[Item, ...], merged: dict[str, tuple[Word, ...]]) -
     def change(part: Any) -> Any:
         if isinstance(part, syntax.NamedType | syntax.Enumeration) and (values := own(part)):
             return syntax.Enumeration(merged[values[0].text], NOWHERE)
+        if isinstance(part, syntax.OptionOf | syntax.SetOfType | syntax.ListOf) and (values := own(part.of)):
+            # The grammar needs a name here.
+            name = Word(f"enumeration_with_{values[0].text}", NOWHERE)
+            result.append(syntax.TypeItem(name, values, NOWHERE))
+            return replace(part, of=syntax.NamedType(name, NOWHERE))
         return part
 
-    result: list[Item] = []
     for item in items:
         if isinstance(item, syntax.TypeItem):
             continue

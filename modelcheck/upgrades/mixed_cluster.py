@@ -348,7 +348,9 @@ def _collect_switch_values(lineage: SpecChange, sides: Sides, kind: str) -> Excl
 
 def _generate_declarations(names: Names, sides: Sides, mode: UpgradeMode, same: frozenset[str]) -> Iterator[str]:
     yield from dict.fromkeys(
-        format_declaration(one) for one in (*sides.old, *sides.new) if isinstance(one, syntax.RecordItem)
+        format_declaration(one)
+        for one in (*sides.old, *sides.new)
+        if isinstance(one, syntax.RecordItem | syntax.TypeItem)
     )
     processes = {one.name.text: one for one in sides.old if isinstance(one, syntax.ProcessItem)}
     for item in sides.new:

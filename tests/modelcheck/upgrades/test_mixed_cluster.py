@@ -162,3 +162,13 @@ def test_joining_nodes_need_same_initial_values_in_both_specs() -> None:
 def test_initializer_cannot_read_volatile_variable() -> None:
     with pytest.raises(SpecError, match="`leads` is not durable, so it is lost when a votes node stops"):
         parse_initializers(["choice = if leads then self else none"], protocol(VOTES), protocol(CHOICES))
+
+
+@pytest.mark.parametrize("declaration", ["durable tint: color? = none", "tint: list 0..1 of color = {}"])
+def test_enumeration_inside_another_type_is_merged(declaration):
+    def extend(spec):
+        return spec.replace(
+            "process node:", f"type color = red | green\nprocess node:\n    {declaration}\n    hue: color = red"
+        )
+
+    assert text(extend(VOTES), extend(ASKS_FIRST)).count("= red | green") == 1
