@@ -151,7 +151,7 @@ class Changing(World):
             free = [host for host in range(self.count) if host not in self.names]
             ways = [
                 self._replace,
-                self._move,
+                *([self._move] if len(self.ever) > FOUNDERS else []),  # Even a short run changes the members.
                 *([self._bring_back] if free and len(self.ever) > len(self.names) else []),
                 *([self._add] if free else []),
                 *([self._remove] if len(self.names) > FOUNDERS else []),
