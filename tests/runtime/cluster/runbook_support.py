@@ -17,6 +17,7 @@ from oneleader.runtime.main import main
 from oneleader.spec.analysis.upgrade import compare_for_upgrade
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
+from tests.modelcheck.proof.trusted.runtime_models.edits_support import edit
 from tests.runtime.lease.cluster_support import Cluster
 from tests.support.idle_clock import run_on_idle_clock
 from tests.support.ports import free_ports
@@ -27,7 +28,8 @@ HOST_NAMES = ("web-0", "web-1", "web-2", "web-3", "spare", "db-7.example.com", "
 
 @functools.cache
 def generate_files(spec, upgrades):
-    protocol = load(list_builtin_specs()[spec])[0]
+    """Generate a built-in spec, or `production` with a tuple of edits."""
+    protocol = load(list_builtin_specs()[spec])[0] if isinstance(spec, str) else edit(spec)
     follows = None
     if upgrades is not None:
         is_rolling = spec != "production_members"

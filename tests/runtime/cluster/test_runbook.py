@@ -71,6 +71,25 @@ def test_move_a_node_to_another_host(follow, spec, keeps_disk):
     follow(procedure, spec)
 
 
+def test_replace_a_machine_of_an_edited_spec(follow):
+    timer = "    timer heartbeat: 60 ms\n"
+    additions = "    given zone: int 1..3\n    durable jobs: nat = 0\ninput count():\n    jobs := jobs + zone\n"
+
+    async def procedure(hosts):
+        hosts.config["given"] = {"zone": dict.fromkeys(NUMBERED[:3], 2)}
+        leader, other, dead = await hosts.found()
+        assert hosts.nodes[dead].ask("count")
+        await hosts.wipe(dead)
+        await hosts.prepare(dead)
+        for name in (leader, other):
+            hosts.nodes[name].reload_addresses(hosts.config["members"])
+        await hosts.settle()
+        assert await hosts.run("move-leader", other, dead) == 0
+        assert (await hosts.settle(), len(hosts.list_tokens())) == (dead, 2)
+
+    follow(procedure, ((timer, timer + additions),))
+
+
 def test_recover_from_a_lost_disk(follow):
     async def procedure(hosts):
         leader, _, lost = await hosts.found()
