@@ -7,9 +7,11 @@ from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
+from oneleader.modelcheck.log_validation.aliases import unify_names
 from oneleader.modelcheck.log_validation.log_map import LogMap, Obligation, Rule
 from oneleader.modelcheck.log_validation.scan import LOST_LINES
 from oneleader.modelcheck.log_validation.scan_process import LogFile
+from oneleader.modelcheck.log_validation.seams import find_seam
 from oneleader.modelcheck.log_validation.selection import drop_lines
 
 
@@ -29,7 +31,8 @@ class LenientReading(NamedTuple):
 def list_lenient_readings(log_map: LogMap, files: Sequence[LogFile], matches: Sequence[int]) -> list[LenientReading]:
     """Return readings of which each has one more kind of doubt. `matches` counts the lines of each rule."""
     readings = [LenientReading(log_map, list(files), [])]
-    for doubt in (_doubt_last_lines, _doubt_interruptions, partial(_doubt_map, matches=matches)):
+    doubt_map = partial(_doubt_map, matches=matches)
+    for doubt in (_doubt_last_lines, _doubt_interruptions, doubt_map, _doubt_joined_logs, _doubt_writers):
         if (reading := doubt(readings[-1])).doubts:
             readings.append(reading)
     return readings[1:]
@@ -54,11 +57,39 @@ def _doubt_interruptions(reading: LenientReading) -> LenientReading:
     doubts: list[Doubt] = []
     for file in reading.files:
         matches = list(file.scanned["matches"])
-        numbers = [number for number in file.scanned["interruptions"] if matches and number < matches[-1][0]]
+        numbers = [number for number in file.scanned["interruptions"] if matches and number <= matches[-1][0]]
         matches += ((number, LOST_LINES, {}, "", None) for number in numbers)
+        # A matching line with an ellipsis gets a gap on both sides.
+        shortened = {number for number, *_ in file.scanned["matches"]}.intersection(numbers)
+        matches[:0] = ((number, LOST_LINES, {}, "", None) for number in shortened)
         files.append(file._replace(scanned={**file.scanned, "matches": sorted(matches, key=lambda match: match[0])}))
         advice = "replace such a line with `...` if something was left out there, and otherwise delete it"
         doubts += (Doubt(f"{file.path}:{number} may stand for omitted lines", advice) for number in numbers[:1])
+    return LenientReading(reading.log_map, files, doubts)
+
+
+def _doubt_joined_logs(reading: LenientReading) -> LenientReading:
+    """Keep only the first part of each file that may hold several logs, or excerpts that are out of order."""
+    files, doubts = list(reading.files), []
+    for index, file in enumerate(reading.files):
+        if (seam := find_seam(file)) is not None:
+            advice = "pass one file for each node, with the oldest line first and without remarks"
+            doubts.append(Doubt(f"{file.path}:{seam.number} {seam.sign}", advice))
+            files[index] = drop_lines(file, {number for number, *_ in file.scanned["matches"] if number >= seam.number})
+    return LenientReading(reading.log_map, files, doubts)
+
+
+def _doubt_writers(reading: LenientReading) -> LenientReading:
+    """Forget the name of each writer that its peers may know by another address, and that would then count twice."""
+    names = unify_names([file.scanned for file in reading.files])[0]
+    writers = {writer for file in reading.files for writer in file.scanned["identities"]}
+    files, doubts = list(reading.files), []
+    for index, (_, path, scanned) in enumerate(reading.files):
+        others = set(names.values()) - {names.get(name) for name in (*writers, *scanned["peers"])}
+        if others and len(scanned["identities"]) == 1 and (writer := min(scanned["identities"])) not in names:
+            advice = "if it is, replace the name in that node's log with the one that its peers use"
+            doubts.append(Doubt(f"{writer} may be another name of {' or '.join(sorted(others))}", advice))
+            files[index] = LogFile(None, path, {**scanned, "identities": {}})
     return LenientReading(reading.log_map, files, doubts)
 
 

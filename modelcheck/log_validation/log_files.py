@@ -17,7 +17,7 @@ from oneleader.modelcheck.log_validation.errors import LogInputError
 from oneleader.modelcheck.log_validation.log_map import LogMap, Rule, Term
 from oneleader.modelcheck.log_validation.reasons import count_reasons
 from oneleader.modelcheck.log_validation.scan_process import LogFile
-from oneleader.modelcheck.log_validation.selection import count_steps, drop_fragments, select_group
+from oneleader.modelcheck.log_validation.selection import count_steps, drop_cut_names, drop_fragments, select_group
 from oneleader.modelcheck.log_validation.verdict import Reason
 from oneleader.spec.immutable import immutable
 from oneleader.spec.types import OptionType
@@ -89,6 +89,7 @@ def read_logs(log_map: LogMap, files: Sequence[LogFile], context: RunContext) ->
     """Sort the lines of the files by node. Raises LogInputError if nothing matches in the files of a node."""
     logs = LogSet(matches=[0] * len(log_map.rules), skipped_steps=count_steps(log_map, files))
     files = drop_fragments(log_map, select_group(log_map, files, logs.notes), logs.notes)
+    files = drop_cut_names(files, logs.notes)
     names, logs.doubts = unify_names([file.scanned for file in files])
     node_terms = [[term for term in rule.terms if term.group and term.names_node] for rule in log_map.rules]
     if log_map.aliases:
@@ -148,8 +149,6 @@ def _split_by_writer(
     """Return the lines of each node in a file. A file may hold several nodes if every line names its writer."""
     matches = scanned["matches"]
     writers = list(scanned["identities"])
-    if len(writers) > 1 and _is_first_name_cut_off(scanned):
-        writers = writers[1:]
     if identity is not None and writers and writers != [identity]:
         raise LogInputError(f"{path} was written by {', '.join(writers)}, not by {identity}; remove `{identity}=`")
     if len(writers) <= 1:
@@ -167,15 +166,6 @@ def _split_by_writer(
         for owner in writers if rule == scan.LOST_LINES else {writer}.intersection(writers):
             by_writer.setdefault(owner, []).append(Line(path, number, text, rule, groups))
     return by_writer
-
-
-def _is_first_name_cut_off(scanned: scan.ScannedFile) -> bool:
-    """Return whether the first writer's name is only an artefact of a first line whose start is missing."""
-    first, *others = scanned["identities"]
-    later_writers = {writer for number, *_, writer in scanned["matches"] if number > 1}
-    if scanned["identities"][first] > 1 or first in later_writers:
-        return False
-    return None not in later_writers or any(other.endswith(first) for other in others)
 
 
 def _make_segment(log_map: LogMap, path: str, lines: list[Line], scanned: scan.ScannedFile, logs: LogSet) -> Segment:

@@ -33,6 +33,11 @@ OMISSION = re.compile(
     re.IGNORECASE,
 )
 """What people write in place of the lines that they leave out. It applies only to lines without a time."""
+REMARK = re.compile(
+    r"^\s*(?:[<(\[][^][()<>]*[])>]\s*$|#|//|[a-z][a-z ,]* \d\d:\d\d:\d\d\W*$)|\b(?:snip|(?<!frames )omitted)\b",
+    re.IGNORECASE,
+)
+"""What looks like the words of a person even in a line with a time."""
 TIME = re.compile(r"\d\d:\d\d:\d\d|\d{10}")
 STACK_TRACE = re.compile(r"\s+at |\s+\.\.\. \d|Caused by|[\w.$]+(?:Exception|Error)\b")
 WRAPPER_KEYS = ("log", "MESSAGE", "message", "msg", "line", "textPayload")
@@ -187,6 +192,8 @@ class _FileScanner:
             quoted = shown[start : start + MAX_QUOTED_CHARACTERS]
             result["matches"].append((number, index, match.groupdict(), quoted, identity))
             self._has_times = self._has_times or TIME.search(text) is not None
+            if _is_shortened(text):
+                result["interruptions"].append(number)
         elif result["matches"]:
             self._look_for_omission(number, text)
         if (found or lists_members) and (group := _find_first(self._groups, views)):
@@ -216,8 +223,12 @@ class _FileScanner:
         is_foreign = not has_time and (self._has_times or not text.lstrip()[:1].isalnum())
         if is_foreign and OMISSION.search(text[:MAX_QUOTED_CHARACTERS]):
             self.result["matches"].append((number, LOST_LINES, {}, "", None))
-        elif (is_foreign or "…" in text or "..." in text[:5] + text[-5:]) and not STACK_TRACE.match(text):
+        elif (is_foreign or _is_shortened(text) or REMARK.search(text[:80])) and not STACK_TRACE.match(text):
             self.result["interruptions"].append(number)
+
+
+def _is_shortened(text: str) -> bool:
+    return "…" in text or "..." in text[:5] + text[-5:]
 
 
 def _find_first(patterns: list[re.Pattern[str]], views: tuple[str, ...]) -> tuple[int, re.Match[str]] | None:

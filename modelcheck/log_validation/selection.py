@@ -73,6 +73,29 @@ def _is_fragment(log_map: LogMap, file: LogFile, files: Sequence[LogFile]) -> bo
     return False
 
 
+def drop_cut_names(files: Sequence[LogFile], notes: list[str]) -> list[LogFile]:
+    """Drop each first line that starts in the middle of its writer's name, and add a note."""
+    kept = list(files)
+    for index, file in enumerate(files):
+        if _is_first_name_cut_off(file, files):
+            notes.append(f"{file.path}:1 is incomplete and was skipped")
+            identities = {name: number for name, number in file.scanned["identities"].items() if number > 1}
+            kept[index] = drop_lines(file._replace(scanned={**file.scanned, "identities": identities}), {1})
+    return kept
+
+
+def _is_first_name_cut_off(file: LogFile, files: Sequence[LogFile]) -> bool:
+    identities = file.scanned["identities"]
+    if len(identities) < 2 or identities[first := next(iter(identities))] > 1:
+        return False
+    lines = ((number, text) for number, *_, text, writer in file.scanned["matches"] if writer == first)
+    if any(number > 1 or not text.startswith(first) for number, text in lines):
+        return False
+    names = {name for *_, scanned in files for name in (*scanned["identities"], *scanned["peers"])}
+    names.update(value for _, _, groups, *_ in file.scanned["matches"] for value in groups.values() if value)
+    return any(name.endswith(first) for name in names - {first})
+
+
 def drop_lines(file: LogFile, numbers: set[int]) -> LogFile:
     matches = [match for match in file.scanned["matches"] if match[0] not in numbers or match[1] == LOST_LINES]
     member_lists = [entry for entry in file.scanned["member_lists"] if entry[0] not in numbers]

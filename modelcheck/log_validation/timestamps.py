@@ -1,4 +1,4 @@
-"""Read the time of a log line. No verdict depends on it."""
+"""Read the time of a log line. It can cast doubt on a rejection, but no run depends on it."""
 
 from __future__ import annotations
 

@@ -32,7 +32,8 @@ def win_epoch(epoch):
     ("between", "status"),
     [
         *((f"{marker}\n", 0) for marker in ("...", "[…]", "--", "<snip>", "(20 lines omitted)", "... and then ...")),
-        *((remark, 3) for remark in ("\n", "Then the network came back:\n")),
+        *((remark, 3) for remark in ("\n", "Then the network came back:\n", "... ")),
+        *((remark, 3) for remark in ("[nothing new until 10:00:00]\n", "Then, at 10:00:00:\n")),
         *((noise, 1) for noise in ("", "java.io.EOFException\n\tat a.b.C.lines(C.java:1)\n\t... 3 more\n")),
     ],
 )
@@ -97,3 +98,44 @@ def test_reasons_are_counted_even_in_a_file_without_steps(check):
     assert {reason["identity"]: reason["lines"] for reason in verdict["reasons"]} == {"a:1": 2, None: 3}
     alone = check("hashicorp-raft", refusals).to_json()
     assert (alone["answer"], len(alone["reasons"])) == ("unknown", 1)
+
+
+@pytest.mark.parametrize(("first", "status", "skipped"), [(A, 1, 0), (f"10:00:00 {B[4:]}", 1, 0), (B[4:], 0, 1)])
+def test_first_line_keeps_its_writer_unless_it_starts_within_a_name(first, status, skipped, check):
+    verdict = check("etcd", f"{first} became leader at term 3\n{B} became leader at term 3\n", nodes=2).to_json()
+    assert (verdict["exit_status"], verdict["skipped_events"]) == (status, skipped)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "status"),
+    [
+        ("one | 10:00:00", "one | 10:00:01", 1),
+        ("one | 10:00:00", "two | 10:00:01", 3),
+        ("Jan 31 10:00:00 one redis[1]:", "Jan 31 10:00:01 two redis[1]:", 3),
+        ("10:00:00", "The other one:\n10:00:01", 3),
+        ("10:00:01", "10:00:00", 3),
+    ],
+)
+def test_votes_of_two_nodes_in_one_file_are_no_double_vote(first, second, status, check):
+    text = f"{first} +vote-for-leader {'a' * 40} 1\n{second} +vote-for-leader {'b' * 40} 1\n"
+    assert check("sentinel", text, nodes=2).exit_status == status
+
+
+@pytest.mark.parametrize(("seconds", "between", "status"), [("123", "...\n", 1), ("231", "...\n", 3), ("321", "", 3)])
+def test_term_does_not_fall_in_lines_that_are_out_of_order(seconds, between, status, check):
+    lines = (f"10:00:0{at} {A} became leader at term {term}\n" for at, term in zip(seconds, "443", strict=True))
+    assert check("etcd", between.join(lines), nodes=1).exit_status == status
+
+
+def test_wildcard_address_does_not_join_two_leaders_into_one_node(check):
+    text = stamp(CAMPAIGN.replace("a:1", "[::]:1"), "election won: term=3 tally=2")
+    assert check("hashicorp-raft", text, text, nodes=2).answer == "not explained"
+
+
+def test_node_with_two_addresses_does_not_raise_the_quorum(check):
+    cause = "x509: certificate is valid for vault-0.internal, not b"
+    failures = (f'failed to make requestVote RPC: target="{{Voter {name} {name}:1}}" error="{cause}"' for name in "bc")
+    texts = stamp(CAMPAIGN, *failures, "election won: term=3 tally=2"), stamp(CAMPAIGN.replace("a:1", "10.0.0.2:1"))
+    verdict = check("hashicorp-raft", *texts).to_json()
+    assert verdict["answer"] == "unknown"
+    assert cause in verdict["reasons"][0]["text"]
