@@ -5,17 +5,22 @@ Another build, solver or machine may decide what the author's left open. A viola
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from itertools import pairwise
 
 import msgspec
 
 from oneleader.modelcheck.search.verdict import Answer, Exploration, PropertyResult, Result, Verdict
+from oneleader.spec.configuration import format_restrictions
+from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.model import CheckSection, ExplorationRow, Report, Text, ToleranceSection, get_kind
 from oneleader.tools.report.properties import LIVENESS_KIND_NAMES
 
 EVIDENCE_ORDER = ("evidence.none", "evidence.tested", "evidence.bounded", "evidence.checked", "evidence.proved")
+SEARCHED_ROWS = ("tolerance.crashes", "tolerance.evidence")
+LIMIT = re.compile(r"(?<=<= )[0-9]+")
 
 
 def restrict_evidence(stored: Report, evidence: Evidence) -> Evidence:
@@ -72,12 +77,22 @@ def choose_weaker(stored: Text, computed: Text) -> Text:
     return stored if get_kind(stored) in weaker_kinds else computed
 
 
-def restrict_tolerance(stored: ToleranceSection, computed: ToleranceSection) -> ToleranceSection:
-    """Return the computed table with each stored cell that says less."""
+def restrict_tolerance(stored: ToleranceSection, computed: ToleranceSection, protocol: Protocol) -> ToleranceSection:
+    """Return the computed table with each stored number of crashes or kind of evidence that says less."""
     if [len(row.cells) for row in stored.rows] != [len(row.cells) for row in computed.rows]:
         return computed
     rows = (
         msgspec.structs.replace(new, cells=tuple(map(choose_weaker, old.cells, new.cells)))
+        if get_kind(new.title) in SEARCHED_ROWS and not any(_has_foreign_bounds(cell, protocol) for cell in old.cells)
+        else new
         for old, new in zip(stored.rows, computed.rows, strict=True)
     )
     return msgspec.structs.replace(computed, rows=tuple(rows))
+
+
+def _has_foreign_bounds(cell: Text, protocol: Protocol) -> bool:
+    """Return whether a cell has other text than the bounds of the first check. A proof covers any limits in them."""
+    if isinstance(cell, str) or not cell.values:
+        return False
+    own = ", ".join(format_restrictions(protocol, protocol.checks[0].rows[0]))
+    return LIMIT.sub("", str(cell.values.get("bounds"))) != LIMIT.sub("", own)

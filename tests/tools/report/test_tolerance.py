@@ -12,6 +12,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, Reco
 from oneleader.tools.compare.tolerance import Tolerance
 from oneleader.tools.report.crashes import evaluate_crashes
 from oneleader.tools.report.evidence import Evidence
+from oneleader.tools.report.model import ToleranceRow, ToleranceSection, state
 from oneleader.tools.report.tolerance import build_tolerance_section
 from oneleader.tools.report.weaker_results import choose_weaker, restrict_tolerance
 from oneleader.tools.report.wording import load_wording
@@ -97,7 +98,7 @@ def test_crashes_name_their_evidence_and_may_only_be_understated() -> None:
     }
     tested = build_tolerance_section(evidence, samples)
     assert {cell.kind for cell in tested.rows[1].cells} == {"evidence.tested"}
-    assert restrict_tolerance(tested, proved) == restrict_tolerance(proved, tested) == tested
+    assert restrict_tolerance(tested, proved, RAFT) == restrict_tolerance(proved, tested, RAFT) == tested
 
 
 @pytest.mark.parametrize(
@@ -105,3 +106,21 @@ def test_crashes_name_their_evidence_and_may_only_be_understated() -> None:
 )
 def test_stored_number_of_crashes_is_accepted_only_if_it_follows(stored: str, is_true: bool) -> None:
     assert (choose_weaker(stored, "1") == stored) is is_true
+
+
+@pytest.mark.parametrize(
+    ("title", "cells", "is_accepted"),
+    [
+        ("evidence", (state("evidence.bounded", bounds="term <= 7"), state("evidence.proved")), True),
+        ("evidence", (state("evidence.bounded", bounds="Byzantine nodes"), state("evidence.proved")), False),
+        ("own_constants", ("unknown", "heavy=true,false"), False),
+    ],
+)
+def test_weaker_cell_cannot_add_a_claim_or_hide_a_condition(title, cells, is_accepted) -> None:
+    stored, computed = (
+        ToleranceSection(
+            columns=("3",), rows=(ToleranceRow(title=state(f"tolerance.{title}"), cells=(cell,)),), remarks=()
+        )
+        for cell in cells
+    )
+    assert (restrict_tolerance(stored, computed, RAFT) == stored) is is_accepted
