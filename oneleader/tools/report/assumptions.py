@@ -11,7 +11,7 @@ from oneleader.spec.environment import FAULTS, LOSSES, ProcessStep, is_covered
 from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import FaultKind, PropertyKind, Protocol
 from oneleader.tools.report.evidence import Evidence
-from oneleader.tools.report.model import Fact, Statement, state
+from oneleader.tools.report.model import FIRST_FORMAT_WITH_SUBJECT, FORMAT, Fact, Statement, state
 from oneleader.tools.report.phrases import NETWORK_FAULTS, is_token_a_term, quote_names
 
 
@@ -27,7 +27,7 @@ def define_terms(protocol: Protocol) -> tuple[Fact, ...]:
     return tuple(Fact(about=state(f"topic.{topic}"), text=text) for topic, text in terms.items())
 
 
-def list_assumptions(protocol: Protocol) -> tuple[Fact, ...]:
+def list_assumptions(protocol: Protocol, report_format: int = FORMAT) -> tuple[Fact, ...]:
     """Return the assumptions under which the results hold, which a reviewer has to accept."""
     return tuple(
         Fact(about=state(f"topic.{topic}"), text=text)
@@ -37,7 +37,7 @@ def list_assumptions(protocol: Protocol) -> tuple[Fact, ...]:
             ("leadership", _describe_leadership(protocol)),
             ("quorums", _describe_quorums(protocol)),
             ("messages", _describe_messages(protocol)),
-            ("disks", _describe_disks(protocol)),
+            ("disks", _describe_disks(protocol, with_constants=report_format < FIRST_FORMAT_WITH_SUBJECT)),
             ("faults", _describe_faults(protocol)),
             ("time", _describe_timing(protocol)),
             ("fairness", _describe_fairness(protocol)),
@@ -84,9 +84,10 @@ def _describe_messages(protocol: Protocol) -> Iterator[Statement]:
     )
 
 
-def _describe_disks(protocol: Protocol) -> Iterator[Statement]:
+def _describe_disks(protocol: Protocol, *, with_constants: bool) -> Iterator[Statement]:
     for kind in protocol.kinds:
-        if durable := quote_names(variable.name for variable in kind.variables if variable.durable):
+        variables = (variable for variable in kind.variables if with_constants or variable.given is None)
+        if durable := quote_names(variable.name for variable in variables if variable.durable):
             yield state("assumption.disks", kind=kind.name, variables=durable)
 
 

@@ -82,6 +82,7 @@ def report_of(
     if deployment is not None and report_format < FIRST_FORMAT_WITH_SUBJECT:
         deployment = remove_later_settings(deployment)
     gaps = () if deployment is None else tuple(row.name for row in deployment.gaps)
+    idle = evidence.subject.idle_actions if report_format >= FIRST_FORMAT_WITH_SUBJECT else ()
     scenario = tolerance = None
     if holds and report_format < FIRST_FORMAT_WITH_SUBJECT:
         scenario, tolerance = draw_earlier_chart(protocol), tabulate_earlier_clusters(evidence)
@@ -104,7 +105,7 @@ def report_of(
         claims=claims,
         not_claimed=(*([state("not_claimed.deployment", settings=gaps)] if gaps else []), *list_exclusions(evidence)),
         properties=list_property_results(evidence),
-        assumptions=(*list_assumptions(protocol), *list_runtime_assumptions(evidence)),
+        assumptions=(*list_assumptions(protocol, report_format), *list_runtime_assumptions(evidence)),
         lease_terms=tuple(list_lease_terms(evidence)),
         rests_on=tuple(describe_trusted_base(evidence)),
         checks=tuple(map(build_check_section, evidence.verdicts)),
@@ -114,8 +115,8 @@ def report_of(
         again=tuple(_list_commands(inputs, wanted, given, author)),
         given=given or msgspec.UNSET,
         node="" if node is None else state("node.validated", sizes=node.sizes, solver=node.solver),
-        compared=None if extras.comparison is None else build_comparison_section(extras.comparison),
-        simulated=None if extras.simulation is None else build_simulation_section(protocol, extras.simulation),
+        compared=None if extras.comparison is None else build_comparison_section(extras.comparison, idle),
+        simulated=None if extras.simulation is None else build_simulation_section(protocol, extras.simulation, idle),
         mistakes=() if extras.mistakes is None else tuple(_list_mutants(extras.mistakes)),
         certificate=None if inputs.certified is None else _describe_attachment(inputs.certified, protocol.name),
         changes=None if author.baseline is None else build_changes_section(author.baseline, source.text),

@@ -76,7 +76,13 @@ def list_durations(extras: Extras) -> Iterator[StepDuration]:
     return (StepDuration(what=what, seconds=round(part.seconds, 2)) for what, part in parts if part is not None)
 
 
-def build_comparison_section(comparison: Comparison) -> ComparisonSection:
+def _describe_idle_actions(names: tuple[str, ...]) -> Iterator[str]:
+    if names:
+        listed = load_wording().format(join_statements("and", quote_names(names)))
+        yield f"These results ignore the configuration's `actions`: the configured nodes do not run {listed}."
+
+
+def build_comparison_section(comparison: Comparison, idle_actions: tuple[str, ...]) -> ComparisonSection:
     from oneleader.tools.compare.as_table import PARTITIONS, describe_partitions, list_footnotes, list_rows
     from oneleader.tools.compare.commentary import build_commentary
     from oneleader.tools.compare.number_format import format_size
@@ -96,7 +102,7 @@ def build_comparison_section(comparison: Comparison) -> ComparisonSection:
             )
             for line in list_rows(comparison)
         ),
-        remarks=tuple(f"{line}." for line in build_commentary(comparison)),
+        remarks=(*_describe_idle_actions(idle_actions), *(f"{line}." for line in build_commentary(comparison))),
         notes=(
             f"{PARTITIONS[:1].upper()}{PARTITIONS[1:]}:",
             *describe_partitions(comparison),
@@ -106,10 +112,12 @@ def build_comparison_section(comparison: Comparison) -> ComparisonSection:
     )
 
 
-def build_simulation_section(protocol: Protocol, result: CampaignResult) -> SimulatedPart:
+def build_simulation_section(
+    protocol: Protocol, result: CampaignResult, idle_actions: tuple[str, ...]
+) -> SimulatedPart:
     failure = result.wrong
     return SimulatedPart(
-        summary=tuple(_summarize_simulation(protocol, result)),
+        summary=(*_summarize_simulation(protocol, result), *_describe_idle_actions(idle_actions)),
         wrong="" if failure is None else f"Seed {failure.run.counted.seed}: {failure.run.problem}.",
     )
 

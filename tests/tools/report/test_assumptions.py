@@ -39,3 +39,10 @@ def test_duration_of_a_free_timer_is_disclosed_for_stays_with_a_quorum():
     # A report of an earlier release has no such statement, and must still verify.
     earlier = [fact for fact in load_wording(2).restrict(with_stays) if fact.about.kind == "topic.time"]
     assert earlier == [fact for fact in without if fact.about.kind == "topic.time"]
+
+
+@pytest.mark.parametrize(("report_format", "names"), [(4, ("`heavy`", "`done`")), (5, ("`done`",))])
+def test_constant_is_not_said_to_be_written_to_disk(report_format, names):
+    protocol = check(Source("p.elect", FREE.replace("done: bool", "given heavy: bool\n    durable done: bool")))[0]
+    (disks,) = (fact for fact in list_assumptions(protocol, report_format) if fact.about.kind == "topic.disks")
+    assert tuple(map(load_wording().format, disks.text.values["variables"])) == names

@@ -9,6 +9,10 @@ import msgspec
 import pytest
 
 from oneleader import api
+from oneleader.cli.nodes.simulate import build_world
+from oneleader.cli.options.nodes import SimulateOptions
+from oneleader.cli.reporting.sections import try_generate_node
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.runtime.configuration.errors import ConfigError
@@ -20,8 +24,10 @@ from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.guarantees import claim_exclusivity, list_lease_terms, list_runtime_assumptions
 from oneleader.tools.report.model import ClaimStatus, Coverage, NodeSettings
 from oneleader.tools.report.node_settings import IRRELEVANT_KEYS, RELEVANT_KEYS, read_node_settings
+from oneleader.tools.report.optional_sections import build_simulation_section
 from oneleader.tools.report.subject import Cluster
 from oneleader.tools.report.wording import load_wording
+from oneleader.tools.simulate.campaign import run_campaign
 from tests.recipes.recipes_support import edit_production
 from tests.tools.report.made import (
     LEADS,
@@ -178,3 +184,10 @@ def test_section_has_the_warnings_of_a_node() -> None:
     evidence = replace(PROVED_RAFT, deployment=configure(RAFT, nodes=4))
     assert len(build_deployment_section(evidence, holds=True).warnings) == 1
     assert not configure(LEASE, members=(), uses_lock_service=True).warnings
+
+
+def test_simulation_names_the_actions_that_the_nodes_do_not_run() -> None:
+    world = build_world(RAFT, SimulateOptions(spec=Path("raft"), seconds=0.1))
+    result = run_campaign(RAFT, try_generate_node(RAFT).files, world, range(1), DEFAULT_RUN)
+    plain, noted = (build_simulation_section(RAFT, result, idle).summary for idle in ((), ("stand",)))
+    assert noted[:-1] == plain and "`stand`" in noted[-1]
