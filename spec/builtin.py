@@ -51,3 +51,13 @@ def name_spec(protocol_name: str, source: Source) -> str:
     if not is_edited_copy(protocol_name, source):
         return protocol_name
     return f"{protocol_name} ({''.join(filter(str.isprintable, Path(source.name).name))})"
+
+
+def choose_display_names(old: Path, new: Path) -> tuple[str, str]:
+    """Return short names for two spec files, which can be mistaken neither for each other nor for a built-in spec."""
+
+    def shorten(path: Path) -> str:
+        original = list_builtin_specs().get(path.stem)
+        return path.stem if original is None or original.resolve() == locate_spec(path).resolve() else path.name
+
+    return (shorten(old), shorten(new)) if old.stem != new.stem else (str(old), str(new))

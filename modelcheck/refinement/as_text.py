@@ -25,7 +25,7 @@ from oneleader.spec.formatting.show import show_value
 def report(refinement: Refinement) -> Iterator[str | Trace]:
     """Yield the counterexample trace, if there is one, followed by the answer and its consequences."""
     pair, last = refinement.pair, refinement.sizes[-1]
-    full, core = pair.full.name, pair.core.name
+    full, core = pair.full.title, pair.core.title
     if last.unmatched is not None and last.unmatched.run is not None:
         yield replace(last.unmatched.run, shows=Explanation(f"{core} cannot match the last step", ""))
         yield ""
@@ -67,7 +67,7 @@ def _format_sizes(pair: Pair, sizes: Iterable[int]) -> str:
 
 def _describe_coverage(refinement: Refinement) -> Iterator[str]:
     pair = refinement.pair
-    full, core = pair.full.name, pair.core.name
+    full, core = pair.full.title, pair.core.title
     yield (
         f"every step of {full} is a step of {core} or leaves its state unchanged (no bound on terms, steps or messages)"
     )
@@ -108,22 +108,22 @@ def describe_unmatched_step(unmatched: UnmatchedStep) -> Iterator[str]:
     after = None if effect.process is None else models.apply_mapping(name, effect.process)
     sent = tuple(item for item in effect.sent if models.pair.declares_message(item.message))
     mapped = effect._replace(process=after, sent=sent)
-    yield f"mapped to {core.protocol.name}: {_format_effect(core, name, seen, mapped)}"
+    yield f"mapped to {core.protocol.title}: {_format_effect(core, name, seen, mapped)}"
     options = models.list_core_matches(name, unmatched.before, unmatched.step)
     if effect.process is not None and any(item.process == after and set(sent) <= set(item.sent) for _, item in options):
         own, other = (
             "not lead" if item is None else f"lead with token {item}" for item in models.tokens(name, effect.process)
         )
-        yield f"afterwards it would {own}, but in {core.protocol.name} it would {other}"
+        yield f"afterwards it would {own}, but in {core.protocol.title} it would {other}"
     elif unmatched.step is None:
         first = options[0][1].process
-        yield f"in {core.protocol.name} it " + (
+        yield f"in {core.protocol.title} it " + (
             "fails" if first is None else f"starts with {_describe_process(core, name, first)}"
         )
         yield from (f"  {line}" for line in describe_sends(core, options[0][1].sent))
     else:
         enabled = [(step, item) for step, item in options if step is not None and (item.process != seen or item.sent)]
-        yield f"{core.protocol.name} can only stutter" + (", or take one of these steps:" if enabled else " here")
+        yield f"{core.protocol.title} can only stutter" + (", or take one of these steps:" if enabled else " here")
         yield from (
             f"  {describe_step(core, step)}: {_format_effect(core, name, seen, item)}" for step, item in enabled
         )

@@ -61,7 +61,11 @@ class RecheckResult(Result):
         return recheck_to_json(self.rechecked, self.protocol, self.seconds)
 
     def to_text(self) -> str:
-        return "".join(f"{line}\n" for line in describe_recheck(self.rechecked, self.seconds))
+        verdict = self.rechecked
+        # A certificate does not record the name of its spec's file.
+        if self.protocol is not None and self.protocol.source.sha256 == verdict.spec_sha256:
+            verdict = replace(verdict, protocol=self.protocol.title)
+        return "".join(f"{line}\n" for line in describe_recheck(verdict, self.seconds))
 
 
 @public

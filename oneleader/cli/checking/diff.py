@@ -6,7 +6,6 @@ import json
 import signal
 from collections.abc import Iterator
 from dataclasses import replace
-from pathlib import Path
 
 from click.exceptions import Exit
 
@@ -27,6 +26,7 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.exploration import watch_search
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.spec.builtin import choose_display_names
 from oneleader.spec.diagnostics import suggest_name
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
@@ -50,7 +50,7 @@ def run(request: DiffOptions) -> None:
 def _diff(
     old: Protocol, new: Protocol, observed: tuple[Variable, ...], request: DiffOptions, context: RunContext
 ) -> None:
-    names = _choose_display_names(request.old, request.new)
+    names = choose_display_names(request.old, request.new)
     comparisons: list[SizeComparison] = []
     with exit_on_error():
         options = _build_options(new, request).with_run(context)
@@ -97,11 +97,6 @@ def _compute_exit_status(comparisons: list[SizeComparison]) -> int:
     ]
 
 
-def _choose_display_names(old: Path, new: Path) -> tuple[str, str]:
-    """Return display names for the two specs: their file stems, or the paths as typed if the stems are equal."""
-    return (old.stem, new.stem) if old.stem != new.stem else (str(old), str(new))
-
-
 def _build_options(new: Protocol, request: DiffOptions) -> Options:
     return Options(
         Limits(memory_bytes=get_default_memory_limit(), seconds=request.seconds or 0.0),
@@ -145,5 +140,5 @@ def _build_model_pairs(
                     new, old, replace(row, bounds=(*row.bounds, *extra_bounds)), sizes, options, observed
                 )
             except IncomparableError as error:
-                names = " and ".join(_choose_display_names(request.old, request.new))
+                names = " and ".join(choose_display_names(request.old, request.new))
                 fail(f"{names} cannot be compared: {error}")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 import shlex
 import signal
 import sys
@@ -55,6 +54,7 @@ from oneleader.modelcheck.upgrades.summary import summarize_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, SpecChange, compare_for_upgrade, parse_initializers
+from oneleader.spec.builtin import choose_display_names
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.overrides import parse_faults, parse_network
 
@@ -80,7 +80,7 @@ def run(request: UpgradeOptions) -> None:
 
 
 def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeOptions, context: RunContext) -> None:
-    names = choose_display_names(str(request.old), str(request.new))
+    names = choose_display_names(request.old, request.new)
     options = choose_search_options(world, context, request.resume, request.seconds or 0.0)
     context = options.run
     change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=not request.stop))
@@ -164,12 +164,6 @@ def _find_obstacle(change: SpecChange) -> str:
     except InputError as error:
         return str(error)
     return ""
-
-
-def choose_display_names(old: str, new: str) -> tuple[str, str]:
-    """Return display names for the two specs: their file stems, or the paths as typed if the stems are equal."""
-    stems = [re.sub(r"^.*/|\.elect$", "", path) for path in (old, new)]
-    return (stems[0], stems[1]) if stems[0] != stems[1] else (old, new)
 
 
 def exit_if_incompatible(asked: Callable[[], ResultT]) -> ResultT:

@@ -9,7 +9,7 @@ from click.exceptions import Exit
 
 from oneleader.api.buildable import require_buildable
 from oneleader.cli.nodes.preflight import print_warnings
-from oneleader.cli.nodes.upgrade import choose_display_names, choose_search_options, exit_if_incompatible, show_summary
+from oneleader.cli.nodes.upgrade import choose_search_options, exit_if_incompatible, show_summary
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.output.console import exit_on_error, fail, read_checked
 from oneleader.cli.shared.nodes_option import resolve_rows_for_both
@@ -31,6 +31,7 @@ from oneleader.spec.analysis.upgrade import (
     is_founded_anew,
     parse_initializers,
 )
+from oneleader.spec.builtin import choose_display_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
@@ -90,7 +91,8 @@ def _require_safe_upgrade(
     if stopped is not None and stopped.answer is Answer.HOLDS:
         _warn_of_limits(stopped)
         return VerifiedUpgrade((succession, False), False)
-    names = choose_display_names(str(request.upgrades), str(request.spec))
+    assert request.upgrades is not None
+    names = choose_display_names(request.upgrades, request.spec)
     with redirect_stdout(sys.stderr):
         show_summary(result, names)
         print(

@@ -48,7 +48,7 @@ def _check_refinement(
         if request.recovery and result.answer is Answer.HOLDS:
             result = replace(result, recovery=prove_recovery(result.pair, sizes, request.seconds, context))
     except RefinementMappingError as error:
-        fail(f"{full.name} cannot be mapped to {core.name}: " + "\n  and ".join(error.reasons))
+        fail(f"{full.title} cannot be mapped to {core.title}: " + "\n  and ".join(error.reasons))
     except UnprovableError as error:
         print(f"oneleader: proofs do not support {error.reason}", file=sys.stderr)
         raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None
