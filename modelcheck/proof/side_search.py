@@ -157,6 +157,8 @@ class SideSearch:
             self._run.report(line)
         if is_done:
             error = future.exception()
+            if isinstance(error, KeyboardInterrupt):  # The SAT solver handles Ctrl-C even in a worker.
+                raise error
             if error is not None and not isinstance(error, OutOfTimeError):  # The templates may yet succeed.
                 self._receive(f"{NAME} has failed: {error!r}")
             self.close()

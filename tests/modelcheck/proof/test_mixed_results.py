@@ -83,6 +83,16 @@ def test_violation_beyond_the_checks_decides_the_verdict(monkeypatch):
     assert compared.safety[2].status != PROVED
 
 
+@pytest.mark.usefixtures("failing_templates")
+def test_ctrl_c_in_the_other_process_stops_the_proof(monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(FixedSizeProver, "run", interrupt)
+    with pytest.raises(KeyboardInterrupt):
+        induction.prove(load_commits(), ProofOptions((3,)), RunContext(jobs=2))
+
+
 def test_stalled_search_hands_over_its_clauses():
     protocol = load_commits()
     attempts = Attempts(protocol, ProofOptions((3,)), resolve_assumptions(protocol))
