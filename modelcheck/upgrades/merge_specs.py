@@ -330,12 +330,35 @@ def _merge_enumerations(before: tuple[Item, ...], after: tuple[Item, ...]) -> tu
             joined = list(dict.fromkeys([value for group in overlapping for value in group] + values))
             groups = [group for group in groups if group not in overlapping] + [joined]
     merged = {value: tuple(Word(member, NOWHERE) for member in group) for group in groups for value in group}
-    return _widen_types(before, merged), _widen_types(after, merged)
+    return _name_optional_enumerations(_widen_types(before, merged), _widen_types(after, merged))
+
+
+def _name_optional_enumerations(
+    before: tuple[Item, ...], after: tuple[Item, ...]
+) -> tuple[tuple[Item, ...], tuple[Item, ...]]:
+    """Declare a name for each enumeration that occurs in an option, where the grammar needs one."""
+    inner = (part.of for part in walk_nodes((before, after)) if isinstance(part, syntax.OptionOf))
+    declarations = {
+        part.values[0].text: syntax.TypeItem(
+            Word(f"enumeration_with_{part.values[0].text}", NOWHERE), part.values, NOWHERE
+        )
+        for part in inner
+        if isinstance(part, syntax.Enumeration)
+    }
+
+    def change(part: Any) -> Any:
+        if isinstance(part, syntax.Enumeration) and (declaration := declarations.get(part.values[0].text)):
+            return syntax.NamedType(declaration.name, NOWHERE)
+        return part
+
+    return (*transform_tree(before, change), *declarations.values()), (
+        *transform_tree(after, change),
+        *declarations.values(),
+    )
 
 
 def _widen_types(items: tuple[Item, ...], merged: dict[str, tuple[Word, ...]]) -> tuple[Item, ...]:
     types = {item.name.text: item.values for item in items if isinstance(item, syntax.TypeItem)}
-    result: list[Item] = []
 
     def own(of: syntax.TypeExpression) -> tuple[Word, ...]:
         match of:
@@ -349,13 +372,9 @@ def _widen_types(items: tuple[Item, ...], merged: dict[str, tuple[Word, ...]]) -
     def change(part: Any) -> Any:
         if isinstance(part, syntax.NamedType | syntax.Enumeration) and (values := own(part)):
             return syntax.Enumeration(merged[values[0].text], NOWHERE)
-        if isinstance(part, syntax.OptionOf | syntax.SetOfType | syntax.ListOf) and (values := own(part.of)):
-            # The grammar needs a name here.
-            name = Word(f"enumeration_with_{values[0].text}", NOWHERE)
-            result.append(syntax.TypeItem(name, values, NOWHERE))
-            return replace(part, of=syntax.NamedType(name, NOWHERE))
         return part
 
+    result: list[Item] = []
     for item in items:
         if isinstance(item, syntax.TypeItem):
             continue

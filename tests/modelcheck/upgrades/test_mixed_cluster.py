@@ -164,8 +164,8 @@ def test_initializer_cannot_read_volatile_variable() -> None:
         parse_initializers(["choice = if leads then self else none"], protocol(VOTES), protocol(CHOICES))
 
 
-@pytest.mark.parametrize("declaration", ["durable tint: color? = none", "tint: list 0..1 of color = {}"])
-def test_enumeration_inside_another_type_is_merged(declaration):
+@pytest.mark.parametrize("declaration", ["durable tint: color? = none", "tint: map from node to color? = none"])
+def test_enumeration_inside_an_option_is_merged(declaration):
     def extend(spec):
         return spec.replace(
             "process node:", f"type color = red | green\nprocess node:\n    {declaration}\n    hue: color = red"
