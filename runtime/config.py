@@ -23,6 +23,7 @@ __all__ = [
     "Settings",
     "TlsConfig",
     "load_settings",
+    "read_cluster_members",
     "read_config",
     "read_settings",
     "settings_of",
@@ -94,7 +95,9 @@ def read_settings(path: Path, kinds: Mapping[str, Process[Any, Any]], node: str 
     return msgspec.structs.replace(settings, config=config, origin=Origin(file))
 
 
-def whom(path: Path, kinds: Mapping[str, Process[Any, Any]], node: str | None = None) -> tuple[str, tuple[Name, ...]]:
+def read_cluster_members(
+    path: Path, kinds: Mapping[str, Process[Any, Any]], node: str | None = None
+) -> tuple[str, tuple[Name, ...]]:
     """Return the cluster name and the members listed in a configuration file.
 
     If `node` is given, return only that node. If the file lists no members, return its own node. A file shared by all
@@ -117,3 +120,7 @@ def whom(path: Path, kinds: Mapping[str, Process[Any, Any]], node: str | None = 
 
 # This name is from version 0.1.0.
 BadConfig = ConfigError
+
+
+whom = read_cluster_members
+"""The name that released programs may use."""

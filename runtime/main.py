@@ -30,7 +30,7 @@ from oneleader.runtime.cli.arguments import (
 from oneleader.runtime.cli.check import BAD_CONFIG, FAILED, report_checks
 from oneleader.runtime.cluster.membership import lets_members_change
 from oneleader.runtime.cluster.wanted_members import WantedMembersReconciler
-from oneleader.runtime.config import ConfigError, Settings, load_settings, whom
+from oneleader.runtime.config import ConfigError, Settings, load_settings, read_cluster_members
 from oneleader.runtime.coordination.addresses import CoordinationUrlError
 from oneleader.runtime.coordination.transport import NotAClientError
 from oneleader.runtime.execution.actions import describe_requests
@@ -170,7 +170,7 @@ def _run_certificates_command(
         )
         return BAD_CONFIG
     try:
-        cluster, nodes = whom(options.config, processes, options.node)
+        cluster, nodes = read_cluster_members(options.config, processes, options.node)
         key = options.authority_key or options.out / "authority.key"
         request = CertificateRequest(cluster, nodes, options.out, key, options.days, options.renew)
         return 0 if make_and_report(request, print, print_error) else BAD_CONFIG

@@ -53,7 +53,7 @@ from oneleader.runtime.persistence.disk_watch import HANG_SECONDS
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.rejoin.peer_registry import StateReplacedError
 from oneleader.runtime.rejoin.rejoiner import Rejoiner, RejoinStatus
-from oneleader.runtime.replica import Replica, Took
+from oneleader.runtime.replica import Replica, TakenStep
 from oneleader.runtime.step_down import CannotStepDownError, can_choose_successor
 from oneleader.runtime.term import Term as Term
 from oneleader.runtime.transport.tcp import TcpTransport
@@ -87,7 +87,7 @@ class Node:
         self.transport = transport
         self.blocks = RunningBlocks(settings.me, replica)
         self.terms = OpenTerms(settings.me, self.blocks)
-        self.handover = Handover(settings, replica, transport, lambda: self.likely())
+        self.handover = Handover(settings, replica, transport, lambda: self.list_successors())
         self.stalls = StallWarning(settings.me, replica.process)
         self.mode: ExclusiveMode | None = None
         """Whether the node leads only with grants. None if it has no lease layer."""
@@ -96,7 +96,9 @@ class Node:
         self.admission: Admission | None = None
         """None for the client of a lock service."""
         self._loop = asyncio.get_running_loop()
-        self.withdrawal = Withdrawal(settings.me, replica, self.blocks, lambda: self._loop.call_soon(self.look))
+        self.withdrawal = Withdrawal(
+            settings.me, replica, self.blocks, lambda: self._loop.call_soon(self.check_leadership)
+        )
         self._started_at = time.monotonic()
         self._led = LeadershipTime()
         self._check_handle: asyncio.TimerHandle | None = None
@@ -198,7 +200,7 @@ class Node:
         """Hand leadership to another node, retrying for up to one election timeout until the spec allows it.
 
         Args:
-            to: Name of the successor. By default, peers are tried in the order of `likely()`.
+            to: Name of the successor. By default, peers are tried in the order of `list_successors()`.
 
         Returns:
             True if a peer was asked to take over.
@@ -209,7 +211,7 @@ class Node:
         """
         return await self.handover.transfer(to)
 
-    def likely(self) -> list[Name]:
+    def list_successors(self) -> list[Name]:
         """Return the possible successors, best first.
 
         Connected peers come first, in the order in which they would campaign if this node were found dead.
@@ -273,7 +275,7 @@ class Node:
         return None if self.mode is None else self.mode.describe(peers)
 
     @property
-    def ignored(self) -> int:
+    def overdue_block_count(self) -> int:
         """The number of leadership blocks that kept running long after they were cancelled."""
         return self.terms.overdue_total
 
@@ -342,7 +344,7 @@ class Node:
     def watch(self, term: Term) -> None:
         """Track `term`, so that its block is cancelled when leadership is lost."""
         self.terms.add(term)
-        self.look()
+        self.check_leadership()
 
     def unwatch(self, term: Term) -> None:
         """Stop tracking `term`, whose block has ended."""
@@ -397,7 +399,7 @@ class Node:
         except CannotStepDownError as error:
             log.warning("%s is still the leader although its leadership block has ended: %s", self.settings.me, error)
 
-    def look(self) -> None:
+    def check_leadership(self) -> None:
         """Re-evaluate leadership, notify terms and callbacks of a change, and schedule the next check."""
         token = self.token()
         now = self._loop.time()
@@ -413,10 +415,15 @@ class Node:
             self._check_handle = None
         if token is not None and (until := self.replica.leads_until()) != float("inf"):
             self._check_handle = self._loop.call_at(
-                min(until, self._loop.time() + MAX_CHECK_INTERVAL_SECONDS), self.look
+                min(until, self._loop.time() + MAX_CHECK_INTERVAL_SECONDS), self.check_leadership
             )
         self.terms.cancel_lost(token)
         self._notifier.report(token)
+
+    # Released programs may use these names.
+    likely = list_successors
+    look = check_leadership
+    ignored = overdue_block_count
 
     def _start_cleanup(self) -> None:
         self.blocks.start_cleanup(self.token(), min(self._loop.time(), self._leads_until))
@@ -426,7 +433,7 @@ class Node:
 async def open_node(
     settings: Settings,
     process: Process[Any, Any],
-    recording: contextlib.AbstractContextManager[Callable[[Took], None]] | None = None,
+    recording: contextlib.AbstractContextManager[Callable[[TakenStep], None]] | None = None,
     service: LockService | None = None,
     *,
     has_services: bool = False,
@@ -497,7 +504,7 @@ async def open_node(
             disk_watcher.cancel()
             try:
                 await leave_cluster(
-                    replica, node.handover, node.blocks, node.look, lambda: bool(node.announcer.leader())
+                    replica, node.handover, node.blocks, node.check_leadership, lambda: bool(node.announcer.leader())
                 )
                 if not replica.away:
                     wiring.ages.remember()

@@ -27,7 +27,7 @@ from oneleader.runtime.execution.actions import ActionRunner, is_enabled
 from oneleader.runtime.execution.campaign import CampaignPolicy
 from oneleader.runtime.execution.counters import Counts
 from oneleader.runtime.execution.durable_variables import DurableVariables
-from oneleader.runtime.execution.environment import Took as Took
+from oneleader.runtime.execution.environment import TakenStep as TakenStep
 from oneleader.runtime.execution.environment import World as World
 from oneleader.runtime.execution.expiry import LeadershipExpiry
 from oneleader.runtime.execution.fast_failover import FastFailover
@@ -66,7 +66,7 @@ class Replica:
         self._mailbox = Mailbox(process, me, world, self.counts)
         self._token: int | None = None
         self.turned: tuple[str, str, Name | None] = ("start", "", None)
-        """The event, name and sender (as in `Took`) of the step that last changed leadership."""
+        """The event, name and sender (as in `TakenStep`) of the step that last changed leadership."""
         self.away = False
         """Whether incoming messages are currently dropped."""
         self.withdrawn = False
@@ -380,7 +380,7 @@ class Replica:
             is_own_quorum = self._confirmed.confirm_alone(now)
         if self._world.record is not None:
             self._step_count += 1
-            took = Took(
+            took = TakenStep(
                 event, name, self._step_count, sender, letter, arguments, before, after, tuple(sent), now, first
             )
             self._world.writes.run_after_writes(partial(self._world.record, took))
@@ -489,3 +489,7 @@ class ClosedError(Exception):
 
 # This name is from version 0.1.0.
 Closed = ClosedError
+
+
+Took = TakenStep
+"""The name that the tests of released packages import."""

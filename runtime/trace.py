@@ -13,7 +13,7 @@ import msgspec
 
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.process import Name, Process
-from oneleader.runtime.replica import Took
+from oneleader.runtime.replica import TakenStep
 
 log = logging.getLogger("oneleader")
 
@@ -21,7 +21,7 @@ VERSION = 2
 
 
 @contextlib.contextmanager
-def record_trace(path: Path, settings: Settings, process: Process[Any, Any]) -> Iterator[Callable[[Took], None]]:
+def record_trace(path: Path, settings: Settings, process: Process[Any, Any]) -> Iterator[Callable[[TakenStep], None]]:
     """Yield a callback that appends each step to the trace file. Each run starts with a header line.
 
     A line is written after its step's disk write and messages. A killed process therefore leaves at most one step
@@ -44,7 +44,7 @@ def record_trace(path: Path, settings: Settings, process: Process[Any, Any]) -> 
             raise OSError(f"cannot write the trace {path}: {error.strerror}") from error
         is_writable, has_steps = True, False
 
-        def record(took: Took) -> None:
+        def record(took: TakenStep) -> None:
             nonlocal is_writable, has_steps
             if not is_writable:
                 return
@@ -105,7 +105,7 @@ class Line(msgspec.Struct, omit_defaults=True, gc=False):
     sent: tuple[tuple[str, int, int, Any], ...] = ()
 
 
-def line_of(took: Took) -> Line:
+def line_of(took: TakenStep) -> Line:
     """Convert a step to its trace line.
 
     The first line of a run gives the sequence number of the run's first message. Later messages are numbered

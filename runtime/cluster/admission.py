@@ -31,7 +31,7 @@ from oneleader.runtime.rejoin.rejoiner import (
     Surroundings,
 )
 from oneleader.runtime.rejoin.rollback_detection import Ages
-from oneleader.runtime.replica import Replica, Took
+from oneleader.runtime.replica import Replica, TakenStep
 from oneleader.runtime.storage import StorageError
 from oneleader.runtime.transport.handshake import Refusal
 from oneleader.runtime.transport.limits import Limits
@@ -113,7 +113,7 @@ class Admission:
         settings = self._settings
         return tuple(name for name in settings.founder_names or settings.peers if name != settings.me)
 
-    def annotate(self, took: Took) -> Took:
+    def annotate(self, took: TakenStep) -> TakenStep:
         """Return the record of a step, with the state that it started from if the runtime has set the term."""
         return took if self._abstainer is None else self._abstainer.annotate(took)
 

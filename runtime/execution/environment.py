@@ -15,7 +15,7 @@ from oneleader.runtime.storage import DurableStore
 from oneleader.runtime.wire import Letter
 
 
-class Took(NamedTuple):
+class TakenStep(NamedTuple):
     """A record of one step that a process has taken, for tracing."""
 
     event: str
@@ -53,7 +53,7 @@ class World:
     send: Callable[[Name, bytes], None]
     changed: Callable[[], None] = lambda: None
     failed: Callable[[Exception], None] = lambda _: None
-    record: Callable[[Took], None] | None = None
+    record: Callable[[TakenStep], None] | None = None
     ran_out: Callable[[Timer], None] = lambda _: None
     suspended: Callable[[], float] = lambda: 0.0
     """Returns the total seconds of system suspend that the clock has missed."""

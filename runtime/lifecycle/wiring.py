@@ -35,7 +35,7 @@ from oneleader.runtime.process import Everyone, Name, Process
 from oneleader.runtime.rejoin.peer_registry import PeerRegistry, StateReplacedError
 from oneleader.runtime.rejoin.rejoiner import Rejoiner, Surroundings
 from oneleader.runtime.rejoin.rollback_detection import Ages
-from oneleader.runtime.replica import Replica, Took, World
+from oneleader.runtime.replica import Replica, TakenStep, World
 from oneleader.runtime.step_down import CannotStepDownError
 from oneleader.runtime.storage import StorageError
 from oneleader.runtime.transport import MalformedPayloadError
@@ -54,7 +54,7 @@ class WiredNode(Protocol):
     stalls: StallWarning
     withdrawal: Withdrawal
 
-    def look(self) -> None: ...
+    def check_leadership(self) -> None: ...
 
     def resign(self) -> bool: ...
 
@@ -74,7 +74,7 @@ class Wiring:
         everyone: Everyone,
         store: WriteQueue,
         service: LockService | None,
-        record: Callable[[Took], None] | None,
+        record: Callable[[TakenStep], None] | None,
         fail: Callable[[Exception], None],
     ) -> None:
         self._settings, self._process = settings, process
@@ -124,7 +124,7 @@ class Wiring:
             random,
             self.registry.promises,
             to_peers(settings, self.transport, self._receive_own),
-            lambda: self.node.look(),
+            lambda: self.node.check_leadership(),
             fail,
             record and (lambda took: record(took if self.admission is None else self.admission.annotate(took))),
             lambda timer: self.node.announcer.leaders.record_timeout(timer),

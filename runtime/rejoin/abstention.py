@@ -7,7 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from oneleader.runtime.process import Rejoining
-from oneleader.runtime.replica import Replica, Took
+from oneleader.runtime.replica import Replica, TakenStep
 
 STEP_NAME: Final = "rejoin"
 """The name of the start step in a trace for which rejoining or `tokens-above` has set the term and the vote."""
@@ -37,7 +37,7 @@ class Abstainer:
         self._unrecorded.append((self._replica.state, msgspec.structs.replace(self._replica.state, **durable)))
         self._replica.resume(durable)
 
-    def annotate(self, took: Took) -> Took:
+    def annotate(self, took: TakenStep) -> TakenStep:
         """Return the record of a step, with the state that it started from if an abstention has changed that."""
         if took.event == "start" and self._unrecorded and took.before is self._unrecorded[0][0]:
             return took._replace(name=STEP_NAME, arguments=(self._unrecorded.pop(0)[1],))

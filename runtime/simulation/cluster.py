@@ -17,7 +17,7 @@ from oneleader.runtime.configuration.settings import FOUNDERS
 from oneleader.runtime.lease.layer import LeaseWorld
 from oneleader.runtime.process import ConfiguredEveryone, Everyone, Name, Process, Timer
 from oneleader.runtime.rejoin.peer_registry import Promises
-from oneleader.runtime.replica import Replica, Took, World
+from oneleader.runtime.replica import Replica, TakenStep, World
 from oneleader.runtime.simulation.application import Application, BlockLog
 from oneleader.runtime.simulation.application import TwoLeadersError as TwoLeadersError
 from oneleader.runtime.simulation.guard import Guard, has_state
@@ -105,7 +105,7 @@ class Cluster:
     members: dict[Name, Member]
     everyone: Everyone
     led: dict[int, Name] = field(default_factory=dict)
-    seen: Callable[[Name, Took], None] | None = None
+    seen: Callable[[Name, TakenStep], None] | None = None
     lease: LeaseSettings | None = None
     """None if leaders act without grants."""
     actions: tuple[str, ...] = ()
@@ -352,7 +352,7 @@ def cluster_of(
     timers: Mapping[str, tuple[float, float]] | None = None,
     latency: Callable[[Random], float] = lambda _: 0.0,
     rates: Callable[[Random], float] = lambda _: 1.0,
-    seen: Callable[[Name, Took], None] | None = None,
+    seen: Callable[[Name, TakenStep], None] | None = None,
     *,
     lies: bool = False,
     started: bool = True,

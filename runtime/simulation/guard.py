@@ -25,7 +25,7 @@ from oneleader.runtime.rejoin import peer_registry
 from oneleader.runtime.rejoin.peer_registry import PeerRegistry, StateReplacedError, States, is_promise
 from oneleader.runtime.rejoin.rejoiner import Surroundings
 from oneleader.runtime.rejoin.rollback_detection import Ages
-from oneleader.runtime.replica import Replica, Took
+from oneleader.runtime.replica import Replica, TakenStep
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.world import Disk, Network, ProcessLoop
 from oneleader.runtime.transport import Received
@@ -128,7 +128,7 @@ class Guard:
     def get_birth(self) -> int:
         return self.registry.birth or 0
 
-    def annotate(self, took: Took) -> Took:
+    def annotate(self, took: TakenStep) -> TakenStep:
         return self.admission.annotate(took)
 
     def _read_time(self) -> int:

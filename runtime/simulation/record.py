@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.process import Name, Process
-from oneleader.runtime.replica import Took
+from oneleader.runtime.replica import TakenStep
 from oneleader.runtime.trace import header_of, line_of
 
 
@@ -18,7 +18,7 @@ class Lines:
     def __init__(self) -> None:
         self._encode = msgspec.json.Encoder(order="deterministic").encode
 
-    def line(self, took: Took) -> bytes:
+    def line(self, took: TakenStep) -> bytes:
         return self._encode(line_of(took))
 
 
@@ -31,7 +31,7 @@ class Recorder:
         self._sizes = sizes
         self._lines = Lines()
 
-    def __call__(self, name: Name, took: Took) -> None:
+    def __call__(self, name: Name, took: TakenStep) -> None:
         lines = self.lines.setdefault(name, [])
         if took.number == 1:
             header = header_of(self._processes[name.kind], "simulated", name, self._sizes)

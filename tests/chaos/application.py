@@ -30,7 +30,7 @@ from oneleader.runtime.config import Settings, read_config, settings_of
 from oneleader.runtime.fencing import TABLE, Fenced, fenced
 from oneleader.runtime.node import Node, NodeFailedError, open_node
 from oneleader.runtime.process import Process
-from oneleader.runtime.replica import Took
+from oneleader.runtime.replica import TakenStep
 from oneleader.runtime.storage import StorageError, StorageInUseError
 from oneleader.runtime.trace import header_of, line_of, record_trace
 
@@ -152,7 +152,7 @@ async def _too_late(connection: sqlite3.Connection, token: int, name: str) -> No
 
 
 @contextlib.contextmanager
-def piped(settings: Settings, process: Process[Any, Any]) -> Iterator[Callable[[Took], None]]:
+def piped(settings: Settings, process: Process[Any, Any]) -> Iterator[Callable[[TakenStep], None]]:
     """As `record_trace`, to standard output."""
     encode = msgspec.json.Encoder(order="deterministic").encode
 
@@ -161,7 +161,7 @@ def piped(settings: Settings, process: Process[Any, Any]) -> Iterator[Callable[[
         while rest:
             rest = rest[os.write(1, rest) :]
 
-    def record(took: Took) -> None:
+    def record(took: TakenStep) -> None:
         if took.number == 1:
             put(header_of(process, settings.config.cluster, settings.me, settings.sizes, settings.founders))
         put(line_of(took))

@@ -192,9 +192,9 @@ def test_block_ignoring_cancellation_is_counted_and_logged(
         async with open_node(settings(tmp_path, ports, 1, SHORT), PROCESS) as node:
             term = Term(node)
             node.overdue(term)
-            assert (node.ignored, node.status().overdue) == (1, 1)
+            assert (node.overdue_block_count, node.status().overdue) == (1, 1)
             node.unwatch(term)
-            assert (node.ignored, node.status().overdue) == (1, 0)
+            assert (node.overdue_block_count, node.status().overdue) == (1, 0)
 
     asyncio.run(main())
     assert "a leadership block is still running 5 s after it was cancelled" in caplog.text

@@ -176,7 +176,7 @@ def _print_failure(failure: FailingRun, request: SimulateOptions) -> None:
         print()
     elif failure.refusal is not None:
         show_refusal(failure.refusal)
-    counted = failure.run.counted
+    counted = failure.run.statistics
     print(f"seed {counted.seed}: {failure.run.problem}, {counted.seconds * 1000:.1f} ms after the start")
     print(
         f"  of the run's {failure.drawn} faults and requests, these are enough to cause the failure:"

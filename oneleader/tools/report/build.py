@@ -136,9 +136,9 @@ def _list_tool_versions(extras: Extras) -> Iterator[str]:
 
 def _build_proofs(gathered: ReportInputs, certified: CertificateArchive) -> Iterator[ProofPart]:
     """Yield the proof sections, with an explanation of why each clause is needed."""
-    groups = [group for group in certified.claimed.groups if group.told.proved]
+    groups = [group for group in certified.claimed.groups if group.claims.proved]
     for group, part in zip(groups, build_proof_sections(certified.claimed, certified.whole), strict=True):
-        needed = gathered.needed[group.under]
+        needed = gathered.needed[group.directory]
         clauses = (_explain_clause(clause, needed.get(clause.name)) for clause in part.clauses)
         yield msgspec.structs.replace(part, clauses=tuple(clauses))
 

@@ -52,16 +52,16 @@ def justify_clauses(group: ClaimGroup, protocol: Protocol, run: RunContext) -> d
     links are queues or bags, because decoding a state from the solver's model then takes hours. It is also empty if
     there are learned clauses, which a counterexample would refer to although the report does not show them.
     """
-    size = next((size for size in group.told.sizes if size.size != ANY), None)
+    size = next((size for size in group.claims.sizes if size.size != ANY), None)
     invariants = {claim.name for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT}
-    clauses = [name for name in group.told.invariant if name in invariants]
+    clauses = [name for name in group.claims.invariant if name in invariants]
     has_learned = any(claim.description == LEARNED_ROLE for claim in protocol.properties)
     if size is None or not clauses or has_learned or not group.assumptions.network.is_growing_set:
         return {}
     run.report(f"finding out why each of {len(clauses)} clauses is needed")
     setting = group.setting(protocol, size.size)
     try:
-        invariant = build_invariant(setting, group.told.invariant)
+        invariant = build_invariant(setting, group.claims.invariant)
         by_name = {item.name: item for item in build_obligations(setting, invariant)}
     except UnprovableError:
         return {}
@@ -72,7 +72,7 @@ def justify_clauses(group: ClaimGroup, protocol: Protocol, run: RunContext) -> d
         dependents = list(_weaken_obligations(size, by_name, clause))
         return _explain_clause(setting, invariant, dependents, clause, formula_cache)
 
-    cache_key = "why a clause is needed", setting, group.told.invariant, size.uses
+    cache_key = "why a clause is needed", setting, group.claims.invariant, size.uses
     if len(clauses) >= MIN_CLAUSES_TO_FORK:
         justifications = map_forked(explain, clauses, run, cache_key, _has_counterexample)
     else:

@@ -92,14 +92,14 @@ def collect_inputs(
     first, others = protocol.checks[:1], protocol.checks[1:]
     verdicts = list(_run_checks(protocol, first, options, measured))
     certified = None if _has_safety_violation(verdicts) else certify(protocol, run)
-    is_proved = certified is not None and any(group.told.proved for group in certified.claimed.groups)
+    is_proved = certified is not None and any(group.claims.proved for group in certified.claimed.groups)
     if all_checks or (not is_proved and not _has_safety_violation(verdicts)):
         # Without a proof, the checks are the only evidence, so all of them run.
         verdicts += _run_checks(protocol, others, options, measured)
     needed = {}
     if certified is not None:
-        groups = (group for group in certified.claimed.groups if group.told.proved)
-        needed = {group.under: justify_clauses(group, certified.whole, run) for group in groups}
+        groups = (group for group in certified.claimed.groups if group.claims.proved)
+        needed = {group.directory: justify_clauses(group, certified.whole, run) for group in groups}
     sections = extras()
     guarantees = () if certified is None else certified.claimed.manifest.guarantees
     evidence = Evidence(

@@ -118,7 +118,7 @@ def build_simulation_section(
     failure = result.wrong
     return SimulatedPart(
         summary=(*_summarize_simulation(protocol, result), *_describe_idle_actions(idle_actions)),
-        wrong="" if failure is None else f"Seed {failure.run.counted.seed}: {failure.run.problem}.",
+        wrong="" if failure is None else f"Seed {failure.run.statistics.seed}: {failure.run.problem}.",
     )
 
 

@@ -27,8 +27,8 @@ def list_proved_properties(claimed: CertificateContents, whole: Protocol) -> tup
     """
     claims = tuple(
         ProvedProperties(
-            properties=tuple(extract_claim_names(group.told.properties)),
-            sizes=tuple(expand_size(whole, _parse_size(size)) for size in group.told.proved),
+            properties=tuple(extract_claim_names(group.claims.properties)),
+            sizes=tuple(expand_size(whole, _parse_size(size)) for size in group.claims.proved),
             network=claimed.network,
             faults=group.assumptions.left,
             without=group.assumptions.without,
@@ -46,11 +46,11 @@ def _parse_size(size: str) -> int | None:
 
 
 def build_proof_sections(claimed: CertificateContents, whole: Protocol) -> tuple[ProofPart, ...]:
-    return tuple(_build_proof(claimed, group, whole) for group in claimed.groups if group.told.proved)
+    return tuple(_build_proof(claimed, group, whole) for group in claimed.groups if group.claims.proved)
 
 
 def _build_proof(claimed: CertificateContents, group: ClaimGroup, whole: Protocol) -> ProofPart:
-    sizes = [size for size in group.told.sizes if size.size in group.told.proved]
+    sizes = [size for size in group.claims.sizes if size.size in group.claims.proved]
     return ProofPart(
         without=format_fault_kinds(group.assumptions.without),
         solver=claimed.manifest.solver,
@@ -74,8 +74,10 @@ def _describe_size(whole: Protocol, size: ClaimedSize) -> Text:
 
 def _list_clauses(group: ClaimGroup, whole: Protocol) -> Iterator[Clause]:
     declared = {claim.name: claim for claim in whole.properties}
-    learned = [name for name in group.told.invariant if name in declared and declared[name].description == LEARNED_ROLE]
-    for name in (name for name in group.told.invariant if name not in learned):
+    learned = [
+        name for name in group.claims.invariant if name in declared and declared[name].description == LEARNED_ROLE
+    ]
+    for name in (name for name in group.claims.invariant if name not in learned):
         claim = declared.get(name)
         yield Clause(
             name=name,

@@ -182,8 +182,8 @@ def simulation_to_json(
 def _convert_failure(wrong: FailingRun) -> WrongPart:
     problem = wrong.run.problem
     return WrongPart(
-        seed=wrong.run.counted.seed,
-        at_seconds=wrong.run.counted.seconds,
+        seed=wrong.run.statistics.seed,
+        at_seconds=wrong.run.statistics.seconds,
         reason=str(problem),
         property=problem.item.name if isinstance(problem, PropertyViolatedError) else None,
         drawn=wrong.drawn,

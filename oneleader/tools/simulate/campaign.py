@@ -61,8 +61,8 @@ def run_campaign(
     failure = None
     if counted[-1].failed:
         context.report(f"seed {counted[-1].seed} failed; shrinking the run")
-        with load_processes(protocol, files) as processes, open_upgrade_setup(world, protocol) as changing:
-            failure = _describe_failure(*shrink_failing_run(protocol, processes, world, counted[-1].seed, changing))
+        with load_processes(protocol, files) as processes, open_upgrade_setup(world, protocol) as upgrade:
+            failure = _describe_failure(*shrink_failing_run(protocol, processes, world, counted[-1].seed, upgrade))
     return CampaignResult(world, tuple(counted), elapsed, failure)
 
 
@@ -70,7 +70,7 @@ def _describe_failure(drawn: int, schedule: Schedule, failed_run: Run) -> Failin
     problem = failed_run.problem
     trace = refusal = None
     if isinstance(problem, PropertyViolatedError):
-        trace = build_violation_trace(failed_run.watch.replay, problem)
+        trace = build_violation_trace(failed_run.monitor.replay, problem)
     elif isinstance(problem, StepNotAllowedError):
-        refusal = explain_rejection(failed_run.watch.replay, problem)
+        refusal = explain_rejection(failed_run.monitor.replay, problem)
     return FailingRun(failed_run, schedule, drawn, trace, refusal)

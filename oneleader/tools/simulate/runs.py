@@ -18,7 +18,7 @@ from oneleader.modelcheck.trace_validation.monitor import Monitor, PropertyViola
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, build_unchecked_cluster
 from oneleader.runtime.cluster.membership import ADD, REMOVE
 from oneleader.runtime.process import Name, Process
-from oneleader.runtime.replica import Took
+from oneleader.runtime.replica import TakenStep
 from oneleader.runtime.simulation.cluster import (
     Cluster,
     ImpossibleStepError,
@@ -75,8 +75,8 @@ class UpgradeSetup:
 class Run:
     """A completed run and its failure, if any."""
 
-    counted: RunStatistics
-    watch: Monitor
+    statistics: RunStatistics
+    monitor: Monitor
     problem: Problem | None
 
 
@@ -87,31 +87,29 @@ def run(
     seed: int,
     schedule: Schedule,
     earlier: Monitor | None = None,
-    changing: UpgradeSetup | None = None,
+    upgrade: UpgradeSetup | None = None,
 ) -> Run:
     """Simulate one run until it ends or fails. `earlier` is a previous run's validator, whose results are reused."""
-    whole, changes = (
-        (protocol, None) if changing is None else (changing.both.protocol, map_switch_actions(changing.both))
-    )
-    watch = create_monitor(whole, world.sizes, earlier, _initial_members(world), changes, world.given)
+    whole, changes = (protocol, None) if upgrade is None else (upgrade.both.protocol, map_switch_actions(upgrade.both))
+    monitor = create_monitor(whole, world.sizes, earlier, _initial_members(world), changes, world.given)
     lines = Lines()
     changed = upgraded = 0
     ran_new: set[Name] = set()
 
-    def on_step(name: Name, took: Took) -> None:
+    def on_step(name: Name, took: TakenStep) -> None:
         nonlocal changed, upgraded, ran_new
         process, side = cluster.members[name].process, None
         changed += process.founders is not None and took.event in (ADD, REMOVE)
-        if changing is not None:
+        if upgrade is not None:
             is_new = process.start is processes[name.kind].start
-            side = changing.sides[is_new]
+            side = upgrade.sides[is_new]
             if is_new != (name in ran_new):
                 upgraded, ran_new = upgraded + 1, ran_new ^ {name}
-        watch.validate_step((name.kind, name.number), lines.line(took), side)
+        monitor.validate_step((name.kind, name.number), lines.line(took), side)
 
     problem: Problem | None = None
     faults = 0
-    cluster = _build_cluster(protocol, processes, world, seed, on_step, changing)
+    cluster = _build_cluster(protocol, processes, world, seed, on_step, upgrade)
     try:
         cluster.start_all()
         for event in schedule:
@@ -122,10 +120,10 @@ def run(
     except (PropertyViolatedError, StepNotAllowedError, TwoLeadersError) as error:
         problem = error
     except ImpossibleStepError as error:
-        problem = _explain_failure(watch, error)
-    counted = RunStatistics(
+        problem = _explain_failure(monitor, error)
+    statistics = RunStatistics(
         seed,
-        watch.steps,
+        monitor.steps,
         sum(member.elected for member in cluster.members.values()),
         cluster.network.carried,
         faults,
@@ -135,20 +133,20 @@ def run(
         upgraded,
         len(cluster.block_log.blocks),
     )
-    return Run(counted, watch, problem)
+    return Run(statistics, monitor, problem)
 
 
-def _get_mixed_model(changing: UpgradeSetup | None) -> MixedCluster | None:
-    return None if changing is None else changing.both
+def _get_mixed_model(upgrade: UpgradeSetup | None) -> MixedCluster | None:
+    return None if upgrade is None else upgrade.both
 
 
 def _initial_members(world: World) -> frozenset[int] | None:
     return None if world.founders is None else frozenset(range(world.founders))
 
 
-def _explain_failure(watch: Monitor, error: ImpossibleStepError) -> Problem:
+def _explain_failure(monitor: Monitor, error: ImpossibleStepError) -> Problem:
     try:
-        watch.report_failure((error.name.kind, error.name.number), str(error.problem))
+        monitor.report_failure((error.name.kind, error.name.number), str(error.problem))
     except (PropertyViolatedError, StepNotAllowedError) as problem:
         return problem
     raise AssertionError("a failure is explained or is none of the model")
@@ -163,28 +161,28 @@ class ShrunkRun(NamedTuple):
 
 
 def shrink_failing_run(
-    protocol: Protocol, processes: Processes, world: World, seed: int, changing: UpgradeSetup | None = None
+    protocol: Protocol, processes: Processes, world: World, seed: int, upgrade: UpgradeSetup | None = None
 ) -> ShrunkRun:
     """Shrink the failing run of `seed`.
 
     Returns:
         The number of events before the original failure, the shrunk schedule that fails in the same way, and its run.
     """
-    whole = schedule_of(protocol, world, seed, _get_mixed_model(changing))
-    first = run(protocol, processes, world, seed, whole, None, changing)
+    whole = schedule_of(protocol, world, seed, _get_mixed_model(upgrade))
+    first = run(protocol, processes, world, seed, whole, None, upgrade)
     kind = _classify_problem(first.problem)
 
-    end = first.counted.seconds
+    end = first.statistics.seconds
     shorter = replace(world, seconds=end + SHRINK_SLACK_SECONDS)
 
     def fails(schedule: Schedule) -> bool:
         return (
-            _classify_problem(run(protocol, processes, shorter, seed, schedule, first.watch, changing).problem) == kind
+            _classify_problem(run(protocol, processes, shorter, seed, schedule, first.monitor, upgrade).problem) == kind
         )
 
     happened = tuple(event for event in whole if event.at <= end)
     schedule = shrink_schedule(happened, fails)
-    return ShrunkRun(len(happened), schedule, run(protocol, processes, world, seed, schedule, first.watch, changing))
+    return ShrunkRun(len(happened), schedule, run(protocol, processes, world, seed, schedule, first.monitor, upgrade))
 
 
 def _classify_problem(problem: Problem | None) -> tuple[type, str]:
@@ -196,17 +194,17 @@ def _build_cluster(
     processes: Processes,
     world: World,
     seed: int,
-    seen: Callable[[Name, Took], None],
-    changing: UpgradeSetup | None,
+    seen: Callable[[Name, TakenStep], None],
+    upgrade: UpgradeSetup | None,
 ) -> Cluster:
     sizes = {kind.name: size for kind, size in zip(protocol.kinds, world.sizes, strict=True)}
-    deployed = (*processes.values(), *(() if changing is None else changing.old.values()))
+    deployed = (*processes.values(), *(() if upgrade is None else upgrade.old.values()))
     is_guaranteed = not any(
         process.confirmation is not None and process.confirmation.find_unmet(sizes[process.kind])
         for process in deployed
     )
     return cluster_of(
-        processes if changing is None else changing.old,
+        processes if upgrade is None else upgrade.old,
         sizes,
         seed,
         world.link,
@@ -217,7 +215,7 @@ def _build_cluster(
         lies="lie" in world.faults,
         started=False,
         founders=world.founders,
-        others=None if changing is None else processes,
+        others=None if upgrade is None else processes,
         lease=LeaseSettings(world.cleanup, world.drift, runs_blocks=is_guaranteed),
         given=convert_for_nodes(world.given),
         bootstrap="all" if list_operations(protocol, world.faults) else None,
@@ -281,7 +279,7 @@ def _open_worker(
             nonlocal monitor
             schedule = schedule_of(protocol, world, seed, _get_mixed_model(upgrade))
             result = run(protocol, processes, world, seed, schedule, monitor, upgrade)
-            monitor = result.watch
-            return result.counted
+            monitor = result.monitor
+            return result.statistics
 
         yield run_seed

@@ -15,7 +15,7 @@ from oneleader.modelcheck.trace_validation.trace_file import read_traces
 from oneleader.modelcheck.trace_validation.validate import validate
 from oneleader.runtime.config import Settings, read_config, settings_of
 from oneleader.runtime.process import Name
-from oneleader.runtime.replica import Took
+from oneleader.runtime.replica import TakenStep
 from oneleader.runtime.simulation.cluster import cluster_of
 from oneleader.runtime.step_down import resign
 from oneleader.runtime.trace import record_trace
@@ -160,7 +160,7 @@ def test_recorder_files_validate_after_kill_and_restart(tmp_path: Path) -> None:
     sinks: dict[Name, Any] = {}
     contexts: dict[Name, Any] = {}
 
-    def seen(name: Name, took: Took) -> None:
+    def seen(name: Name, took: TakenStep) -> None:
         if took.number == 1:
             contexts[name] = record_trace(tmp_path / f"{name}.ndjson", settings_for(tmp_path, str(name)), PROCESS)
             sinks[name] = contexts[name].__enter__()
@@ -210,7 +210,7 @@ def test_deliberate_leader_restart_starts_new_run_in_trace_file(tmp_path: Path) 
 def test_recorder_stops_and_logs_on_write_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    taken: list[Took] = []
+    taken: list[TakenStep] = []
     cluster_of({"node": PROCESS}, {"node": 3}, 7, seen=lambda _, took: taken.append(took)).close()
 
     def full(*_: object) -> None:

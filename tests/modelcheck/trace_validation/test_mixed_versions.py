@@ -21,7 +21,7 @@ from oneleader.modelcheck.trace_validation.validate import ValidationResult, val
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.modelcheck.upgrades.mixed_cluster import build_unchecked_cluster
 from oneleader.runtime.process import Name
-from oneleader.runtime.replica import Took
+from oneleader.runtime.replica import TakenStep
 from oneleader.runtime.simulation.cluster import cluster_of
 from oneleader.runtime.simulation.record import Recorder
 from oneleader.spec.analysis.upgrade import compare_for_upgrade, parse_initializers
@@ -49,7 +49,7 @@ def record_upgrade() -> Files:
         running = dict.fromkeys(range(3), old)
         recorder = Recorder(processes := dict(old), {"node": 3})
 
-        def seen(name: Name, took: Took) -> None:
+        def seen(name: Name, took: TakenStep) -> None:
             processes.update(running[name.number])
             recorder(name, took)
 
@@ -91,9 +91,9 @@ def test_wrong_state_migration_is_rejected() -> None:
 
 @contextmanager
 def runs(new: Protocol, of: World, files: dict[str, str]) -> Iterator[Iterator[Run]]:
-    with load_processes(new, files) as processes, open_upgrade_setup(of, new) as changing:
-        both = changing and changing.both
-        yield (run(new, processes, of, n, schedule_of(new, of, n, both), None, changing) for n in range(200))
+    with load_processes(new, files) as processes, open_upgrade_setup(of, new) as upgrade:
+        both = upgrade and upgrade.both
+        yield (run(new, processes, of, n, schedule_of(new, of, n, both), None, upgrade) for n in range(200))
 
 
 def test_simulation_finds_vote_lost_in_upgrade() -> None:
@@ -106,11 +106,11 @@ def test_simulation_finds_vote_lost_in_upgrade() -> None:
     with runs(NEW, fast(()), files_of(NEW, OLD)) as some:
         wrong = next(one for one in some if one.problem is not None)
     assert isinstance(wrong.problem, PropertyViolatedError)
-    trace = build_violation_trace(wrong.watch.replay, wrong.problem)
+    trace = build_violation_trace(wrong.monitor.replay, wrong.problem)
     assert trace is not None
     assert is_behaviour(trace)
     with runs(NEW, fast(BEGIN), files_of(NEW, OLD, BEGIN)) as some:
-        assert [next(some).problem for _ in range(wrong.counted.seed + 2)] == [None] * (wrong.counted.seed + 2)
+        assert [next(some).problem for _ in range(wrong.statistics.seed + 2)] == [None] * (wrong.statistics.seed + 2)
 
 
 def test_simulation_combines_membership_change_and_upgrade(tmp_path: Path) -> None:
@@ -120,7 +120,7 @@ def test_simulation_combines_membership_change_and_upgrade(tmp_path: Path) -> No
     with runs(new, of, files_of(new, old)) as some:
         done = [next(some) for _ in range(4)]
     assert [one.problem for one in done] == [None] * 4
-    assert min(sum(one.counted.changed for one in done), sum(one.counted.upgraded for one in done)) > 3
+    assert min(sum(one.statistics.changed for one in done), sum(one.statistics.upgraded for one in done)) > 3
 
 
 def test_simulation_finds_quorum_that_counts_non_members() -> None:
@@ -130,7 +130,7 @@ def test_simulation_finds_quorum_that_counts_non_members() -> None:
     with runs(broken, of, files_of(broken)) as some:
         wrong = next(one for one in some if one.problem is not None)
     assert isinstance(wrong.problem, PropertyViolatedError)
-    trace = build_violation_trace(wrong.watch.replay, wrong.problem)
+    trace = build_violation_trace(wrong.monitor.replay, wrong.problem)
     assert trace is not None
     assert read_trace(write_trace(trace), broken).model.protocol == trace.model.protocol  # with its founders
 

@@ -44,8 +44,8 @@ def test_correct_protocol_steps_conform_to_model(path: Path) -> None:
     protocol = protocol_at(path)
     with load_processes(protocol, texts_of(protocol)) as processes:
         for one in runs(protocol, processes, world(protocol), range(8)):
-            assert one.problem is None, (one.counted, one.problem)
-            assert one.counted.steps > 3
+            assert one.problem is None, (one.statistics, one.problem)
+            assert one.statistics.steps > 3
 
 
 BREAKS = {
@@ -71,7 +71,7 @@ def test_broken_protocol_yields_short_counterexample(path: Path) -> None:
     with load_processes(protocol, texts_of(protocol)) as processes:
         one = next(one for one in runs(protocol, processes, of, range(1, 120)) if one.problem is not None)
         assert isinstance(one.problem, PropertyViolatedError)
-        trace = build_violation_trace(one.watch.replay, one.problem)
+        trace = build_violation_trace(one.monitor.replay, one.problem)
     assert trace is not None
     assert is_behaviour(trace)
     assert trace.violation is not None and trace.violation.property == one.problem.item.name
@@ -83,13 +83,13 @@ def test_fault_schedule_is_shrunk_to_minimum() -> None:
     of = world(protocol, faults=("kill", "pause"))
     with load_processes(protocol, texts_of(protocol)) as processes:
         one = next(one for one in runs(protocol, processes, of, range(1, 120)) if one.problem is not None)
-        drawn, schedule, found = shrink_failing_run(protocol, processes, of, one.counted.seed)
+        drawn, schedule, found = shrink_failing_run(protocol, processes, of, one.statistics.seed)
         assert isinstance(found.problem, PropertyViolatedError)
         assert found.problem.item.name == ONE_LEADER_PER_TOKEN
         assert len(schedule) < drawn / 3
         for left_out in range(len(schedule)):
             less = schedule[:left_out] + schedule[left_out + 1 :]
-            again = run(protocol, processes, of, one.counted.seed, less).problem
+            again = run(protocol, processes, of, one.statistics.seed, less).problem
             assert not isinstance(again, PropertyViolatedError) or again.item.name != ONE_LEADER_PER_TOKEN
 
 
@@ -142,7 +142,7 @@ def test_runtime_error_yields_model_counterexample() -> None:
         found = run(protocol, processes, world(protocol, faults=()), 1, ())
     assert isinstance(found.problem, PropertyViolatedError)
     assert found.problem.item.name == FAILURE
-    trace = build_violation_trace(found.watch.replay, found.problem)
+    trace = build_violation_trace(found.monitor.replay, found.problem)
     assert trace is not None and trace.steps[-1].failure is not None
     assert len(trace) == 8  # 0 -> 1 -> 2 -> 3, one after the other, and once more
 
@@ -200,7 +200,7 @@ def test_step_property_violated_by_crash_yields_trace() -> None:
     with load_processes(protocol, texts_of(protocol)) as processes:
         found = next(one for one in runs(protocol, processes, world(protocol), range(6)) if one.problem is not None)
     assert isinstance(found.problem, PropertyViolatedError) and found.problem.item.name == "falls"
-    trace = build_violation_trace(found.watch.replay, found.problem)
+    trace = build_violation_trace(found.monitor.replay, found.problem)
     assert trace is not None and len(trace) == 1
     assert is_behaviour(trace)
 
@@ -212,7 +212,7 @@ def test_properties_can_read_leader_history() -> None:
     with load_processes(protocol, texts_of(protocol)) as processes:
         found = run(protocol, processes, world(protocol, faults=()), 1, ())
     assert isinstance(found.problem, PropertyViolatedError) and found.problem.item.name == "few"
-    trace = build_violation_trace(found.watch.replay, found.problem)
+    trace = build_violation_trace(found.monitor.replay, found.problem)
     assert trace is not None and len(trace) == 5
 
 
@@ -223,7 +223,7 @@ def test_variables_may_have_names_that_python_uses(names: tuple[str, str]) -> No
     with load_processes(protocol, texts_of(protocol)) as processes:
         found = run(protocol, processes, world(protocol, faults=()), 1, ())
     assert found.problem is None, found.problem
-    assert found.counted.steps > 10
+    assert found.statistics.steps > 10
 
 
 def test_unchecked_properties_are_listed() -> None:
@@ -279,7 +279,7 @@ def test_action_named_start_is_distinct_from_startup() -> None:
         found = run(protocol, processes, of, 1, schedule_of(protocol, of, 1))
     assert isinstance(found.problem, PropertyViolatedError)
     assert found.problem.item.name == "small"
-    trace = build_violation_trace(found.watch.replay, found.problem)
+    trace = build_violation_trace(found.monitor.replay, found.problem)
     assert trace is not None
     assert [step.step.name for step in trace.steps] == ["start"] * 4
     assert list_unchecked_properties(protocol) == ("calls",)

@@ -17,11 +17,11 @@ def test_leader_waits_until_the_spec_allows_a_connected_successor(counts_stopped
             node = cluster.nodes[name]
             backers = {node.replica.me}
             if counts_stopped_peer:
-                stopped = node.likely()[0]
+                stopped = node.list_successors()[0]
                 await cluster.stop(str(stopped))
                 await eventually_async(lambda: not node.transport.connected(stopped))
                 backers.add(stopped.number)
-            node.likely = reset_backers_once(node, frozenset(backers))
+            node.list_successors = reset_backers_once(node, frozenset(backers))
             await cluster.stop(name)
             await cluster.wait_for_leader(above=token)
             assert sum(peer.replica.counts.received["take_over"] for peer in cluster.nodes.values()) == 1
@@ -30,13 +30,13 @@ def test_leader_waits_until_the_spec_allows_a_connected_successor(counts_stopped
 
 
 def reset_backers_once(node, backers):
-    """Return `node.likely`, changed so that its first call finds the node just after an election timeout."""
-    likely = node.likely
+    """Return `node.list_successors`, changed so that its first call finds the node just after an election timeout."""
+    list_successors = node.list_successors
 
     def reset_backers():
-        node.likely = likely
+        node.list_successors = list_successors
         node.replica.state = msgspec.structs.replace(node.replica.state, backers=backers)
-        return likely()
+        return list_successors()
 
     return reset_backers
 

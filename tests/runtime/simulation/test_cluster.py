@@ -13,7 +13,7 @@ import pytest
 from oneleader.generated.production.node import PROCESS as PRODUCTION
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.process import Name
-from oneleader.runtime.replica import Took
+from oneleader.runtime.replica import TakenStep
 from oneleader.runtime.simulation.cluster import Cluster, TwoLeadersError, cluster_of
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.world import Link, Network
@@ -143,7 +143,7 @@ def fingerprint(seed: int) -> str:
     """All that happens in a run with faults."""
     said = hashlib.sha256()
 
-    def seen(name: Name, took: Took) -> None:
+    def seen(name: Name, took: TakenStep) -> None:
         state = took.after
         said.update(
             repr((name, took.event, took.name, took.sender, state.term, state.voted_for, state.role, took.at)).encode()

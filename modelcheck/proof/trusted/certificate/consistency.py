@@ -114,7 +114,7 @@ def load_certificate_specs(folder: Path, claimed: CertificateContents) -> Specs:
 
 def list_unclaimed_properties(original: Protocol, claimed: CertificateContents) -> tuple[str, ...]:
     """Describe the properties of the spec that the certificate does not claim."""
-    proved = {group.assumptions.without: group.told.proved for group in claimed.groups}
+    proved = {group.assumptions.without: group.claims.proved for group in claimed.groups}
     return list_unproved_claims(original, claimed.network, claimed.faults, proved)
 
 
@@ -128,7 +128,7 @@ def verify_claims(
     manifest = claimed.manifest
     if not any(claimed.sizes) and not manifest.guarantees:
         yield "the certificate has no obligations"
-    if not any(group.told.proved for group in claimed.groups) and not manifest.guarantees:
+    if not any(group.claims.proved for group in claimed.groups) and not manifest.guarantees:
         yield "the certificate claims no proof for any size"
     if list_unclaimed_properties(original, claimed) != manifest.left_open:
         yield "the manifest's list of unproved properties is incorrect"
@@ -182,19 +182,19 @@ def _verify_statement(group: ClaimGroup, original: Protocol, claimed: Certificat
             "under these faults, no property of the spec is stated without exactly "
             f"{', '.join(without_to_json(without))}"
         )
-    elif _list_properties(group, original, claimed) != group.told.properties:
-        yield f"{group.under}the listed properties are not those of the spec"
+    elif _list_properties(group, original, claimed) != group.claims.properties:
+        yield f"{group.directory}the listed properties are not those of the spec"
     clocks = group.setting(original, ANY).protocol.clocks
     describe_time = legacy_v2.describe_time if claimed.manifest.is_legacy else time_to_json
-    if tuple(describe_time(clocks, group.assumptions.left)) != group.told.time:
-        yield f"{group.under}the listed timing assumptions are not those of the spec"
+    if tuple(describe_time(clocks, group.assumptions.left)) != group.claims.time:
+        yield f"{group.directory}the listed timing assumptions are not those of the spec"
 
 
 def _list_properties(group: ClaimGroup, original: Protocol, claimed: CertificateContents) -> tuple[str, ...]:
     """Return the properties that a group must list, in the wording of the certificate's version."""
     statements = describe_claims_under(original, group.assumptions)
     if claimed.manifest.version <= legacy_v4.VERSION:
-        statements = tuple(_quote_as_listed(statements, original, group.told.properties))
+        statements = tuple(_quote_as_listed(statements, original, group.claims.properties))
     return tuple(map(legacy_v2.reword_property, statements)) if claimed.manifest.is_legacy else statements
 
 
@@ -213,7 +213,7 @@ def _quote_as_listed(statements: Sequence[str], original: Protocol, listed: Sequ
 
 def _verify_proved_sizes(group: ClaimGroup, whole: Protocol) -> Iterator[str]:
     """Check that the invariant's clauses exist, and that each claimed size has obligations that are all proved."""
-    claims, prefix = group.told, group.under
+    claims, prefix = group.claims, group.directory
     known = {claim.name for claim in list_state_properties(group.setting(whole, ANY))}
     for name in sorted(set(claims.invariant) - known - {MEMBERSHIP_THEOREM}):
         yield f"{prefix}the invariant names `{name}`, which the spec does not define under these faults"
@@ -290,4 +290,4 @@ def verify_size_descriptions(claimed: CertificateContents, whole: Protocol) -> I
     """Check that the description of each size is correct."""
     for group, size in claimed.sizes:
         if size.description != describe_sizes(group.setting(whole, size.size)):
-            yield f"{group.under}{size.size}: the size is wrongly described as `{size.description}`"
+            yield f"{group.directory}{size.size}: the size is wrongly described as `{size.description}`"

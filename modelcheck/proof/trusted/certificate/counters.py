@@ -71,6 +71,6 @@ def verify_counter_assumptions(folder: Path, claimed: CertificateContents, origi
         None,
     ):
         yield f"{COUNTERS} assumes a different network or different faults than the certificate"
-    for size in dict.fromkeys(size for group in claimed.groups for size in group.told.proved):
+    for size in dict.fromkeys(size for group in claimed.groups for size in group.claims.proved):
         if {ANY, size}.isdisjoint(lemma.manifest.proved):
             yield f"{COUNTERS} has no proof for {size}"

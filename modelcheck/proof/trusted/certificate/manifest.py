@@ -185,11 +185,11 @@ class Manifest(_Part, frozen=True):
 class ClaimGroup:
     """The claims about the properties that exclude the same faults."""
 
-    told: Manifest | _ClaimGroup
+    claims: Manifest | _ClaimGroup
     assumptions: Assumptions
 
     @property
-    def under(self) -> str:
+    def directory(self) -> str:
         """The directory prefix of the group's files. It is empty or ends in `/`."""
         return group_directory(self.assumptions.without)
 
@@ -216,7 +216,7 @@ class CertificateContents:
 
     @property
     def sizes(self) -> Iterator[tuple[ClaimGroup, ClaimedSize]]:
-        return ((group, size) for group in self.groups for size in group.told.sizes)
+        return ((group, size) for group in self.groups for size in group.claims.sizes)
 
 
 def read_manifest(folder: Path) -> CertificateContents:

@@ -193,10 +193,10 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
                 notify(result)
         for group, size in claimed.sizes if is_about(specs.original, spec) else ():
             checked.append(check_size(folder, group, size, specs.with_invariant, claimed.manifest, solving))
-            if not wrong and size.size in group.told.proved and not checked[-1].wrong and not checked[-1].open:
+            if not wrong and size.size in group.claims.proved and not checked[-1].wrong and not checked[-1].open:
                 base = rebuild_base(specs.original, read_rewriting(claimed, specs.original))
                 setting = group.setting(specs.with_invariant, size.size)
-                is_main = size.size == (ANY if ANY in group.told.proved else group.told.proved[0])
+                is_main = size.size == (ANY if ANY in group.claims.proved else group.claims.proved[0])
                 check_size_encoding(setting, base, specs.with_invariant, is_main=is_main)
             notify(checked[-1])
         has_recovery = claimed.manifest.recovery or any(path.startswith(RECOVERY) for path in claimed.manifest.files)
@@ -268,7 +268,7 @@ def _verify_source_check(claimed: CertificateContents, original: Protocol, whole
 
 def _uses_membership_model(claimed: CertificateContents, original: Protocol | None) -> bool:
     """Return whether a claim follows from that model."""
-    has_theorem = any(MEMBERSHIP_THEOREM in group.told.invariant for group in claimed.groups)
+    has_theorem = any(MEMBERSHIP_THEOREM in group.claims.invariant for group in claimed.groups)
     return has_theorem or (bool(claimed.manifest.guarantees) and original is not None and changes_members(original))
 
 
@@ -289,11 +289,11 @@ def _check_reduced(
     folder: Path, claimed: CertificateContents, original: Protocol, solving: Cvc5Options
 ) -> Iterator[SizeCheckResult]:
     """Verify the certificate of fewer properties for further sizes, if there is one."""
-    if (told := claimed.manifest.reduced) is None:
+    if (listed := claimed.manifest.reduced) is None:
         return
     description = "some properties for further sizes"
     try:
-        smaller = omit_properties(original, told.omitted)
+        smaller = omit_properties(original, listed.omitted)
     except SpecError:
         yield SizeCheckResult(description, (f"{REDUCED} cannot be derived from the spec",))
         return
@@ -330,7 +330,7 @@ def _sum_counts(checked: Sequence[SizeCheckResult]) -> RecheckCounts:
 def _describe_proved_sizes(claimed: CertificateContents, whole: Protocol | None) -> Iterator[str]:
     """Describe each size that the certificate claims to prove."""
     for group, size in claimed.sizes:
-        if whole is not None and size.size in group.told.proved:
+        if whole is not None and size.size in group.claims.proved:
             yield group.describe_size(whole, size.size)
 
 
@@ -349,7 +349,7 @@ def _covers_partitions(claimed: CertificateContents, original: Protocol) -> bool
 
 def _iter_claims(claimed: CertificateContents) -> Iterator[CertifiedClaims]:
     for group in claimed.groups:
-        claims = group.told
+        claims = group.claims
         if sizes := tuple(size.description for size in claims.sizes if size.size in claims.proved):
             without = tuple(without_to_json(group.assumptions.without))
             yield CertifiedClaims(without, sizes, tuple(extract_claim_names(claims.properties)), claims.time)

@@ -96,9 +96,9 @@ def check_size(
         MissingSolverError: A solver is not installed.
         OSError: The solver's proofs cannot be written.
     """
-    name = f"{group.under}{size.size}"
+    name = f"{group.directory}{size.size}"
     setting = group.setting(whole, size.size)
-    invariant = group.told.invariant
+    invariant = group.claims.invariant
     listed = [path.removeprefix(f"{name}/") for path in manifest.files if path.startswith(f"{name}/")]
     is_strict = is_this_build(manifest.made_by)
     began = time.monotonic()
@@ -162,11 +162,11 @@ def _refute_with_few_processes(name: str, group: ClaimGroup, whole: Protocol, so
 
     For any number, cvc5 rarely finds a counterexample, and would leave a false claim merely unconfirmed.
     """
-    if MEMBERSHIP_THEOREM in group.told.invariant:
+    if MEMBERSHIP_THEOREM in group.claims.invariant:
         return []  # Its obligations do not depend on the size.
     for count in (*REFUTATION_SIZES, *(LAYOUT_SIZES if find_constant_quorum(whole) else ())):
         with suppress(UnprovableError):
-            rebuilt = render_obligation_files(group.setting(whole, str(count)), group.told.invariant, {})
+            rebuilt = render_obligation_files(group.setting(whole, str(count)), group.claims.invariant, {})
             answers = _solve(rebuilt, Cvc5Options(min(solving.seconds, REFUTATION_SECONDS), solving.run))
             if refuted := [f"{goal} with {count} processes" for goal in _describe_false_goals(name, rebuilt, answers)]:
                 return refuted
@@ -356,7 +356,7 @@ def _check_refutations(
         for obligation in size.obligations
         for goal in obligation.goals
     }
-    rebuilt = iter_propositional_goals(setting, group.told.invariant, size.uses)
+    rebuilt = iter_propositional_goals(setting, group.claims.invariant, size.uses)
     known = {goal: (titles.get(goal, title), item) for goal, title, item in rebuilt}
     expected = size.refuted_propositionally
     stored = {path.removesuffix(".drup") for path in listed if path.endswith(".drup")}
@@ -373,7 +373,7 @@ def _check_refutations(
         return _check_refutation(folder / f"{goal}.drup", setting, *known[goal], clauses_digest)
 
     claims = [(goal, expected[goal], _hash_file(folder / f"{goal}.drup")) for goal in goals]
-    about = "a refutation is checked", setting, group.told.invariant, size.uses
+    about = "a refutation is checked", setting, group.claims.invariant, size.uses
     problems = map_forked(check_goal, claims, run, about, lambda problem: not problem)
     for goal, problem in zip(goals, problems, strict=True):
         if problem:
