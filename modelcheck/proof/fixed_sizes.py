@@ -120,8 +120,9 @@ class FixedSizeProver:
     def _try_networks(self, blank: Proof, run: RunContext) -> None:
         """Rely on the absence of duplicates only if that is necessary, because it makes the clauses harder."""
         network, may_weaken = self._assumptions.network, holds_on_any_network(self._protocol, self._assumptions)
-        first = WEAKEST_NETWORK if may_weaken else network
-        first = first if blank.reduced is None else blank.reduced.network
+        # The reduced proof may be for a weaker network only because it omits a property about messages.
+        weaker = WEAKEST_NETWORK if blank.reduced is None else blank.reduced.network
+        first = weaker if may_weaken else network
         try:
             self._prove_sizes(replace(blank, network=first), LemmaSearch(counts_copies=False), run)
         except AbstractViolationError as violation:

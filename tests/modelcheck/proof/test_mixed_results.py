@@ -2,6 +2,7 @@
 
 import shutil
 import tarfile
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -17,6 +18,9 @@ from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions
 from oneleader.modelcheck.proof.search.inferred_clauses import LEARNED_ROLE
 from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCertificateError, read_manifest
 from oneleader.modelcheck.proof.trusted.certificate.reduced import verify_reduced_claims
+from oneleader.modelcheck.proof.trusted.clauses import omit_properties
+from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
+from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.tools.compare.proofs import prove_sizes
@@ -27,6 +31,20 @@ from tests.modelcheck.proof.trusted.certificate.write_support import changed, re
 
 ADDITIONS = ("reduced", "recovery", "unused_in_recovery")
 """The fields of the stored certificate that need format 6. Its recovery schedules call an input."""
+PENDING = """protocol pending
+network: reordering
+process node:
+    asked: bool = false
+    heard: bool = false
+message ping()
+action ask if not asked:
+    asked := true
+    send ping() to self
+on ping() from sender: heard := true
+safety stays: forall n in node: n.asked implies (exists ping() from a to b: a == n)
+"""
+"""A spec whose property holds only on a network that never consumes a message."""
+ON_WEAKEST_NETWORK = {"network": WEAKEST_NETWORK, "search": False}
 
 
 @pytest.fixture
@@ -91,6 +109,25 @@ def test_ctrl_c_in_the_other_process_stops_the_proof(monkeypatch):
     monkeypatch.setattr(FixedSizeProver, "run", interrupt)
     with pytest.raises(KeyboardInterrupt):
         induction.prove(load_commits(), ProofOptions((3,)), RunContext(jobs=2))
+
+
+def test_property_about_messages_is_not_proved_on_the_network_of_the_reduced_proof(monkeypatch):
+    protocol, options = api.parse(PENDING), ProofOptions((1,)).start_clock()
+    reduced = induction.prove(omit_properties(protocol, ["stays"]), replace(options, **ON_WEAKEST_NETWORK))
+    assert reduced.proved
+    monkeypatch.setattr(FixedSizeProver, "_prove_fewer_properties", lambda *_: reduced)
+    news = []
+    FixedSizeProver(Attempts(protocol, options, resolve_assumptions(protocol)), news.append).run(RunContext(jobs=1))
+    assert not any(item.proved for item in news if isinstance(item, Proof))
+
+
+def test_search_cannot_choose_a_network_that_hides_a_violation(monkeypatch):
+    protocol, options = api.parse(PENDING), ProofOptions((1,))
+    other = induction.prove(protocol, replace(options, **ON_WEAKEST_NETWORK))
+    assert other.proved
+    monkeypatch.setattr(induction, "run_strategies", lambda *_: other)
+    with pytest.raises(AssertionError, match="does not cover"):
+        induction.prove(protocol, options)
 
 
 def test_stalled_search_hands_over_its_clauses():
