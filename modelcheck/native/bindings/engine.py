@@ -138,8 +138,14 @@ def run_cancellable(
     optimizer: Optimizer,
     watch: Callable[[], None] | None = None,
     every: float = 0.2,
+    cancelled_code: int = Status.CANCELLED.value,
 ) -> int:
-    """Call `run.call_native`. Meanwhile, poll `optimizer`, and call `watch` every `every` seconds."""
+    """Call `run.call_native`. Meanwhile, poll `optimizer`, and call `watch` every `every` seconds.
+
+    Raises:
+        KeyboardInterrupt: The result would hide a Ctrl-C, because the call or the run has ended for another reason.
+    """
+    is_interrupted = False
     watch_at = time.monotonic() + every
     cpu_seconds = time.process_time()
 
@@ -152,10 +158,17 @@ def run_cancellable(
             watch()
             watch_at = time.monotonic() + every
 
-    with intercept_interrupts(cancel):
+    def interrupt() -> None:
+        nonlocal is_interrupted
+        is_interrupted = True
+        cancel()
+
+    with intercept_interrupts(interrupt):
         optimizer.poll()  # for a long series of short calls
         result = run.call_native(call, cancel, poll)
     optimizer.record(time.process_time() - cpu_seconds)
+    if is_interrupted and (result != cancelled_code or run.is_expired):
+        raise KeyboardInterrupt
     return result
 
 
@@ -271,6 +284,7 @@ class NativeSearch:
         out = (c_uint64 * ((depth + 1) * width))()
         state = (c_uint64 * width)(*hit.state)
         call = partial(self.explorer.core.search_trace, self._search, state, depth, out)
-        if not run_cancellable(call, self.cancel, self._run.without_deadline(), self.explorer.optimizer):
+        run = self._run.without_deadline()
+        if not run_cancellable(call, self.cancel, run, self.explorer.optimizer, cancelled_code=0):
             return None
         return tuple(tuple(out[i * width : (i + 1) * width]) for i in range(depth + 1))

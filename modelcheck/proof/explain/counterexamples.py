@@ -348,6 +348,8 @@ def _measure_cpu_seconds() -> float:
 
 def _may_need_more_time(verdict: Verdict) -> bool:
     """Return whether a limit left a check with liveness properties undecided."""
+    if verdict.is_interrupted:
+        return False
     explorations = verdict.explorations
     is_cut_short = any(
         (item.outcome is not None and item.outcome.status is Status.TIME)

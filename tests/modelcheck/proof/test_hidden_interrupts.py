@@ -1,0 +1,40 @@
+"""Ctrl-C is not mistaken for a limit, after which a proof would go on."""
+
+import signal
+from unittest.mock import Mock
+
+import pytest
+
+from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.native.bindings.engine import run_cancellable
+from oneleader.modelcheck.proof.explain import counterexamples
+from oneleader.modelcheck.proof.search.attempts import ProofOptions, make_unattempted_proof
+from oneleader.modelcheck.search import checks
+from oneleader.modelcheck.search.combine import build_verdict
+from oneleader.modelcheck.search.exploration import report_unstarted, report_unstarted_liveness
+from tests.modelcheck.proof.search.ic3.specs_support import load_commits
+
+
+@pytest.mark.parametrize(("status", "seconds"), [(Status.DEPTH, None), (Status.CANCELLED, -1)])
+def test_native_call_that_ends_for_another_reason_raises(status, seconds):
+    optimizer = Mock(poll=lambda: signal.raise_signal(signal.SIGINT))
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        with pytest.raises(KeyboardInterrupt):
+            run_cancellable(lambda: status.value, lambda: None, DEFAULT_RUN.within(seconds), optimizer)
+    finally:
+        signal.signal(signal.SIGINT, previous)
+
+
+def test_interrupted_liveness_check_is_not_repeated_on_a_busy_machine(monkeypatch):
+    def interrupt(protocol, check, options, **_):
+        model, *_ = checks.plan_models(protocol, check, options)
+        stopped = report_unstarted_liveness(report_unstarted(model, Status.MEMORY), Status.CANCELLED, DEFAULT_RUN)
+        return build_verdict(protocol, check.name, [stopped], ())
+
+    monkeypatch.setattr(checks, "run_check", run_check := Mock(side_effect=interrupt))
+    monkeypatch.setattr(counterexamples, "_measure_cpu_seconds", lambda: 0.0)
+    with pytest.raises(KeyboardInterrupt):
+        counterexamples.explore_checks(make_unattempted_proof(load_commits(), ProofOptions((2,))), 1.0)
+    assert run_check.call_count == 1
