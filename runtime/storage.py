@@ -215,7 +215,8 @@ class Storage:
             if os.path.samestat(self._opened, self._path.stat()):
                 return
         except FileNotFoundError:
-            pass
+            with contextlib.suppress(StorageError):  # The directory may be gone too.
+                mark_as_lost(self._path)
         except OSError as error:
             raise StorageError(describe_write_failure(self._path, error)) from error
         raise StorageError(
@@ -309,6 +310,15 @@ def _check_may_create(path: Path, *, create: bool, may_be_lost: bool) -> None:
 
 def journal_path(path: Path) -> Path:
     return path.with_name(f"{path.name}-journal")
+
+
+def mark_as_lost(path: Path) -> None:
+    """Leave a journal for a missing file, so that the next start does not pass for the first. Raises `StorageError`."""
+    try:
+        journal_path(path.resolve()).touch(0o600)
+        sync_directory(path.resolve())
+    except OSError as error:
+        raise StorageError(describe_write_failure(path, error)) from error
 
 
 def _create(path: Path, identity: Identity, new: Mapping[str, bytes]) -> None:

@@ -24,7 +24,7 @@ from oneleader.runtime.lifecycle.state_file import can_rejoin
 from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.persistence.errors import SYSTEM_CAUSES
 from oneleader.runtime.process import Process
-from oneleader.runtime.storage import StorageError, StorageInUseError
+from oneleader.runtime.storage import StorageError, StorageInUseError, mark_as_lost
 from oneleader.runtime.term import Term
 
 log = logging.getLogger("oneleader")
@@ -154,8 +154,10 @@ class NodeRunner:
             if self._stop.is_set():
                 return None
             try:
-                if not may_be_lost and not state.exists():  # A new file would forget the node's votes and tokens.
-                    raise FileNotFoundError(f"the state file {state} was deleted while a process was using it")
+                if not state.exists():  # A new file would forget the node's votes and tokens.
+                    if not may_be_lost:
+                        raise FileNotFoundError(f"the state file {state} was deleted while a process was using it")
+                    await asyncio.to_thread(mark_as_lost, state)
                 node = await stack.enter_async_context(run_node(self._settings, self._process))
             except StorageInUseError:
                 may_be_lost = False

@@ -305,3 +305,24 @@ def test_host_leads_again_after_its_disk_has_failed_for_a_while(tmp_path, monkey
             cluster.assert_blocks_took_turns()
 
     asyncio.run(main())
+
+
+def test_nodes_whose_directory_is_emptied_do_not_start_afresh(tmp_path, monkeypatch):
+    monkeypatch.setattr(standby, "DISK_RETRY_SECONDS", 0.01)
+
+    async def main():
+        async with open_cluster(tmp_path, 2) as cluster:
+            elections = await asyncio.gather(*map(cluster.start, cluster.names))
+            await cluster.wait_for_leader()
+            for path in tmp_path.glob("*.state*"):
+                path.unlink()
+            for node in cluster.nodes.values():
+                with pytest.raises(StorageError) as deleted:
+                    node.disk.storage.check_path()
+                # This is the mark for a restart. A runner must restore it, as after the directory was replaced.
+                (tmp_path / f"{node.settings.me}.state-journal").unlink()
+                node.replica.stop(deleted.value)
+            await eventually_async(lambda: all(item.node not in (None, *cluster.nodes.values()) for item in elections))
+            assert all(item.node.rejoiner.is_rejoining for item in elections)
+
+    asyncio.run(main())
