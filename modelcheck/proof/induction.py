@@ -30,7 +30,7 @@ from oneleader.modelcheck.proof.search.searches import plan_searches
 from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant
 from oneleader.modelcheck.proof.search.stored_proofs import has_stored_proof, repeat_stored_proof
 from oneleader.modelcheck.proof.side_search import SideSearch
-from oneleader.modelcheck.proof.trusted.networks import require_covering_network
+from oneleader.modelcheck.proof.trusted.networks import covers_network
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solvers import z3_version
@@ -136,8 +136,8 @@ def _prove_group(attempts: Attempts, run: RunContext, is_refuted: Refuter | None
     proof = attempts.best if isinstance(result, Reason) else result
     assert proof is not None  # Otherwise the last strategy would have applied.
     proof = max(proof, attempts.own or proof, key=count_proved_sizes)
-    if count_proved_sizes(proof):
-        require_covering_network(attempts.protocol, attempts.assumptions, proof.network)
+    if count_proved_sizes(proof) and not covers_network(attempts.protocol, attempts.assumptions, proof.network):
+        raise AssertionError(f"a proof for {proof.network} does not cover {attempts.assumptions.network}")
     # A verdict names one network, and the reduced proof does not cover a weaker one.
     if not proof.proved and proof.assumptions == attempts.assumptions:
         proof = replace(proof, reduced=proof.reduced or attempts.reduced)

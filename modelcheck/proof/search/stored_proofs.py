@@ -24,6 +24,7 @@ from oneleader.modelcheck.proof.trusted.clauses import (
     list_omitted_properties,
     omit_properties,
 )
+from oneleader.modelcheck.proof.trusted.networks import covers_network
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.solving.discharge import discharge
 from oneleader.spec.diagnostics import SpecError
@@ -72,7 +73,8 @@ def repeat_stored_proof(attempts: Attempts, run: RunContext) -> Proof | Reason:
         whole, *others = (_repeat(outline, attempts, run) for outline in outlines)
     except (lzma.LZMAError, msgspec.DecodeError, SpecError):
         return Reason.NOT_APPLICABLE
-    if not whole.proved:
+    is_covered = all(covers_network(part.original, attempts.assumptions, part.network) for part in (whole, *others))
+    if not whole.proved or not is_covered:
         return Reason.INCONCLUSIVE
     solved = {size.size: size for size in whole.sizes}
     requested = list_unfinished_sizes(attempts.protocol, attempts.options, attempts.assumptions)

@@ -58,12 +58,11 @@ def holds_on_any_network(protocol: Protocol, assumptions: Assumptions) -> bool:
     return not mentions_messages and not has_delay and not has_other_groups and not assumptions.without
 
 
-def require_covering_network(protocol: Protocol, requested: Assumptions, network: Network) -> None:
-    """Raise AssertionError unless a proof on the network that a search has chosen holds on the requested one."""
+def covers_network(protocol: Protocol, requested: Assumptions, network: Network) -> bool:
+    """Return whether a proof on the network that a search has chosen holds on the requested one."""
     is_weaker = network.is_growing_set or network == with_reordering(requested.network)
     is_same = network == requested.network or (network.is_growing_set and requested.network.is_growing_set)
-    if not is_same and not (is_weaker and holds_on_any_network(protocol, requested)):
-        raise AssertionError(f"a proof for {network} does not cover {requested.network}")
+    return is_same or (is_weaker and holds_on_any_network(protocol, requested))
 
 
 def includes_own_network(protocol: Protocol, assumptions: Assumptions) -> bool:

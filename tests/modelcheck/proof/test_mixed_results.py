@@ -13,7 +13,7 @@ from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.fixed_sizes import FixedSizeProver
-from oneleader.modelcheck.proof.search import searches
+from oneleader.modelcheck.proof.search import searches, stored_proofs
 from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions
 from oneleader.modelcheck.proof.search.inferred_clauses import LEARNED_ROLE
 from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCertificateError, read_manifest
@@ -121,10 +121,14 @@ def test_property_about_messages_is_not_proved_on_the_network_of_the_reduced_pro
     assert not any(item.proved for item in news if isinstance(item, Proof))
 
 
-def test_search_cannot_choose_a_network_that_hides_a_violation(monkeypatch):
+def test_search_cannot_choose_a_network_that_hides_a_violation(tmp_path, monkeypatch):
+    monkeypatch.setenv("ONELEADER_REUSE", "1")
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
     protocol, options = api.parse(PENDING), ProofOptions((1,))
     other = induction.prove(protocol, replace(options, **ON_WEAKEST_NETWORK))
     assert other.proved
+    stored_proofs.save_proof(attempts := Attempts(protocol, options, resolve_assumptions(protocol)), other)
+    assert stored_proofs.repeat_stored_proof(attempts, RunContext(jobs=1)) is Reason.INCONCLUSIVE
     monkeypatch.setattr(induction, "run_strategies", lambda *_: other)
     with pytest.raises(AssertionError, match="does not cover"):
         induction.prove(protocol, options)
