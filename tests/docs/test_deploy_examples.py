@@ -20,7 +20,9 @@ FILES = {block.option("file"): block.text for block in blocks(ROOT / "docs/how-t
 @pytest.mark.parametrize("program", ["service.py", "threaded.py"])
 def test_program_leads_a_cluster_of_one_and_closes_it_on_sigterm(program, tmp_path):
     (port,) = free_ports(1)
-    (tmp_path / "node.toml").write_text(FILES["node.toml"].partition("node2")[0].replace("7101", str(port)))
+    (tmp_path / "node.toml").write_text(
+        FILES["node.toml"].partition("node2")[0].replace("7101", str(port)).replace("/var/tmp", str(tmp_path))
+    )
     command = [sys.executable, "-u", "-c", FILES[program], "node1"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     with subprocess.Popen(command, cwd=tmp_path, env=environment, stdout=subprocess.PIPE, text=True) as process:
@@ -34,7 +36,9 @@ def test_program_leads_a_cluster_of_one_and_closes_it_on_sigterm(program, tmp_pa
 
 def test_fastapi_recipe_survives_an_exception_in_the_block(tmp_path, monkeypatch, caplog):
     (port,) = free_ports(1)
-    (tmp_path / "node.toml").write_text(FILES["node.toml"].partition("node2")[0].replace("7101", str(port)))
+    (tmp_path / "node.toml").write_text(
+        FILES["node.toml"].partition("node2")[0].replace("7101", str(port)).replace("/var/tmp", str(tmp_path))
+    )
     monkeypatch.chdir(tmp_path)
     tokens = []
 
