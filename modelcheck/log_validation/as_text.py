@@ -71,7 +71,7 @@ def _describe_verdict(verdict: LogVerdict, title: str, labels: Mapping[str, str]
         events = ("" if verdict.skipped_events else "all ") + _count(verdict.events, "event")
         yield f"{title}: a run explains {events} of {nodes}{caveat}"
         if not verdict.explanation.shows_leader:
-            yield "  warning: no line shows a leader. If a node led, check the rule that should match its line."
+            yield "  warning: no line shows a win. If a node led, check the rule that should match its line."
     elif verdict.rejection is not None and verdict.reason is None:
         line = verdict.rejection.line
         place = f"{line.file}:{line.line} in {verdict.counter} {verdict.rejection.counter}"

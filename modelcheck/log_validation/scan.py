@@ -246,11 +246,18 @@ def _find_all(patterns: list[re.Pattern[str]], views: tuple[str, ...]) -> list[A
     return []
 
 
+def _split_records(line: str) -> list[str]:
+    """Separate the JSON records that have run together in a paste."""
+    *complete, last = re.split(r'(?<=\})(?=\{"[\w@]+":)', line) if '}{"' in line else [line]
+    return [*(f"{record}\n" for record in complete), last]
+
+
 def scan_file(path: str, request: ScanRequest) -> ScannedFile:
     scanner = _FileScanner(request)
     try:
         for number, line in enumerate(read_lines(path), 1):
-            scanner.add_line(number, line)
+            for record in _split_records(line):
+                scanner.add_line(number, record)
     except (OSError, lzma.LZMAError, zlib.error) as error:
         scanner.result["error"] = getattr(error, "strerror", None) or str(error)
     aliases = [pair for pair in scanner.aliases if all(pair)]

@@ -129,7 +129,7 @@ def _check_reading(
             verdict, rules=[RuleMatches(rule.line, rule.pattern, count, rule.describes_step) for rule, count in rules]
         )
         if not any(rule.describes_step and rule.lines for rule in verdict.rules):
-            advice = "add the lines in which the nodes change their role"
+            advice = "add the lines in which the nodes change their role, and check that the map fits their format"
             return _doubt(LogValidationResult(verdict), "the lines give reasons, but show no step to check", [advice])
         sizes = list_sizes(logs, nodes)
         roles = ElectionRoles(protocol, log_map, context)

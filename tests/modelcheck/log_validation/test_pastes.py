@@ -139,3 +139,12 @@ def test_node_with_two_addresses_does_not_raise_the_quorum(check):
     verdict = check("hashicorp-raft", *texts).to_json()
     assert verdict["answer"] == "unknown"
     assert cause in verdict["reasons"][0]["text"]
+
+
+def test_records_that_have_run_together_are_all_read(check):
+    messages = (
+        f"[term: 4] received a MsgVote message with higher term from {B} [term: 5]",
+        "became follower at term 5",
+    )
+    verdict = check("etcd", "".join(f'{{"msg":"{A} {message}"}}' for message in messages) + "\n", nodes=3).to_json()
+    assert (verdict["answer"], verdict["events"], len(verdict["reasons"])) == ("explained", 2, 1)
