@@ -19,6 +19,7 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.cluster.address_book import AddressBook, AddressKeeper
+from oneleader.runtime.cluster.probes import Prober
 from oneleader.runtime.cluster.removals import Departures, Removals
 from oneleader.runtime.configuration.member_names import HostName, describe_valid_names, find_member
 from oneleader.runtime.configuration.settings import Settings
@@ -108,7 +109,7 @@ class MembershipManager:
         removals: Removals,
         hand_over: Callable[[], None],
     ) -> None:
-        self.book = book
+        self.book, self.prober = book, Prober(settings.me, transport.note)
         self._settings, self._replica, self._transport, self._removals = settings, replica, transport, removals
         self._tell, self._hand_over = transport.note, hand_over
         self._changed_at = 0.0
@@ -232,6 +233,12 @@ class MembershipManager:
         self.book.set_address(member, None)
         await self._wait_until_written()
 
+    async def find_unreachable(self) -> set[Name]:
+        """Return the other members that this node cannot connect to, or that hang."""
+        others = {*self.members()} - {self._settings.me}
+        connected = set(filter(self._is_reachable, others))
+        return (others - connected) | await self.prober.find_silent(connected)
+
     # Checks
 
     def parse_new_name(self, text: str) -> Name:
@@ -282,7 +289,7 @@ class MembershipManager:
         timer = _ReportTimer()
         while leaving in self.members():
             members = {*self.members(), *joining}
-            stopped = {name for name in members - {self._settings.me, *joining} if not self._is_reachable(name)}
+            stopped = await self.find_unreachable() & (members - {*joining})
             if leaving in stopped or 2 * (len(members) - len(stopped) - 1) > len(members) or not stopped:
                 return
             if timer.is_due():  # Until then, this node may still be connecting.
@@ -361,6 +368,7 @@ class MembershipManager:
 
     def handle_note(self, text: bytes) -> None:
         """Handle a note from a peer, ignoring notes of other types."""
+        self.prober.handle_note(text)
         try:
             note = NOTES.decode(text)
         except (msgspec.MsgspecError, ValueError):

@@ -323,7 +323,8 @@ class Wiring:
         return frozenset(peer.number for peer in peers if peer.kind == kind and self.transport.connected(peer))
 
     def _list_greetings(self) -> tuple[bytes, ...]:
-        parts = self.removals, None if self.node.electorate is None else self.node.electorate.book
+        electorate = self.node.electorate
+        parts = (self.removals,) if electorate is None else (self.removals, electorate.book, electorate.prober)
         membership = (part.greeting() for part in parts if part is not None)
         mode = () if self.mode is None else (self.mode.greeting(),)
         return (self.registry.greeting(), *self.ages.greetings(), self._consistency.greeting, *mode, *membership)

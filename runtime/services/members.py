@@ -21,6 +21,7 @@ from oneleader.runtime.cluster.membership import MembershipChangeError, Membersh
 from oneleader.runtime.cluster.removals import RemovedError
 from oneleader.runtime.leadership.leader_move import MoveFailedError, MoveRefusedError
 from oneleader.runtime.node import Node
+from oneleader.runtime.process import Name
 from oneleader.runtime.step_down import can_choose_successor
 
 log = logging.getLogger("oneleader")
@@ -141,21 +142,22 @@ async def _handle_request(
         if request.remove is not None:
             await electorate.remove(request.remove, report)
             report(f"{request.remove} was removed: stop it if it is still running")
-        reply(_format_members(node, electorate), DONE)
+        is_query = request.add is None and request.remove is None
+        reply(_format_members(node, electorate, await electorate.find_unreachable() if is_query else set()), DONE)
     except (MembershipChangeError, MoveRefusedError, msgspec.MsgspecError) as problem:
         reply(str(problem), REFUSED)
     except MoveFailedError as problem:
         reply(str(problem), FAILED)
 
 
-def _format_members(node: Node, electorate: MembershipManager) -> str:
+def _format_members(node: Node, electorate: MembershipManager, silent: set[Name]) -> str:
     leader = node.announcer.leader()
     lines = []
     for member in electorate.members():
         if member == node.settings.me and isinstance(node.replica.failure, RemovedError):
             continue  # It stopped before the protocol told it.
         address = node.settings.addresses.get(member)
-        is_reachable = member == node.settings.me or node.transport.connected(member)
+        is_reachable = member == node.settings.me or (node.transport.connected(member) and member not in silent)
         if leader is not None and leader.node == str(member):
             role = "leader"
         elif is_reachable:

@@ -99,3 +99,17 @@ def test_move_to_a_node_that_declines_fails(follow, monkeypatch):
         assert await hosts.settle() != target
 
     follow(procedure)
+
+
+def test_running_member_is_not_removed_while_another_hangs(follow, monkeypatch):
+    monkeypatch.setattr(membership, "STATUS_REPORT_SECONDS", 0.1)
+
+    async def procedure(hosts):
+        leader, running, hung = await hosts.found()
+        electorate = hosts.nodes[leader].electorate
+        assert not await electorate.find_unreachable()
+        monkeypatch.setattr(hosts.nodes[hung].electorate, "handle_note", lambda _: None)
+        assert await hosts.run("members", leader, "remove", running) == 2
+        assert len(electorate.members()) == 3
+
+    follow(procedure, "production_members")
