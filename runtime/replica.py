@@ -473,7 +473,7 @@ class Replica:
         """Stop permanently because of `problem`."""
         if self.failure is not None:
             return
-        log.critical("%s has stopped permanently: %s", Name(self.process.kind, self.me), problem)
+        log.critical("this %s has stopped permanently: %s", self.process.kind, problem)
         self._timers.close()
         self._actions.close()
         self.failure = problem

@@ -254,7 +254,8 @@ class Storage:
         try:
             self._writer.convert_to_rows(self._fields)
         except sqlite3.Error as error:
-            log.warning("%s could not be converted to the format that earlier releases read: %s", self._path, error)
+            if self._path.exists():  # A deleted file has already been reported.
+                log.warning("%s could not be converted to the format that earlier releases read: %s", self._path, error)
 
     def __enter__(self) -> Self:
         return self

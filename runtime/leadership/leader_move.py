@@ -94,7 +94,7 @@ class LeaderMover:
         if name not in members:
             raise MoveRefusedError(f"{name} is not a member according to this node, which knows {', '.join(members)}")
         if members[name] != me and not self._transport.connected(members[name]):
-            raise MoveRefusedError(f"{me} cannot reach {name}: start it, or name another member")
+            raise MoveRefusedError(f"{me} cannot reach {name}: start it, check its address, or name another member")
         return members[name]
 
     def handle_note(self, text: bytes) -> None:

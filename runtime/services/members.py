@@ -195,6 +195,8 @@ def parse_members(name: str, line: list[str]) -> tuple[argparse.Namespace, Membe
             request = MembersRequest(remove=old)
         case ["replace", old, new, address] if old != new:
             request = MembersRequest(add=new, address=address, remove=old)
+        case ["replace", old, _, _]:
+            parser.error(f"the replacement of {old} needs a name that this cluster has never used")
         case _:
             parser.error("expected `add NODE HOST:PORT`, `remove NODE`, `replace OLD NEW HOST:PORT`, or no change")
     return options, request
@@ -245,7 +247,10 @@ def ask(state: Path, request: MembersRequest) -> int:
                 if reply.status is not None:
                     return reply.status
         except KeyboardInterrupt:
-            print("stopped waiting: the change may still take effect", file=sys.stderr)
+            print(
+                "stopped waiting: the change may still take effect; `members` or /status shows whether it has",
+                file=sys.stderr,
+            )
             return INTERRUPTED
         except (OSError, msgspec.DecodeError):  # the node was killed while reading or replying
             pass
