@@ -108,7 +108,7 @@ def _make_runner(name: str) -> Callable[[Any], None]:
         is_silent = name not in ACTIVITIES or options.progress is False or getattr(options, "quiet", False)
         with (
             nullcontext() if name in INTERACTIVE_COMMANDS else _unwind_on_signals(),
-            nullcontext() if getattr(options, "jobs", None) is None else _limit_jobs(options.jobs),
+            nullcontext() if getattr(options, "jobs", None) is None else _limit_jobs(options),
             nullcontext() if is_silent else show_status_when_slow(ACTIVITIES[name]),
         ):
             try:
@@ -130,13 +130,11 @@ def _exit_if_mistranslated(error: Exception) -> None:
             raise error
 
 
-def _limit_jobs(jobs: int) -> AbstractContextManager[None]:
-    from oneleader.cli.output.console import fail
+def _limit_jobs(options: Any) -> AbstractContextManager[None]:
+    from oneleader.cli.shared.resume import read_jobs
     from oneleader.modelcheck.base.run import limit_default_jobs
 
-    if jobs < 1:
-        fail("--jobs: expected 1 or more")
-    return limit_default_jobs(jobs)
+    return limit_default_jobs(read_jobs(options))
 
 
 @contextmanager

@@ -33,6 +33,14 @@ class UnfinishedExit(Exit):
     """The command has a verdict, but a resumed run could improve it, so its checkpoint is kept."""
 
 
+def read_jobs(request: Any) -> int:
+    """Return the number of cores that a command may use, or exit with status 2."""
+    jobs: int | None = getattr(request, "jobs", None)
+    if jobs is not None and jobs < 1:
+        fail("--jobs: expected 1 or more")
+    return jobs or DEFAULT_RUN.jobs
+
+
 @contextmanager
 def open_run(request: Any, command: str, *specs: str) -> Iterator[RunContext]:
     """Yield the context of a command. The block should include the command's `Exit`.
@@ -42,12 +50,12 @@ def open_run(request: Any, command: str, *specs: str) -> Iterator[RunContext]:
         command: The name of the command.
         specs: The hashes of the specs. Built-in specs may be identified by name instead.
     """
-    jobs = getattr(request, "jobs", None)
+    jobs = read_jobs(request)
     with (
         nullcontext(NO_CACHE) if request.resume is None else _open_checkpoint(request, command, specs) as cache,
         progress_line(False if getattr(request, "quiet", False) else getattr(request, "progress", None)) as report,
     ):
-        yield RunContext(jobs=jobs or DEFAULT_RUN.jobs, cache=cache, report=report)
+        yield RunContext(jobs=jobs, cache=cache, report=report)
 
 
 @contextmanager
