@@ -45,7 +45,7 @@ def test_unproved_spec_runs_all_checks() -> None:
     found = build_worded_report(NOBODY.replace("ticks > 1 and ticks < 2", "ticks > 1").replace("1, 2 nodes", "1 node"))
     assert [one.name for one in found.checks] == ["small", "large"]
     assert found.standing is ClaimStatus.REFUTED
-    assert "With 3 nodes" in found.claims[0].text
+    assert "with 3 nodes" in found.claims[0].text
 
 
 @pytest.mark.usefixtures("quickly_compiled")
