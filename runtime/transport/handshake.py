@@ -27,7 +27,6 @@ from typing import Annotated, TypeVar
 
 import msgspec
 
-from oneleader.runtime.configuration.member_names import HostName
 from oneleader.runtime.process import Name
 from oneleader.runtime.storage import CONFIGURED_WITH, FOUNDED_BY
 from oneleader.runtime.transport.stats import Reason
@@ -300,7 +299,8 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
         detail = _describe_stranger(sender, terms.me)
         return _refuse_rival(terms, hello, Reason.STRANGER, detail) if terms.sizes else _refuse(Reason.STRANGER, detail)
     if to != terms.me:
-        meant = "another member" if isinstance(terms.me, HostName) else _quote(str(to))  # Only numbers are sent.
+        has_host_names = str(terms.me) != str(Name(*terms.me))
+        meant = "another member" if has_host_names else _quote(str(to))  # Only numbers are sent.
         return _refuse(Reason.ADDRESSEE, f"the connection was meant for {meant}, but this is {terms.me}", claimed)
     if handshake.certified is not None and claimed not in handshake.certified:
         return _refuse(Reason.CERTIFICATE, f"the certificate was not issued for {claimed}", claimed)
