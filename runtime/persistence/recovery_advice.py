@@ -12,9 +12,7 @@ KEEP_FILE: Final = (
 CHECK_PATH: Final = "Check the `state` path and that its disk is mounted."
 MIGRATE: Final = "stop all nodes and switch to `oneleader bundle production_members --upgrades SPEC`."
 KEEP_TOKENS: Final = "Starting over would reset the fencing tokens."
-START_OVER: Final = (
-    "Start over only if a majority is lost, and then set `tokens-above` to keep the fencing tokens rising."
-)
+START_OVER: Final = "Without a majority, start over with `tokens-above`. Omitting it would reset the fencing tokens."
 CHANGE_MEMBERS: Final = (
     "Restore the previous [members] on all nodes.\n"
     "If this file was created with a wrong list, with which the node stayed out of elections, move it away instead.\n"
@@ -44,7 +42,7 @@ def advise_on_lost_state(node: Name | None = None, *, members_change: bool | Non
     else:
         advice = f"If the state is lost, {replace}"
     migrate = "" if members_change else f"With fixed members, first {MIGRATE}\n"
-    return f"{advice}\n{migrate}{START_OVER}"
+    return f"{advice}\n{migrate}{START_OVER if members_change else KEEP_TOKENS}"
 
 
 def advise_on_cluster_name(configured: str, stored: str) -> str:
