@@ -60,6 +60,7 @@ def test_handwritten_clause_completes_proof() -> None:
     assert proof_of(FIVE, "invariant not_all_five: not (a and b and c and d and e)\n").proved
 
 
+@pytest.mark.usefixtures("without_learned_clauses")
 def test_suggested_clause_leads_to_the_next_missing_clause() -> None:
     text = FIVE.replace("all: bool", "ready: bool = false\n    all: bool").replace(
         "action see if a and b and c and d and e: all",
