@@ -38,7 +38,7 @@ class Cluster:
     """Returns the non-peers that may connect and send notes. Their messages are dropped until they become peers."""
     sizes: Sizes = ()
     removed: Callable[[], frozenset[Name]] = frozenset
-    """Returns the nodes that were removed from the cluster, which are told so when they connect."""
+    """Returns the removed nodes. The handshake notifies such a node of its removal."""
     find_stranger: Callable[[str], Name | None] = lambda _: None
     """Returns the node that a name in a stranger's certificate stands for."""
 

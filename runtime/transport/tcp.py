@@ -176,7 +176,7 @@ class TcpTransport:
     async def call(self, node: Name, where: Address, *, is_welcome: bool) -> FailedCall | None:
         """Make one handshake with `node`, and return None if it succeeds.
 
-        If the node `is_welcome`, it is accepted even if it is no peer.
+        With `is_welcome`, the handshake also accepts a node that is not yet a peer.
         """
         begin = partial(self._start_handshake, node, guests=frozenset({node} if is_welcome else ()))
         return await call_once(self._meeting, node, where, begin, self._random)
