@@ -66,10 +66,10 @@ def evaluate_goal(graph: Graph, which: int, subject: int = 0) -> NDArray[np.bool
 
 
 def map_seeds(graph: Graph, others: Graph, mask: int, phase: Phase) -> NDArray[np.uint32]:
-    """Return, for each state of `others`, the index of the state that `seed` derived from it."""
+    """Return, for each state of `others`, the index of the state that `seed` derived from it. Raises like `seed`."""
     out = np.zeros(len(others), np.uint32)
     pointer = out.ctypes.data_as(POINTER(c_uint32))
-    graph.compiled.core.graph_seeds_of(graph.handle, others.handle, mask, int(phase), pointer)
+    graph.run(lambda: graph.compiled.core.graph_seeds_of(graph.handle, others.handle, mask, int(phase), pointer))
     return out
 
 

@@ -103,10 +103,16 @@ static int reserve(struct graph *g, void *pointer, uint64_t *room, uint64_t want
     return 1;
 }
 
+/* Stop the graph and return 0 if it has been cancelled. This is cheap enough for every iteration of a loop. */
+static inline int not_cancelled(struct graph *g)
+{
+    return !atomic_load_explicit(&g->cancel, memory_order_relaxed) || graph_stop(g, CANCELLED);
+}
+
 static int keep_going(struct graph *g)
 {
-    if (atomic_load_explicit(&g->cancel, memory_order_relaxed))
-        return graph_stop(g, CANCELLED);
+    if (!not_cancelled(g))
+        return 0;
     if (g->options.max_states && (g->count > g->options.max_states || g->expanded > g->options.max_states))
         return graph_stop(g, DEPTH_REACHED);
     const struct tape *t = g->tape;
@@ -146,6 +152,10 @@ static int slots_grow(struct graph *g)
     if (!slots)
         return graph_stop(g, NO_MEMORY);
     for (uint64_t number = 0; number < g->count; number++) {
+        if (!not_cancelled(g)) {
+            free(slots);
+            return 0;
+        }
         uint64_t i = hash_state(state_at(g, number)) & (size - 1);
         while (slots[i])
             i = (i + 1) & (size - 1);
@@ -159,7 +169,7 @@ static int slots_grow(struct graph *g)
     return 1;
 }
 
-/* Return the number of a state, adding it if it is new. Returns NOBODY if memory runs out. */
+/* Return the number of a state, adding it if it is new. Returns NOBODY if that stops the graph. */
 static uint32_t state_add_hashed(struct graph *g, const uint64_t *state, uint64_t hash, uint32_t parent)
 {
     if (3 * (g->count + 1) > 2 * g->size && !slots_grow(g))
@@ -555,17 +565,18 @@ API int graph_add(struct graph *g, const uint64_t *states, uint64_t count)
         uint64_t canonical[MODEL_WORDS];
         modes_of(g);
         model_canonical(states + i * MODEL_WORDS, canonical);
-        if (state_add(g, canonical, NOBODY) == NOBODY)
+        if (!not_cancelled(g) || state_add(g, canonical, NOBODY) == NOBODY)
             return g->status;
     }
     return EXHAUSTED;
 }
 
-/* For each state of `from`, write the number of the seed that it becomes when the processes in `mask` are down. */
-API void graph_seeds_of(const struct graph *g, const struct graph *from, uint64_t mask, int phase, uint32_t *out)
+/* For each state of `from`, write the number of the seed that it becomes when the processes in `mask` are down.
+ * Returns a status. */
+API int graph_seeds_of(struct graph *g, const struct graph *from, uint64_t mask, int phase, uint32_t *out)
 {
     modes_of(g);
-    for (uint64_t number = 0; number < from->count; number++) {
+    for (uint64_t number = 0; number < from->count && not_cancelled(g); number++) {
         uint64_t state[MODEL_WORDS];
         if (phase >= LEFT)
             model_silenced(state_at(from, number), mask, phase, state);
@@ -573,6 +584,7 @@ API void graph_seeds_of(const struct graph *g, const struct graph *from, uint64_
             model_canonical(state_at(from, number), state);
         out[number] = state_find(g, state);
     }
+    return g->status;
 }
 
 /* ---- recovery ---- */
@@ -694,17 +706,17 @@ static int flag_backwards(struct graph *g, uint8_t flag)
         free(first), free(sources), free(waiting);
         return graph_stop(g, NO_MEMORY);
     }
-    for (uint64_t i = 0; i < e->count; i++)
+    for (uint64_t i = 0; i < e->count && not_cancelled(g); i++)
         first[e->to[i] + 2]++;
     for (uint64_t i = 2; i < g->count + 2; i++)
         first[i] += first[i - 1];
-    for (uint64_t i = 0; i < e->count; i++)
+    for (uint64_t i = 0; i < e->count && not_cancelled(g); i++)
         sources[first[e->to[i] + 1]++] = e->from[i];
     uint64_t count = 0;
     for (uint64_t i = 0; i < g->count; i++)
         if (g->flags[i] & flag)
             waiting[count++] = (uint32_t)i;
-    while (count) {
+    while (count && not_cancelled(g)) {
         const uint32_t number = waiting[--count];
         for (uint64_t i = first[number]; i < first[number + 1]; i++)
             if (!(g->flags[sources[i]] & flag)) {
@@ -713,7 +725,7 @@ static int flag_backwards(struct graph *g, uint8_t flag)
             }
     }
     free(first), free(sources), free(waiting);
-    return 1;
+    return !g->status;
 }
 
 /* Decide the seeds that the dives left open. Explore everything reachable from them, stopping at GOOD states. Then
@@ -729,7 +741,7 @@ static int settle_rest(struct graph *g, uint64_t seeds, int phase)
             g->flags[i] |= LEFTOVER;
             waiting[count++] = (uint32_t)i;
         }
-    for (uint64_t done = 0; done < count && !g->status; done++) {
+    for (uint64_t done = 0; done < count && !g->status && not_cancelled(g); done++) {
         const uint32_t number = waiting[done];
         uint64_t source[MODEL_WORDS];
         copy_state(source, state_at(g, number));
@@ -770,7 +782,7 @@ API int graph_recover(struct graph *g, int phase, int one_is_enough, struct reco
     const uint64_t seeds = g->count;
     struct dive d = {0};
     uint64_t vain = 0;
-    for (uint64_t i = 0; i < seeds; i++)
+    for (uint64_t i = 0; i < seeds && not_cancelled(g); i++)
         if (holds(state_at(g, i), 0))
             g->flags[i] |= GOOD;
     uint32_t dead_end = NOBODY;
