@@ -8,7 +8,8 @@ from __future__ import annotations
 import hashlib
 import os
 import tempfile
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from oneleader.spec.cache import cache_directory, list_oldest
@@ -22,6 +23,20 @@ ENTRIES_PER_EVICTION = 100
 
 def is_reuse_enabled() -> bool:
     return os.environ.get(REUSE_VARIABLE) != "0"
+
+
+@contextmanager
+def disable_reuse() -> Iterator[None]:
+    """Turn reuse off in this process and its new children. Only the owner of the process may call this."""
+    previous = os.environ.get(REUSE_VARIABLE)
+    os.environ[REUSE_VARIABLE] = "0"
+    try:
+        yield
+    finally:
+        if previous is None:
+            del os.environ[REUSE_VARIABLE]
+        else:
+            os.environ[REUSE_VARIABLE] = previous
 
 
 @immutable

@@ -17,6 +17,7 @@ from oneleader.cli.output.console import exit_on_error, fail, handle_output_erro
 from oneleader.cli.reporting.build import build_report
 from oneleader.cli.reporting.sections import try_generate_node_as_author
 from oneleader.cli.shared.resume import open_run
+from oneleader.modelcheck.base.earlier_runs import disable_reuse
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
@@ -79,7 +80,7 @@ def check_report(request: ReportOptions) -> NoReturn:
         _reject(stored, faults)
     with exit_on_error(str(request.check)):
         protocol = check(source)[0]
-    with open_run(request, "report --check", source.sha256) as context:
+    with disable_reuse(), open_run(request, "report --check", source.sha256) as context:
         rechecked = _recheck_certificate(received, protocol, context)
         if rechecked is not None and rechecked.certified is None:
             _reject(stored, rechecked.wrong)
