@@ -17,7 +17,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import
 from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.options import RECOVERY_BUDGET_STATES
+from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, RECOVERY_BUDGET_STATES, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace
@@ -85,6 +85,7 @@ def collect_inputs(
     measured: list[StepDuration] = []
     options = Options(
         Limits(run.jobs, MEMORY_LIMIT_BYTES, run=run),
+        EngineOptions() if predates_tests else EngineOptions(reduced_after=CHECK_THRESHOLD_STATES),
         recovery_prover=ScheduleProver(calls_inputs=not predates_tests),
         recovery_budget=0 if predates_tests else RECOVERY_BUDGET_STATES,
         merges_orders=not predates_tests,
