@@ -10,6 +10,7 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+from oneleader.api.checking import recall_explorations
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
@@ -18,7 +19,8 @@ from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProve
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.verdict import Answer, collect_needs
+from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions
+from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
 from oneleader.runtime.cluster.membership import ADD, REMOVE
 from oneleader.runtime.execution.actions import advise_on_actions, describe_requests
 from oneleader.runtime.step_down import GIVE_UP, TRANSFER
@@ -72,9 +74,12 @@ def _find_needs(
     )
     unattended = replace(protocol, handlers=handlers, fairness=None)
     try:
+        earlier = recall_explorations(protocol, check) if handlers == protocol.handlers else None
+        if earlier and not any(exploration.tested for exploration in earlier):
+            return _merge_needs_of(claims, earlier)
         if is_safe and _is_recovery_proved(unattended, claims, check):
             return ()
-        options = Options(limits=Limits(seconds=SECONDS))
+        options = Options(Limits(seconds=SECONDS), EngineOptions(reduced_after=CHECK_THRESHOLD_STATES))
         unattended = replace(unattended, properties=claims)
         explorations = run_check(unattended, check, options, reuse=is_reuse_enabled()).explorations
     except (SpecError, EngineUnavailableError):
@@ -83,7 +88,12 @@ def _find_needs(
         raise KeyboardInterrupt  # The search caught the original interrupt.
     if any(exploration.answer is not Answer.HOLDS for exploration in explorations):
         return None
-    return merge_needs(need for needs in collect_needs(explorations).values() for need in needs)
+    return _merge_needs_of(claims, explorations)
+
+
+def _merge_needs_of(claims: tuple[Property, ...], explorations: tuple[Exploration, ...]) -> tuple[Need, ...]:
+    needs = collect_needs(explorations)
+    return merge_needs(need for claim in claims for need in needs.get(claim.name, ()))
 
 
 def _is_recovery_proved(protocol: Protocol, claims: tuple[Property, ...], check: Check) -> bool:
