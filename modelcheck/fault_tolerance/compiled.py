@@ -17,6 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     MAX_SUSPECTS,
@@ -34,6 +35,7 @@ from oneleader.modelcheck.liveness.searches.elections import CUT, ELECTS, IN_OFF
 from oneleader.modelcheck.native.bindings.engine import NumberOverflowError
 from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
+from oneleader.modelcheck.search.reuse import omit_path
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.environment import (
@@ -102,7 +104,7 @@ class NativeEngine:
     def __call__(self, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
         """Check one scenario; see `modelcheck.fault_tolerance.scenarios.Survives`."""
         crashes = may_be_down(protocol.faults)
-        if (crashes and not self._is_too_large(sizes)) or protocol.leader is None or not scenario.sides:
+        if (crashes and not self.is_too_large(sizes)) or protocol.leader is None or not scenario.sides:
             return self.plain(protocol, sizes, scenario)
         return check_with_needs(protocol, partial(self._check, sizes, scenario))
 
@@ -114,7 +116,7 @@ class NativeEngine:
         states = 0
         # A search without inputs that reaches a limit must not cost the other scenarios their answers.
         key = sizes, bool(withheld)
-        if self._is_too_large(sizes):
+        if self.is_too_large(sizes):
             self._stopped.setdefault(key, Status.DEPTH)
         if key not in self._stopped:
             try:
@@ -141,7 +143,14 @@ class NativeEngine:
         """Record that another search has found more than `graph_states` states for this size."""
         self._stopped.setdefault((sizes, False), Status.DEPTH)
 
-    def _is_too_large(self, sizes: tuple[int, ...]) -> bool:
+    def identify(self, sizes: tuple[int, ...]) -> str:
+        """Return a digest of everything that determines the result of the first scenario of a size."""
+        limits = self.further, self.states, self.graph_states, self.seconds, self.memory_bytes
+        given = self.plain.build_model(sizes).given
+        return digest((omit_path(self.protocol), self.row, sizes, given, limits, self.is_too_large(sizes)))
+
+    def is_too_large(self, sizes: tuple[int, ...]) -> bool:
+        """Return whether this size or a smaller one is known to have more than `graph_states` states."""
         return any(
             status is Status.DEPTH and not withholds and all(map(le, other, sizes))
             for (other, withholds), status in self._stopped.items()

@@ -29,6 +29,7 @@ from oneleader.modelcheck.search.answers import (
 from oneleader.modelcheck.search.engines import Engine, prepare_engine
 from oneleader.modelcheck.search.lookahead import LARGE_SEARCH_STATES, SHORT_SEARCH_STATES, precompile_ahead
 from oneleader.modelcheck.search.options import EngineKind, Options
+from oneleader.modelcheck.search.reuse import recall_or_prove
 from oneleader.modelcheck.search.sampling import prepare_sampling_engine
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.initial_states import bounds_of_given
@@ -125,7 +126,7 @@ def search_liveness(safety: Exploration, options: Options, later_models: Sequenc
             native=options.choice.engine is not EngineKind.PYTHON,
             checkpoints=None if directory is None else CheckpointSettings(directory, remarks.append),
             before=partial(_precompile, model, outcome, later_models, options) if safety.engine == "native" else None,
-            prover=None if prover is None else partial(prover, run=run.quiet()),
+            prover=None if prover is None else partial(recall_or_prove, prover, run.quiet()),
             is_large=outcome.reduced_after is not None or outcome.states >= LARGE_SEARCH_STATES,
             has_short_searches=outcome.reduced_after is None and outcome.states <= SHORT_SEARCH_STATES,
             may_reduce=PARTIAL_ORDER in safety.reductions,

@@ -16,6 +16,7 @@ from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.proved import ProvedTolerance
 from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
 from oneleader.modelcheck.fault_tolerance.scenarios import Survives
+from oneleader.modelcheck.fault_tolerance.stored import StoredTolerance
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.search.checks import Options
@@ -28,6 +29,7 @@ from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare.check_results import check_size, precompile_check
 from oneleader.tools.compare.proofs import Proofs, prove_sizes
 from oneleader.tools.compare.result import Assumptions, Comparison, ProofStatus, SizeResult
+from oneleader.tools.compare.safety import has_held_before
 from oneleader.tools.compare.sizes import analyze_size, check_after, sizes_of
 from oneleader.tools.compare.trials import Plan, SimulationResult, aggregate_results, plan_tasks
 from oneleader.tools.compare.zones import Layout, Placement, analyze_placement
@@ -111,7 +113,7 @@ def run_comparison(
         for size in nodes if run.cache.is_active else ():
             collect_trials(size)  # a trial is checkpointed only when its result is collected
         proofs = _prove(request, options)
-        engine = ProvedTolerance(proofs.recovery, search.plain, sampled)
+        engine = ProvedTolerance(proofs.recovery, search.plain, StoredTolerance(search, sampled, run))
         sizes = _analyze_sizes(request, proofs, engine, search, options)
         any_number_goal = next(
             (proof.goal for proof in proofs.recovery if proof.size is None and proof.goal in ELECTION_GOALS), None
@@ -179,6 +181,8 @@ def _prove(request: Request, options: Options) -> Proofs:
 
     def is_violated() -> bool:
         sizes = sizes_of(request.protocol, min(request.nodes))
+        if has_held_before(request.protocol, replace(request.row, sizes=(sizes,))):
+            return False
         return check_size(request.protocol, request.row, sizes, options).answer is Answer.VIOLATED
 
     options.run.report("proving safety and fault tolerance")

@@ -38,7 +38,7 @@ def add_safety(
         KeyboardInterrupt: A search was interrupted.
     """
     row = replace(row, sizes=(sizes,))
-    if _has_held_before(protocol, row):
+    if has_held_before(protocol, row):
         return replace(summary, safety=SafetyScope())
     safety_only = _drop_liveness(protocol)
     reducing = replace(options, choice=EngineOptions(reduced_after=CHECK_THRESHOLD_STATES), checkpoint_directory=None)
@@ -79,7 +79,7 @@ def _drop_liveness(protocol: Protocol) -> Protocol:
     return replace(protocol, properties=tuple(p for p in protocol.properties if p.kind not in LIVENESS_KINDS))
 
 
-def _has_held_before(protocol: Protocol, row: Row) -> bool:
+def has_held_before(protocol: Protocol, row: Row) -> bool:
     """Return whether an earlier `check` of the spec has covered the one size of this row."""
     checks = (
         check

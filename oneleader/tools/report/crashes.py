@@ -10,6 +10,7 @@ from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.proved import ProvedTolerance
 from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
 from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult, iter_crash_scenarios
+from oneleader.modelcheck.fault_tolerance.stored import StoredTolerance
 from oneleader.spec.diagnostics import SpecError
 from oneleader.tools.compare.result import Comparison
 from oneleader.tools.compare.run import DEFAULT_MEMORY_BYTES, DEFAULT_STATES, SEARCHES_PER_SIZE
@@ -29,18 +30,22 @@ def evaluate_crashes(evidence: Evidence, comparison: Comparison | None, run: Run
         Cluster(size.sizes, size.model.given): size.tolerance for size in (comparison.of_sizes if comparison else ())
     }
     results: dict[Cluster, Tolerance] = {}
+    is_too_large = False
     for cluster in subject.list_clusters() if evidence.protocol.leader is not None else ():
         if cluster in compared:
             results[cluster] = compared[cluster]
         elif (cluster.given or not subject.has_constants) and max(cluster.counts) <= MAX_COMPARED_NODES:
             run.report(f"size {max(cluster.counts)}: counting the crashes that are tolerated")
-            is_too_large = any(smaller.tested_states for smaller in results.values())
+            is_too_large = is_too_large or any(smaller.tested_states for smaller in results.values())
             with suppress(SpecError):  # The bounds of the first check may not suit this size.
-                results[cluster] = _evaluate_cluster(evidence, cluster, run, is_too_large=is_too_large)
+                results[cluster], is_too_large = _evaluate_cluster(evidence, cluster, run, is_too_large=is_too_large)
     return results
 
 
-def _evaluate_cluster(evidence: Evidence, cluster: Cluster, run: RunContext, *, is_too_large: bool) -> Tolerance:
+def _evaluate_cluster(
+    evidence: Evidence, cluster: Cluster, run: RunContext, *, is_too_large: bool
+) -> tuple[Tolerance, bool]:
+    """Return the tolerance of a cluster, and whether its state graph is too large to search."""
     protocol, sizes = evidence.protocol, cluster.counts
     search = NativeEngine(
         protocol,
@@ -55,7 +60,8 @@ def _evaluate_cluster(evidence: Evidence, cluster: Cluster, run: RunContext, *, 
     proofs = [replace(proof, size=proof.size or max(sizes[0], 2)) for proof in evidence.recovery]
     results: list[ScenarioResult] = []
     with search, SampledTolerance(search.plain, search, run) as sampled:
-        survives = ProvedTolerance(proofs, search.plain, sampled)
+        stored = StoredTolerance(search, sampled, run)
+        survives = ProvedTolerance(proofs, search.plain, stored)
         for scenario in sorted(iter_crash_scenarios(protocol, sizes), key=lambda scenario: len(scenario.down)):
             if any(
                 len(result.scenario.down) < len(scenario.down) and result.answer not in SURVIVED for result in results
@@ -64,4 +70,4 @@ def _evaluate_cluster(evidence: Evidence, cluster: Cluster, run: RunContext, *, 
             results.append(survives(protocol, sizes, scenario))
             if results[-1].is_interrupted:
                 raise KeyboardInterrupt
-    return Tolerance(tuple(results), ())
+    return Tolerance(tuple(results), ()), is_too_large or stored.is_too_large(sizes)

@@ -4,14 +4,27 @@ from __future__ import annotations
 
 import math
 import shlex
+from dataclasses import replace
+from functools import partial
 from importlib import metadata
+from itertools import islice
 
 import pytest
 
 from oneleader import api
+from oneleader.cli.nodes.unattended import warn_about_requests
 from oneleader.modelcheck.base import earlier_runs
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
+from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
+from oneleader.modelcheck.fault_tolerance.scenarios import iter_crash_scenarios
+from oneleader.modelcheck.fault_tolerance.stored import StoredTolerance
 from oneleader.modelcheck.native.compilation.build import find_compilers
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search import checks, reuse
+from oneleader.modelcheck.search.options import build_default_options
+from oneleader.spec.source import Source
+from oneleader.spec.typechecking import typecheck
 from tests.support.commands import run_cli
 
 SPEC = """protocol flags
@@ -76,6 +89,10 @@ def searches(monkeypatch, tmp_path):
     monkeypatch.setattr(reuse, "IMPORT_TIME", math.inf)
     monkeypatch.setattr(checks, "search_safety", record)
     return searched
+
+
+def parse(text):
+    return typecheck.check(Source("spec.elect", text))[0]
 
 
 def check(text=SPEC, **options):
@@ -232,3 +249,90 @@ def test_generate_still_warns_about_an_edit_after_check(searches, tmp_path):
     assert run_cli("check", "vote.elect", cwd=tmp_path).returncode == 0
     (tmp_path / "vote.elect").write_text(ELECTION.replace(" if not has_voted", ""))
     assert run_cli("generate", "vote.elect", "--out", "package", "--refuse-unsafe", cwd=tmp_path).returncode == 1
+
+
+def test_generate_takes_the_needed_inputs_from_check(searches):
+    protocol = parse(SPEC.replace("action go", "input go()"))
+    warn = partial(warn_about_requests, protocol, "spec", protocol.checks[0])
+    with earlier_runs.disable_reuse():
+        (expected,) = warn()
+    checks.run_check(protocol, protocol.checks[0], build_default_options(ScheduleProver()), reuse=True)
+    assert (warn(), len(searches)) == ([expected], 2)
+
+
+def test_generate_searches_again_if_check_has_taken_actions(searches):
+    protocol = parse(SPEC)
+    checks.run_check(protocol, protocol.checks[0], build_default_options(ScheduleProver()), reuse=True)
+    assert len(warn_about_requests(protocol, "spec", protocol.checks[0])) == 1
+
+
+def test_recovery_proof_is_reused_only_with_the_same_assumptions(searches, monkeypatch):
+    protocol = parse(SPEC + "reachable some_are_ready: ready\n")
+    (model,) = checks.plan_models(protocol, protocol.checks[0], checks.Options())
+    safety, claim, _ = protocol.properties
+    prove = partial(reuse.recall_or_prove, ScheduleProver(), DEFAULT_RUN)
+    answers = iter([False, True])
+    monkeypatch.setattr(ScheduleProver, "__call__", lambda *_: next(answers, False))
+    assert [prove(model, claim) for _ in range(3)] == [False, True, True]
+    assert prove(replace(model, protocol=replace(protocol, properties=(safety, claim))), claim)
+    assert not prove(replace(model, only=frozenset({claim.name})), claim)
+    assert not prove(replace(model, sizes=(4,)), claim)
+    assert not prove(model, claim, frozenset({"go"}))
+
+
+@pytest.fixture
+def scenarios(searches, monkeypatch):
+    """Return the list of the fault scenarios that are searched, each with its size."""
+    searched, search = [], NativeEngine.__call__
+
+    def record(engine, protocol, sizes, scenario):
+        searched.append((sizes, scenario))
+        return search(engine, protocol, sizes, scenario)
+
+    monkeypatch.setattr(NativeEngine, "__call__", record)
+    return searched
+
+
+def evaluate_scenarios(count, text=ELECTION, sizes=(3,), **limits):
+    """Return the first results of a size, and whether a larger size is then ruled out."""
+    protocol = parse(text)
+    with (
+        NativeEngine(protocol, protocol.checks[0].rows[0], **limits) as search,
+        SampledTolerance(search.plain, search, DEFAULT_RUN) as sampled,
+    ):
+        stored = StoredTolerance(search, sampled, DEFAULT_RUN)
+        results = [stored(protocol, sizes, case) for case in islice(iter_crash_scenarios(protocol, sizes), count)]
+        return results, stored.is_too_large((9,))
+
+
+def test_stored_scenarios_are_repeated_only_before_a_new_one(scenarios):
+    assert evaluate_scenarios(2) == evaluate_scenarios(2)
+    assert len(scenarios) == 2
+    evaluate_scenarios(3)
+    assert scenarios[2:-1] == scenarios[:2]
+
+
+def test_stored_scenario_rules_out_larger_sizes(scenarios):
+    assert [evaluate_scenarios(1, graph_states=limit)[1] for limit in (1, 1, 0)] == [True, True, False]
+    assert len(scenarios) == 2
+
+
+def test_scenario_with_other_inputs_is_searched(scenarios):
+    changes = [{}, {"sizes": (2,)}, {"text": ELECTION + "\n"}, {"memory_bytes": 2**28}, *[{"seconds": 500}] * 2]
+    for change in changes:
+        evaluate_scenarios(1, **change)
+    assert len(scenarios) == len(changes)
+
+
+def test_report_reuses_the_scenarios_of_compare_but_its_verification_reuses_nothing(searches, scenarios, tmp_path):
+    (spec := tmp_path / "vote.elect").write_text(ELECTION)
+    run_cli("compare", str(spec), "--trials", "10", cwd=tmp_path)
+    assert scenarios
+    scenarios.clear()
+    assert run_cli("report", str(spec), "--out", "report.html", cwd=tmp_path).returncode == 0
+    assert not scenarios
+    searches.clear()
+    assert run_cli("report", "--check", "report.html", cwd=tmp_path).returncode == 0
+    assert scenarios
+    assert searches
+    assert earlier_runs.is_reuse_enabled()

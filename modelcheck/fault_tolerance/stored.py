@@ -1,0 +1,63 @@
+"""Share the results of fault scenarios between commands, through the cache directory.
+
+The scenarios of one size share budgets and samples, so a result can depend on the scenarios before it. They are
+therefore part of its key, and a command gets the same results with and without the cache.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from operator import le
+
+from oneleader.modelcheck.base.earlier_runs import Store
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
+from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, Survives
+from oneleader.modelcheck.search.reuse import recall_or_compute
+from oneleader.spec.protocol import Protocol
+
+SCENARIOS = Store("fault-scenarios", max_entries=2_000)
+
+
+@dataclass
+class _History:
+    """A digest of the settings and the scenarios of one size so far, and the scenarios that the engine has not seen."""
+
+    key: str
+    pending: list[Scenario] = field(default_factory=list)
+    is_too_large: bool = False
+
+
+class StoredTolerance:
+    """A `Survives` engine that asks `engine` unless it has a stored result. `search` must have all its settings."""
+
+    def __init__(self, search: NativeEngine, engine: Survives, run: RunContext) -> None:
+        self._search, self._engine, self._run = search, engine, run
+        self._histories: dict[tuple[int, ...], _History] = {}
+
+    def __call__(self, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
+        if self._search.seconds:
+            return self._engine(protocol, sizes, scenario)
+        if sizes not in self._histories:
+            if self.is_too_large(sizes):
+                self._search.rule_out(sizes)
+            self._histories[sizes] = _History(self._search.identify(sizes))
+        history = self._histories[sizes]
+        history.key = digest((history.key, scenario))
+        history.pending.append(scenario)
+
+        def catch_up() -> tuple[ScenarioResult, bool]:
+            while len(history.pending) > 1:
+                if self._engine(protocol, sizes, history.pending.pop(0)).is_interrupted:
+                    raise KeyboardInterrupt
+            return self._engine(protocol, sizes, history.pending.pop()), self._search.is_too_large(sizes)
+
+        result, history.is_too_large = recall_or_compute(
+            history.key, catch_up, lambda found: found[0].answer is not Answer.UNKNOWN, self._run, SCENARIOS
+        )
+        return result
+
+    def is_too_large(self, sizes: tuple[int, ...]) -> bool:
+        """Return whether the graph of this size or a smaller one was too large, possibly in an earlier command."""
+        return any(history.is_too_large and all(map(le, other, sizes)) for other, history in self._histories.items())
