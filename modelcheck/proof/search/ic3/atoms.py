@@ -22,11 +22,10 @@ class Relation(IntEnum):
     HAS = auto()
     AT_LEAST = auto()
     AT_LEAST_PIVOT = auto()
-    ABOVE_PIVOT = auto()
 
 
 class Predicate(NamedTuple):
-    """A test of a value. The operand is a value, a member, a number or the name of a pivot."""
+    """A test of a value. The operand is a value, a member, a number, or a pivot with a distance from it."""
 
     relation: Relation
     operand: Any
@@ -41,9 +40,7 @@ class Predicate(NamedTuple):
             case Relation.AT_LEAST:
                 return bool(cell.low >= self.operand)
             case Relation.AT_LEAST_PIVOT:
-                return bool(cell.least >= 0)
-            case Relation.ABOVE_PIVOT:
-                return bool(cell.least > 0)
+                return bool(cell.least >= self.operand[1])
             case _:
                 assert_never(self.relation)
 

@@ -27,18 +27,18 @@ ALWAYS = ir.Constant(True, types.BOOL)
 
 
 class _Bound(NamedTuple):
-    """A number that a pivot is above if `is_lower`, and otherwise below. It may equal it unless `is_strict`."""
+    """A number that a pivot is above if `is_lower`, and otherwise below, by at least `gap`."""
 
     pivot: str
     number: ir.Expression
     is_lower: bool
-    is_strict: bool
+    gap: int
 
     def apply(self, point: _Bound) -> ir.Expression:
         """Return the condition that the least value that the lower bound `point` allows satisfies this bound."""
         if self.is_lower:
-            return _compare(self.number, self.is_strict - point.is_strict, point.number)
-        return _compare(point.number, point.is_strict + self.is_strict, self.number)
+            return _compare(self.number, self.gap - point.gap, point.number)
+        return _compare(point.number, point.gap + self.gap, self.number)
 
 
 @dataclass
@@ -48,6 +48,12 @@ class _Pattern:
     binders: list[Binder] = field(default_factory=list)
     conditions: list[ir.Expression] = field(default_factory=list)
     bounds: list[_Bound] = field(default_factory=list)
+
+    def tighten(self, bound: _Bound) -> None:
+        """Add a bound. Of two that differ only in their gap, keep the stronger."""
+        alike = [old for old in self.bounds if old._replace(gap=bound.gap) == bound]
+        if all(old.gap <= bound.gap for old in alike):
+            self.bounds = [*(old for old in self.bounds if old not in alike), bound]
 
     def forbid(self, points: Mapping[str, _Bound]) -> ir.Expression:
         """Return the formula that the pattern does not occur, with some pivots at the given points."""
@@ -92,8 +98,8 @@ class _Writer:
         options: list[Sequence[tuple[_Bound, _Pattern]]] = []
         for pivot in dict.fromkeys((*(bound.pivot for bound in main.bounds), *entangled)):
             bounds = [bound for bound in main.bounds if bound.pivot == pivot]
-            lower = [bound for bound in bounds if bound.is_lower] or [_Bound(pivot, self._lowest, True, False)]
-            if exact := [bound for bound in lower if not bound.is_strict and bound._replace(is_lower=False) in bounds]:
+            lower = [bound for bound in bounds if bound.is_lower] or [_Bound(pivot, self._lowest, True, 0)]
+            if exact := [bound for bound in lower if bound._replace(is_lower=False, gap=-bound.gap) in bounds]:
                 options.append([(exact[0], _Pattern())])
             elif pivot in entangled:
                 options.append([*((bound, _Pattern()) for bound in lower), *self._iter_escapes(pivot)])
@@ -113,7 +119,7 @@ class _Writer:
             pattern = self._add_row(_Pattern(), atom)
             for bound in pattern.bounds:
                 if bound.pivot == pivot and not bound.is_lower:
-                    yield _Bound(pivot, bound.number, True, not bound.is_strict), pattern
+                    yield _Bound(pivot, bound.number, True, 1 - bound.gap), pattern
 
     def _add_literal(self, atom: atoms.Atom, truth: bool) -> None:
         match atom:
@@ -125,7 +131,7 @@ class _Writer:
                 self._absent.append(atom)
             case atoms.PivotAtom():
                 number = ir.Constant(atom.at_least - (not truth), types.NUMBER)
-                self._main.bounds.append(_Bound(atom.pivot, number, truth, False))
+                self._main.bounds.append(_Bound(atom.pivot, number, truth, 0))
             case atoms.OrderAtom():
                 pair = self._processes[atom.first], self._processes[atom.second]
                 self._main.conditions.append(ir.Compare(Comparison.LESS if truth else Comparison.GREATER, *pair))
@@ -155,10 +161,9 @@ class _Writer:
                 test = ir.Member(other, value)
             case Relation.AT_LEAST:
                 test = ir.Compare(Comparison.GREATER_EQUAL, value, other)
-            case Relation.AT_LEAST_PIVOT | Relation.ABOVE_PIVOT:
-                bound = _Bound(operand, value, not truth, (relation is Relation.ABOVE_PIVOT) == truth)
-                if bound._replace(is_strict=True) not in pattern.bounds:
-                    pattern.bounds = [*(old for old in pattern.bounds if old != bound._replace(is_strict=False)), bound]
+            case Relation.AT_LEAST_PIVOT:
+                pivot, distance = operand
+                pattern.tighten(_Bound(pivot, value, not truth, distance if truth else 1 - distance))
                 return
             case _:
                 assert_never(relation)
@@ -200,9 +205,10 @@ class _Writer:
 
 
 def _compare(lower: ir.Expression, gap: int, higher: ir.Expression) -> ir.Expression:
-    """Return the condition `lower + gap <= higher`, for a gap from -1 to 2."""
+    """Return the condition `lower + gap <= higher`."""
     if lower == higher:
         return ir.Constant(gap <= 0, types.BOOL)
-    increment = partial(ir.Arithmetic, ir.Operator.PLUS, right=ir.Constant(1, types.NAT), type=types.NUMBER)
+    amount = ir.Constant(max(gap - 1, -gap), types.NAT)
+    increment = partial(ir.Arithmetic, ir.Operator.PLUS, right=amount, type=types.NUMBER)
     left, right = increment(lower) if gap > 1 else lower, increment(higher) if gap < 0 else higher
     return ir.Compare(Comparison.LESS if gap > 0 else Comparison.LESS_EQUAL, left, right)

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import IntEnum, auto
 from itertools import combinations
 from math import inf
 from typing import Any, assert_never
 
 from oneleader.modelcheck.proof.search.ic3.atoms import LED, Predicate, Relation
-from oneleader.modelcheck.proof.search.ic3.intervals import RANKS, Interval, relate
+from oneleader.modelcheck.proof.search.ic3.intervals import Interval, relate, split_by_distance
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec import protocol as ir
@@ -31,6 +32,17 @@ FIRST_FIELD = 2
 Place = tuple[str, str | int]
 """A process type and a variable, a table and a column, or "" and the identity of a local."""
 TOKEN: Place = (LED, 1)
+
+
+class Precision(IntEnum):
+    """What is kept of a number that has a pivot. Each level includes the earlier ones, and makes the search slower."""
+
+    ORDER = auto()
+    """Whether it is below, equal to or above the pivot."""
+    CONSTANTS = auto()
+    """Its relation to the constants that it is compared with."""
+    NEIGHBOURS = auto()
+    """Whether it is just before or just after the pivot. A message for one term may have an effect on the next."""
 
 
 @immutable
@@ -56,15 +68,12 @@ class _Family:
 
 
 class Domains:
-    """The domains of a spec for one cluster size.
+    """The domains of a spec for one cluster size. Distances from a pivot are exact up to `radius`."""
 
-    With `keeps_constants`, a number that has a pivot also keeps its relation to the constants that it is compared with.
-    """
-
-    def __init__(self, protocol: ir.Protocol, sizes: Mapping[str, int], *, keeps_constants: bool) -> None:
+    def __init__(self, protocol: ir.Protocol, sizes: Mapping[str, int], precision: Precision) -> None:
         self.protocol = protocol
         self.processes = {kind: tuple(Name(kind, at) for at in range(size)) for kind, size in sizes.items()}
-        self._keeps_constants = keeps_constants
+        self._precision, self.radius = precision, int(precision >= Precision.NEIGHBOURS)
         self._families: dict[Place, _Family] = {}
         self._link_spec()
         ranges = (item.low for item in find_nodes(protocol, types.IntType) if _is_wide(item))
@@ -77,9 +86,12 @@ class Domains:
         """The domain of each pivot itself."""
 
     @property
-    def ignores_constants(self) -> bool:
-        """Whether `keeps_constants` would be more precise."""
-        return not self._keeps_constants and any(item.has_pivot and item.compared for item in self._families.values())
+    def next_precision(self) -> Precision | None:
+        """The lowest precision that would keep more of this spec, if there is one."""
+        families = [family for family in self._families.values() if family.has_pivot]
+        if self._precision < Precision.CONSTANTS and any(family.compared for family in families):
+            return Precision.CONSTANTS
+        return Precision.NEIGHBOURS if families and self._precision < Precision.NEIGHBOURS else None
 
     def choose(self, place: Place, type_: types.Type) -> Domain:
         """Return the domain of a place. Raises UnprovableError."""
@@ -118,10 +130,10 @@ class Domains:
             marks = family.compared and family.compared | family.assigned
             counted = range(max((mark for mark in marks if mark <= MAX_COUNTED_VALUE), default=0))
             return _divide(type_, low, high, {*counted, *marks})
-        plain = _divide(type_, low, high, family.compared if self._keeps_constants else ())
-        cells = (Interval(cell.low, cell.high, pivot, *rank) for cell in plain.cells for rank in RANKS)
+        plain = _divide(type_, low, high, family.compared if self._precision >= Precision.CONSTANTS else ())
+        cells = (part for cell in plain.cells for part in split_by_distance(cell._replace(pivot=pivot), self.radius))
         possible = tuple(cell for cell in cells if not relate(cell, pivot, Interval(self.lowest_pivot, inf)).is_empty)
-        ranks = Predicate(Relation.AT_LEAST_PIVOT, pivot), Predicate(Relation.ABOVE_PIVOT, pivot)
+        ranks = (Predicate(Relation.AT_LEAST_PIVOT, (pivot, at)) for at in range(-self.radius, self.radius + 2))
         return Domain(type_, possible, (*plain.predicates, *ranks), pivot)
 
     def _link_spec(self) -> None:

@@ -5,9 +5,6 @@ from __future__ import annotations
 from math import inf
 from typing import NamedTuple
 
-RANKS = ((-inf, -1.0), (0.0, 0.0), (1.0, inf))
-"""The distances of the numbers below, at and above a pivot."""
-
 
 class Interval(NamedTuple):
     """The numbers x with `low <= x <= high`, and with `least <= x - pivot <= most` if a pivot is named."""
@@ -41,9 +38,10 @@ def relate(number: Interval, pivot: str, bounds: Interval) -> Interval:
     return near._replace(low=max(near.low, bounds.low + near.least), high=min(near.high, bounds.high + near.most))
 
 
-def split_by_rank(number: Interval) -> list[Interval]:
-    """Return the parts of an interval that are below, at and above its pivot."""
-    parts = (intersect(number, Interval(-inf, inf, number.pivot, *rank)) for rank in RANKS)
+def split_by_distance(number: Interval, radius: int) -> list[Interval]:
+    """Return the parts of an interval that are below, at and above each number within `radius` of its pivot."""
+    ranks = [(-inf, -radius - 1), *((distance, distance) for distance in range(-radius, radius + 1)), (radius + 1, inf)]
+    parts = (intersect(number, Interval(-inf, inf, number.pivot, *rank)) for rank in ranks)
     return [part for part in parts if not part.is_empty] if number.pivot else [number]
 
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.search.ic3 import goals
 from oneleader.modelcheck.proof.search.ic3.atoms import Lemma, iter_extensions
-from oneleader.modelcheck.proof.search.ic3.domains import Domains
+from oneleader.modelcheck.proof.search.ic3.domains import Domains, Precision
 from oneleader.modelcheck.proof.search.ic3.frames import Frames
 from oneleader.modelcheck.proof.search.ic3.gates import Gates
 from oneleader.modelcheck.proof.search.ic3.goals import Anchors, Violation
@@ -54,7 +54,7 @@ class LemmaSearch:
 
     def __init__(self, *, counts_copies: bool) -> None:
         self._counts_copies = counts_copies
-        self._keeps_constants = False
+        self._precision = Precision.ORDER
         self._solutions: dict[tuple[str, int], _Solution] = {}
 
     def find_invariant(
@@ -77,14 +77,14 @@ class LemmaSearch:
         """
         sizes = dict(zip(setting.kinds, model.sizes, strict=True))
         while True:
-            domains = Domains(setting.protocol, sizes, keeps_constants=self._keeps_constants)
+            domains = Domains(setting.protocol, sizes, self._precision)
             system = System(domains, setting.faults, Gates(run), counts_copies=self._counts_copies)
             try:
                 return self._search(Vocabulary(system), setting, names, dict(_iter_facts(system, known)), model)
             except AbstractViolationError as violation:
-                if violation.trace is not None or not domains.ignores_constants:
+                if violation.trace is not None or domains.next_precision is None:
                     raise
-                self._keeps_constants = True
+                self._precision = domains.next_precision
 
     def _search(
         self, vocabulary: Vocabulary, setting: Setting, names: Collection[str], facts: Mapping[str, int], model: Model

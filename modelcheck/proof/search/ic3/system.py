@@ -66,7 +66,8 @@ class System:
     """
 
     def __init__(self, domains: Domains, faults: Sequence[ir.Fault], gates: Gates, *, counts_copies: bool) -> None:
-        self.domains, self.protocol, self.gates, self.algebra = domains, domains.protocol, gates, Algebra(gates)
+        self.domains, self.protocol, self.gates = domains, domains.protocol, gates
+        self.algebra = Algebra(gates, domains.radius)
         if unsupported := find_unsupported(self.protocol):
             raise UnprovableError(unsupported)
         self._counts_copies = counts_copies

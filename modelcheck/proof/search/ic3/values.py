@@ -47,8 +47,8 @@ def make_boolean(literal: int) -> Symbolic:
 class Algebra:
     """The operations on the symbolic values of one circuit. Equal operands give the same result, even if it is free."""
 
-    def __init__(self, gates: Gates) -> None:
-        self.gates = gates
+    def __init__(self, gates: Gates, radius: int) -> None:
+        self.gates, self._radius = gates, radius
         self.pivots: dict[str, Symbolic] = {}
         self.precedes: dict[tuple[Name, Name], int] = {}
         self._results: dict[object, Symbolic] = {}
@@ -171,7 +171,7 @@ class Algebra:
                 assert_never(operator)
         if (key := (operator, first, second)) not in self._results:
             self._results[key] = self._resolve(
-                (intervals.split_by_rank(apply(one, other)), self.gates.conjoin(is_one, is_other))
+                (intervals.split_by_distance(apply(one, other), self._radius), self.gates.conjoin(is_one, is_other))
                 for (one, is_one), (other, is_other) in product(first.cases.items(), second.cases.items())
                 if one is not None and other is not None
             )

@@ -11,7 +11,7 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.search.ic3 import goals
 from oneleader.modelcheck.proof.search.ic3.atoms import ARMED_PREFIX, LED, UP
 from oneleader.modelcheck.proof.search.ic3.clauses import write_lemma
-from oneleader.modelcheck.proof.search.ic3.domains import Domains
+from oneleader.modelcheck.proof.search.ic3.domains import Domains, Precision
 from oneleader.modelcheck.proof.search.ic3.gates import Gates, GateSolver
 from oneleader.modelcheck.proof.search.ic3.intervals import Interval
 from oneleader.modelcheck.proof.search.ic3.replay import label_step
@@ -32,15 +32,15 @@ STEPS = 25
 SEEDS = [*range(12), *(pytest.param(seed, marks=pytest.mark.exhaustive) for seed in range(12, 100))]
 
 
-def build(protocol, sizes, *, keeps_constants):
+def build(protocol, sizes, precision):
     model = Setting(protocol, sizes, protocol.network, protocol.faults).model
-    domains = Domains(protocol, dict(zip(model.kinds, sizes, strict=True)), keeps_constants=keeps_constants)
+    domains = Domains(protocol, dict(zip(model.kinds, sizes, strict=True)), precision)
     return model, System(domains, protocol.faults, Gates(DEFAULT_RUN), counts_copies=not protocol.network.duplication)
 
 
 def draw_system(seed):
     protocol = next(item for item in map(draw_protocol, range(seed, 10**4, 100)) if not find_unsupported(item))
-    return build(protocol, protocol.checks[0].rows[0].sizes[0], keeps_constants=seed % 2 == 0)
+    return build(protocol, protocol.checks[0].rows[0].sizes[0], list(Precision)[seed % len(Precision)])
 
 
 def find_cell(domain, value, pivots):
@@ -137,8 +137,9 @@ def test_every_step_and_violation_of_a_random_protocol_is_abstracted(seed):
     assert_has_steps(*draw_system(seed), random.Random(seed))
 
 
-def test_every_step_of_an_election_is_abstracted():
-    assert_has_steps(*build(load_commits(), (3,), keeps_constants=True), random.Random(0), 100)
+@pytest.mark.parametrize("precision", [Precision.CONSTANTS, Precision.NEIGHBOURS])
+def test_every_step_of_an_election_is_abstracted(precision):
+    assert_has_steps(*build(load_commits(), (3,), precision), random.Random(0), 100)
 
 
 @pytest.mark.parametrize("seed", SEEDS[:6])
@@ -151,11 +152,11 @@ def test_lemmas_about_a_random_protocol_are_well_typed(seed):
     assert {item.name for item in append_clauses(model.protocol, clauses).properties} >= {item.name for item in clauses}
 
 
-@pytest.mark.parametrize("duplication", [False, True])
-def test_formulas_hold_exactly_if_no_pivot_and_no_renaming_satisfy_the_cube(duplication):
+@pytest.mark.parametrize(("duplication", "precision"), [(False, Precision.ORDER), (True, Precision.NEIGHBOURS)])
+def test_formulas_hold_exactly_if_no_pivot_and_no_renaming_satisfy_the_cube(duplication, precision):
     protocol, rng, outcomes = load_commits(), random.Random(0), Counter()
     protocol = replace(protocol, network=replace(protocol.network, duplication=duplication))
-    model, system = build(protocol, (3,), keeps_constants=False)
+    model, system = build(protocol, (3,), precision)
     vocabulary, states = Vocabulary(system), [state for state, _ in walk(model, rng, 40)][9::10]
     (pivot,) = system.pivot_tests
     views = {state: [set(abstract(system, model, state, {pivot: at})) for at in range(42)] for state in states}
