@@ -136,9 +136,14 @@ def iter_processes(atom: Atom) -> Iterator[Name]:
     return (part for part in parts if isinstance(part, Name))
 
 
+def list_processes(lemma: Lemma) -> list[Name]:
+    """Return the processes that a lemma mentions, in order."""
+    return sorted({name for atom, _ in lemma for name in iter_processes(atom)})
+
+
 def iter_extensions(lemma: Lemma, processes: Mapping[str, Sequence[Name]]) -> Iterator[Lemma]:
     """Yield the lemma with a twin of each of its processes, because a quorum of a larger cluster has one more."""
-    mentioned = sorted({name for atom, _ in lemma for name in iter_processes(atom)})
+    mentioned = list_processes(lemma)
     for name in mentioned if len(mentioned) > 1 else ():
         for twin in [other for other in processes[name.kind] if other not in mentioned][:1]:
             yield (*lemma, *((rename(atom, {name: twin}), truth) for atom, truth in lemma))

@@ -19,6 +19,7 @@ from oneleader.modelcheck.proof.search.ic3.domains import FIRST_FIELD, Domains, 
 from oneleader.modelcheck.proof.search.ic3.expressions import Binder
 from oneleader.modelcheck.proof.search.ic3.intervals import Interval
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
+from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.protocol import Comparison
@@ -70,6 +71,11 @@ def write_lemma(lemma: Lemma, domains: Domains) -> list[ir.Expression]:
     return list(_Writer(lemma, domains).iter_formulas())
 
 
+def name_processes(lemma: Lemma, domains: Domains) -> dict[Name, str]:
+    """Return the variable that stands for each process in the formulas of a lemma."""
+    return {process: local.name for process, local in _Writer(lemma, domains).processes.items()}
+
+
 def find_unused_prefix(protocol: ir.Protocol, stem: str) -> str:
     """Return a prefix with which no name in a spec starts."""
     return next(prefix for length in count(1) if (prefix := stem + "_" * length) not in protocol.source.text)
@@ -79,11 +85,11 @@ class _Writer:
     def __init__(self, lemma: Lemma, domains: Domains) -> None:
         self._protocol, self._lowest = domains.protocol, ir.Constant(domains.lowest_pivot, types.NUMBER)
         self._prefix, self._indices = find_unused_prefix(self._protocol, "v"), count()
-        names = sorted({name for atom, _ in lemma for name in atoms.iter_processes(atom)})
-        self._processes = {name: self._create_local(types.ProcessType(name.kind)) for name in names}
-        self._unbound = dict(self._processes)
+        names = atoms.list_processes(lemma)
+        self.processes = {name: self._create_local(types.ProcessType(name.kind)) for name in names}
+        self._unbound = dict(self.processes)
         self._absent: list[RowAtom] = []
-        pairs = (pair for pair in combinations(self._processes.values(), 2) if pair[0].type == pair[1].type)
+        pairs = (pair for pair in combinations(self.processes.values(), 2) if pair[0].type == pair[1].type)
         self._main = _Pattern(conditions=[ir.Compare(Comparison.DIFFERENT, *pair) for pair in pairs])
         for atom, truth in lemma:
             self._add_literal(atom, truth)
@@ -133,26 +139,26 @@ class _Writer:
                 number = ir.Constant(atom.at_least - (not truth), types.NUMBER)
                 self._main.bounds.append(_Bound(atom.pivot, number, truth, 0))
             case atoms.OrderAtom():
-                pair = self._processes[atom.first], self._processes[atom.second]
+                pair = self.processes[atom.first], self.processes[atom.second]
                 self._main.conditions.append(ir.Compare(Comparison.LESS if truth else Comparison.GREATER, *pair))
             case _:
                 assert_never(atom)
 
     def _read(self, slot: atoms.Slot) -> ir.Expression:
-        process = self._processes[slot.process]
+        process = self.processes[slot.process]
         if slot.variable == atoms.UP:
             return ir.IsUp(process)
         if slot.variable.startswith(atoms.ARMED_PREFIX):
             return ir.IsArmed(process, slot.variable.removeprefix(atoms.ARMED_PREFIX))
         read = ir.Read(process, slot.variable, self._protocol.kind(slot.process.kind).variable(slot.variable).type)
         if slot.key is not None and isinstance(read.type, types.MapType):
-            return ir.Entry(read, self._processes[slot.key], read.type.value)
+            return ir.Entry(read, self.processes[slot.key], read.type.value)
         return read
 
     def _add_test(self, pattern: _Pattern, value: ir.Expression, predicate: Predicate, truth: bool) -> None:
         relation, operand = predicate
         constant = ir.Constant(int(operand.low) if isinstance(operand, Interval) else operand, value.type)
-        other = self._processes.get(operand, constant)
+        other = self.processes.get(operand, constant)
         test: ir.Expression
         match relation:
             case Relation.IS:

@@ -39,6 +39,18 @@ class Supports:
                 needed = self._shrink(literals, [item for item in needed if item != candidate]) or needed
         return needed
 
+    def find_images(
+        self, literals: Sequence[int], given: Iterable[Hypothesis], lemmas: Iterable[Cube]
+    ) -> list[tuple[Cube, Cube]]:
+        """Return images of the `lemmas`, each after its lemma, that contradict the `literals` with the `given` ones."""
+        conjoin, list_images = self._vocabulary.system.gates.conjoin, self._vocabulary.list_images
+        images = {-conjoin(*image): (lemma, image) for lemma in lemmas for image in list_images(lemma)}
+        assumed, needed, count = [*literals, *(self._switches[item] for item in given)], list(images), 0
+        while count != len(needed) and not self._solver.solve([*assumed, *needed]):
+            core, count = self._solver.read_core(), len(needed)
+            needed = [literal for literal in reversed(needed) if literal in core]
+        return [images[literal] for literal in needed]
+
     def list_needed(self, bad: int, given: Iterable[Hypothesis]) -> list[Cube]:
         """Return the further lemmas on which the exclusion of `bad` depends, even indirectly."""
         assumed, needed, pending = [self._switches[item] for item in given], [], [[bad]]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
@@ -16,7 +16,7 @@ from oneleader.modelcheck.proof.search.ic3.atoms import (
     Relation,
     RowAtom,
     SlotAtom,
-    iter_processes,
+    list_processes,
     rename,
 )
 from oneleader.modelcheck.proof.search.ic3.domains import FIRST_FIELD
@@ -42,7 +42,7 @@ class Vocabulary:
         self.next: dict[int, int] = {}
         self._literals: dict[Atom, int] = {}
         self._atoms: dict[int, tuple[Atom, bool]] = {}
-        self._orbits: dict[Cube, list[Cube]] = {}
+        self._orbits: dict[Cube, dict[Cube, list[Name]]] = {}
         self._passing: dict[tuple[str, Filter], set[int]] = {}
         self._rows = {table: list(rows) for table, rows in system.before.rows.items()}
         self._generators: list[tuple[dict[Hashable, Name], dict[int, int]]] = [
@@ -60,15 +60,15 @@ class Vocabulary:
     def translate(self, lemma: Lemma) -> Cube | None:
         """Return the cube of a lemma from another size, or None if this system lacks one of its atoms."""
         processes = self.system.domains.processes
-        if all(name in processes[name.kind] for atom, _ in lemma for name in iter_processes(atom)):
+        if all(name in processes[name.kind] for name in list_processes(lemma)):
             with suppress(KeyError):
                 return frozenset(self._find_literal(atom, truth) for atom, truth in lemma)
         return None
 
-    def list_images(self, cube: Cube) -> list[Cube]:
-        """Return a cube under all permutations of the processes."""
+    def list_images(self, cube: Cube) -> Mapping[Cube, Sequence[Name]]:
+        """Return a cube under all permutations of the processes, each with the processes that replace its own."""
         if cube not in self._orbits:
-            images, seen = [cube], {cube}
+            images, seen = [cube], {cube: list_processes(self.describe(cube))}
             for image in images:
                 for names, moved in self._generators:
                     for literal in image.difference(moved):
@@ -76,9 +76,9 @@ class Vocabulary:
                         moved[literal] = self._find_literal(rename(atom, names), truth)
                     if (other := frozenset(map(moved.__getitem__, image))) not in seen:
                         self.system.gates.run.check()
-                        seen.add(other)
+                        seen[other] = [names.get(name, name) for name in seen[image]]
                         images.append(other)
-            self._orbits[cube] = images
+            self._orbits[cube] = seen
         return self._orbits[cube]
 
     def iter_weaker(self, literal: int) -> Iterator[tuple[Hashable, int]]:
@@ -91,12 +91,12 @@ class Vocabulary:
                 fewer = replace(atom, filters=tuple(item for item in atom.filters if item != dropped))
                 if (weaker := self._find_literal(fewer, truth)) != literal:
                     yield dropped, weaker
-        elif isinstance(atom, SlotAtom) and atom.predicate.relation not in (Relation.IS, Relation.HAS):
+        elif isinstance(atom, SlotAtom) and atom.predicate.relation is not Relation.HAS:
             domain = self.system.places[atom.slot.process.kind, atom.slot.variable]
             cells = [cell for cell in domain.cells if atom.predicate.accepts(cell) == truth]
             for other in domain.predicates:
-                if other != atom.predicate and all(other.accepts(cell) == truth for cell in cells):
-                    yield other, self._find_literal(SlotAtom(atom.slot, other), truth)
+                if other != atom.predicate and len(results := set(map(other.accepts, cells))) == 1:
+                    yield other, self._find_literal(SlotAtom(atom.slot, other), *results)
 
     def _iter_variables(self) -> Iterator[tuple[Atom, int]]:
         system = self.system

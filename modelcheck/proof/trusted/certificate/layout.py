@@ -22,6 +22,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, NamedTuple
 
+from oneleader.modelcheck.proof.trusted.encode.instance_hints import name_hinted_clause
 from oneleader.modelcheck.proof.trusted.encode.obligations import Obligation, Uses
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.solving.size_problem import build_size_obligations
@@ -82,9 +83,8 @@ def iter_propositional_goals(
     for obligation in build_size_obligations(setting, clauses):
         for goal in obligation.goals:
             needed = uses.get(obligation.name, {}).get(goal.name)
-            hypotheses = tuple(
-                hypotheses for hypotheses in obligation.hypotheses if needed is None or hypotheses.name in needed
-            )
+            names = set(map(name_hinted_clause, needed or ()))
+            hypotheses = tuple(item for item in obligation.hypotheses if needed is None or item.name in names)
             yield PropositionalGoal(
                 f"{obligation.name}.{goal.name}",
                 f"{obligation.title}: {goal.name}",

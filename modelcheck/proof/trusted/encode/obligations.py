@@ -34,6 +34,7 @@ from oneleader.modelcheck.proof.trusted.encode.claims import (
     make_history_claim,
 )
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.instance_hints import apply_instance_hints
 from oneleader.modelcheck.proof.trusted.encode.logic import number as literal
 from oneleader.modelcheck.proof.trusted.encode.member_majorities import list_kinds_with_majorities
 from oneleader.modelcheck.proof.trusted.encode.numbers import list_number_symbols
@@ -307,7 +308,11 @@ def _render_goal_query(
     """Return the query for one goal, and the names of the hypotheses that must be defined for it."""
     negated = negate_goals((goal,))
     lines = [f"\n{format_comment(f'goal: {goal.name}: {goal.text}')}{BEGIN}\n"]
-    lines += [f"(declare-const {term.name} {format_sort(setting, term.sort)})\n" for term in negated.constants]
+    formulas = {hypothesis.name: hypothesis.formula for hypothesis in obligation.hypotheses}
+    further, instances = apply_instance_hints(setting, uses or (), formulas, goal.formula, negated.constants)
+    constants = (*negated.constants, *further)
+    lines += [f"(declare-const {term.name} {format_sort(setting, term.sort)})\n" for term in constants]
+    lines += map(printer.render_assertion, instances)
     names = []
     suffixes = AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX, AT_GOAL_SUFFIX
     used_hypotheses = {name.removesuffix(end) for name in uses or () for end in suffixes}

@@ -19,6 +19,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.trusted.encode.alternation import has_quorum_alternation, only_denies_quorums
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.instance_hints import name_hinted_clause
 from oneleader.modelcheck.proof.trusted.encode.obligations import (
     AT_GOAL_SUFFIX,
     AT_TOKEN_SUFFIX,
@@ -162,10 +163,9 @@ def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:
         claiming = {item.name for item in obligation.hypotheses if has_quorum_alternation(item.formula)} - full
         uses[obligation.name] = {}
         for goal in obligation.goals:
-            named = (
-                *needs.get((obligation.unit.name if obligation.unit is not None else "", goal.name), ()),
-                goal.name,
-            )
+            needed = needs.get((obligation.unit.name if obligation.unit is not None else "", goal.name), ())
+            instances = [hint for hint in needed if name_hinted_clause(hint) != hint]
+            named = needed if goal.name in map(name_hinted_clause, instances) else (*needed, goal.name)
             suffixes = dict.fromkeys(full, EVERYWHERE_SUFFIX)
             # A lease is handed on between clauses, so their goals need other instances.
             if size.setting.any_number and not is_literal and not size.setting.protocol.timed:
@@ -173,7 +173,7 @@ def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:
                 suffixes |= dict.fromkeys(claiming if is_about_leaders else claiming & {goal.name}, AT_GOAL_SUFFIX)
             clause_names = (name + suffixes.get(name, "") for name in dict.fromkeys(named) if name in size.clauses)
             at_token = (name + AT_TOKEN_SUFFIX for name in dict.fromkeys(named) if is_literal and name in size.clauses)
-            uses[obligation.name][goal.name] = (*background, *clause_names, *at_token)
+            uses[obligation.name][goal.name] = (*background, *clause_names, *at_token, *instances)
     return uses
 
 
