@@ -16,6 +16,7 @@ from oneleader.modelcheck.proof.other_properties import PROVABLE_KINDS, keep_pro
 from oneleader.modelcheck.proof.search.attempts import (
     ONLY_FIXED_SIZES,
     Attempts,
+    count_proved_sizes,
     list_unfinished_sizes,
     make_proof,
     make_setting,
@@ -80,12 +81,34 @@ class FixedSizeProver:
         except AbstractViolationError as violation:
             reason = f"{NAME} cannot prove {violation.name}, which is false or depends on more than it keeps of a state"
             self._emit(reason if violation.trace is None else violation.trace)
+            if violation.trace is None:
+                self._prove_without(violation.name, blank, run)
         except NoProgressError as error:
             self._emit(f"{NAME} gave up on {error}")
+            self._prove_without(str(error), blank, run)
         except UnprovableError as error:
             self._emit(f"{NAME} does not support {error.reason}")
         except SpecError:
             self._emit(f"{NAME} has found clauses that the language cannot express")
+
+    def _prove_without(self, name: str, blank: Proof, run: RunContext) -> None:
+        """Prove the other properties after one of the spec's own has failed, unless the templates have proved some."""
+        own = [claim for claim in self._protocol.properties if claim.kind in PROVABLE_KINDS]
+        omitted = {claim.name for claim in own if claim.name == name or claim.without}
+        has_others = self._protocol.leader is not None or len(omitted) < len(own)
+        if blank.reduced is not None or name not in omitted or not has_others:
+            return
+
+        def emit(news: News) -> None:
+            if not isinstance(news, Proof):
+                self._emit(news)
+            elif reduced := keep_proved_sizes(news) if count_proved_sizes(news) else news.reduced:
+                self._emit(replace(blank, reduced=reduced))
+
+        run.report(f"proving the properties other than {name}")
+        with suppress(SpecError):
+            smaller = omit_properties(self._protocol, omitted)
+            FixedSizeProver(Attempts(smaller, self._options, self._assumptions, is_searchable=False), emit).run(run)
 
     def _prove_fewer_properties(self, run: RunContext) -> Proof | None:
         """Leave out the properties on which the most promising search fails, until it proves the others."""

@@ -22,7 +22,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, NamedTuple
 
-from oneleader.modelcheck.proof.trusted.encode.instance_hints import name_hinted_clause
 from oneleader.modelcheck.proof.trusted.encode.obligations import Obligation, Uses
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.solving.size_problem import build_size_obligations
@@ -83,8 +82,9 @@ def iter_propositional_goals(
     for obligation in build_size_obligations(setting, clauses):
         for goal in obligation.goals:
             needed = uses.get(obligation.name, {}).get(goal.name)
-            names = set(map(name_hinted_clause, needed or ()))
-            hypotheses = tuple(item for item in obligation.hypotheses if needed is None or item.name in names)
+            hypotheses = tuple(
+                hypotheses for hypotheses in obligation.hypotheses if needed is None or hypotheses.name in needed
+            )
             yield PropositionalGoal(
                 f"{obligation.name}.{goal.name}",
                 f"{obligation.title}: {goal.name}",

@@ -153,7 +153,7 @@ def test_real_violation_is_a_run_of_the_reference_semantics():
 
 
 def test_violation_in_the_abstraction_is_only_a_reason():
-    text = "protocol even\nprocess node:\n    x: nat = 0\n    y: nat = 0\naction go:\n    x := x + 1\n    y := y + 1\n"
+    text = "protocol even\nprocess node:\n    x: nat = 0\n    y: nat = 0\naction go:\n    x := x + 3\n    y := y + 3\n"
     assert "cannot prove same" in search(api.parse(text + "safety same: x == y\n"))
 
 
@@ -173,3 +173,17 @@ def test_search_stops_at_the_next_poll_after_a_cancellation():
     with pytest.raises(RunCancelledError):
         search(load_commits(), run=replace(RUN, cancellation=cancellation, on_poll=poll))
     assert len(polls) == 500
+
+
+def test_other_properties_are_proved_after_one_has_failed():
+    rest = "action go:\n    a := a + 3\n    b := b + 3\nsafety same: a == b"
+    proof = search(write_election(state=VOTES + "a: nat = 0\n    b: nat = 0", rest=rest))
+    assert not any(size.proved for size in proof.sizes)
+    assert proof.reduced.proved
+    assert not proof.reduced.original.properties
+
+
+def test_message_may_count_for_the_next_term():
+    text = ELECTION.format(**DEFAULTS).replace("send vote(t)", "send vote(t + 1)")
+    assert search(api.parse(text.replace("t == term", "t == term + 1"))).proved
+    assert not isinstance(search(api.parse(text.replace("t == term", "t <= term + 1"))), Proof)

@@ -22,11 +22,15 @@ safety never: forall x, y in node: not (x != y and x.flag)
 """
 
 
-def solve(goal, size, *instances):
+def render(goal, size, *instances):
     protocol = api.parse(SPEC)
     problem = SizeProblem(size, make_setting(protocol, size, resolve_assumptions(protocol)), ("single",))
     (obligation,) = (item for item in problem.obligations if item.name == f"implied-{goal}")
-    return z3_answer(problem.text(obligation, {goal: [format_instance_hint("single", item) for item in instances]}), 60)
+    return problem.text(obligation, {goal: [format_instance_hint("single", item) for item in instances]})
+
+
+def solve(*arguments):
+    return z3_answer(render(*arguments), 60)
 
 
 def test_only_the_named_instances_are_assumed():
@@ -35,9 +39,9 @@ def test_only_the_named_instances_are_assumed():
     assert solve("rare", 2, {"a": "x", "b": "x"}) == "sat"
 
 
-@pytest.mark.parametrize("size", [1, None])
-def test_further_process_is_not_assumed_to_exist_in_a_cluster_of_one(size):
-    assert solve("rare", size, {"a": "x", "b": 0}) == "sat"
+def test_further_process_is_not_assumed_to_exist_in_a_cluster_of_one():
+    assert solve("rare", 1, {"a": "x", "b": 0}) == "sat"
+    assert render("rare", None, {"a": "x", "b": 0}) == render("rare", None, {})
 
 
 @pytest.mark.parametrize("size", [2, 3])
