@@ -16,6 +16,7 @@ from oneleader.modelcheck.proof.other_properties import PROVABLE_KINDS, keep_pro
 from oneleader.modelcheck.proof.search.attempts import (
     ONLY_FIXED_SIZES,
     Attempts,
+    ProofOptions,
     count_proved_sizes,
     list_unfinished_sizes,
     make_proof,
@@ -76,27 +77,30 @@ class FixedSizeProver:
         blank = replace(blank, reduced=self._prove_fewer_properties(run) if self._has_templates else None)
         if blank.reduced is not None:
             self._emit(blank)
+        elif self._has_templates:  # This takes seconds, whereas giving up on the whole spec can take minutes.
+            smallest = replace(self._options, sizes=(min(filter(None, self._options.sizes)),))
+            self._prove_without(find_relating_properties(self._protocol), smallest, blank, run)
         try:
             self._try_networks(blank, run)
         except AbstractViolationError as violation:
             reason = f"{NAME} cannot prove {violation.name}, which is false or depends on more than it keeps of a state"
             self._emit(reason if violation.trace is None else violation.trace)
             if violation.trace is None:
-                self._prove_without(violation.name, blank, run)
+                self._prove_without({violation.name}, self._options, blank, run)
         except NoProgressError as error:
             self._emit(f"{NAME} gave up on {error}")
-            self._prove_without(str(error), blank, run)
+            self._prove_without({str(error)}, self._options, blank, run)
         except UnprovableError as error:
             self._emit(f"{NAME} does not support {error.reason}")
         except SpecError:
             self._emit(f"{NAME} has found clauses that the language cannot express")
 
-    def _prove_without(self, name: str, blank: Proof, run: RunContext) -> None:
-        """Prove the other properties after one of the spec's own has failed, unless the templates have proved some."""
+    def _prove_without(self, names: set[str], options: ProofOptions, blank: Proof, run: RunContext) -> None:
+        """Prove the spec without some of its own properties, unless the templates have already done so."""
         own = [claim for claim in self._protocol.properties if claim.kind in PROVABLE_KINDS]
-        omitted = {claim.name for claim in own if claim.name == name or claim.without}
+        omitted = {claim.name for claim in own if claim.name in names or claim.without}
         has_others = self._protocol.leader is not None or len(omitted) < len(own)
-        if blank.reduced is not None or name not in omitted or not has_others:
+        if blank.reduced is not None or names.isdisjoint(omitted) or not has_others:
             return
 
         def emit(news: News) -> None:
@@ -105,10 +109,10 @@ class FixedSizeProver:
             elif reduced := keep_proved_sizes(news) if count_proved_sizes(news) else news.reduced:
                 self._emit(replace(blank, reduced=reduced))
 
-        run.report(f"proving the properties other than {name}")
+        run.report(f"proving the properties other than {', '.join(sorted(omitted))}")
         with suppress(SpecError):
             smaller = omit_properties(self._protocol, omitted)
-            FixedSizeProver(Attempts(smaller, self._options, self._assumptions, is_searchable=False), emit).run(run)
+            FixedSizeProver(Attempts(smaller, options, self._assumptions, is_searchable=False), emit).run(run)
 
     def _prove_fewer_properties(self, run: RunContext) -> Proof | None:
         """Leave out the properties on which the most promising search fails, until it proves the others."""
