@@ -88,7 +88,8 @@ def load_hints(protocol: Protocol) -> SolverHints:
 
 
 def _make_key(protocol: Protocol) -> str:
-    return f"invariant of {protocol.name} in {Path(protocol.source.name).absolute()}"
+    # `report` leaves out the directory. The clauses of another spec with the same names would only be a poor guess.
+    return f"invariant of {protocol.name} in {Path(protocol.source.name).name}"
 
 
 def _locate(name: str) -> Path:
