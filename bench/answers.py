@@ -62,7 +62,7 @@ class Cell:
 
 
 def list_specs() -> dict[str, str]:
-    """Return the texts of the recipes, of the edits, and of a sample of the published elections that have a leader."""
+    """Return the texts of the recipes, the edits, the new elections, and a sample of the published ones."""
 
     def read(folder: str) -> dict[str, str]:
         paths = sorted((ROOT / "bench" / folder).glob("*.elect"))
@@ -70,7 +70,7 @@ def list_specs() -> dict[str, str]:
 
     published = [item for item in read("elections").items() if re.search("^leader", item[1], re.MULTILINE)]
     recipes = {f"recipes/{name}": edit_production(name) for name in RECIPES}
-    return recipes | read("edits") | dict(sorted(random.Random(SEED).sample(published, SAMPLE_SIZE)))
+    return recipes | read("edits") | read("unseen") | dict(sorted(random.Random(SEED).sample(published, SAMPLE_SIZE)))
 
 
 def find_evidence(command: str, line: str) -> str:
