@@ -239,7 +239,7 @@ class Admission:
         self._founding = founding
         floor = self._settings.config.tokens_above
         log.info(
-            "%s bootstraps cluster %s, because all members are present and have no state. Fencing tokens start above %d",
+            "%s bootstraps cluster %s, because all members are present and empty. Fencing tokens start above %d",
             self._settings.me,
             self._settings.config.cluster,
             founding.floor if floor == "clock" else max(floor, founding.floor),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from oneleader.modelcheck.liveness.models.needs import describe_needs, merge_needs
 from oneleader.modelcheck.search.verdict import Answer
-from oneleader.tools.compare.number_format import format_availability, format_count, format_size
+from oneleader.tools.compare.number_format import format_count, format_rough_availability, format_size
 from oneleader.tools.compare.result import PROVED, Comparison, SizeResult
 from oneleader.tools.compare.zones import Placement
 
@@ -72,7 +72,7 @@ def _recommend_placement(comparison: Comparison) -> str:
     most_available = max(comparison.placements, key=lambda placement: placement.availability.least)
     return (
         "None of these placements tolerates the loss and the isolation of every zone. The most available one is "
-        f"{most_available.layout}, with {format_availability(most_available.availability)}."
+        f"{most_available.layout}, with {format_rough_availability(most_available.availability)}."
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 
 from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, describe_group
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
@@ -31,10 +32,10 @@ def format_size(protocol: Protocol, of: SizeResult) -> str:
     return ", ".join(format_count(size, kind.name) for kind, size in counted if kind.name not in single)
 
 
-def format_percent(part: float) -> str:
-    """Format a fraction close to 1 with enough digits to show its distance from 1: `99.9702 %`."""
+def format_percent(part: float, significant: int = 3) -> str:
+    """Format a fraction close to 1 with `significant` digits of its distance from 1: `99.9702 %`."""
     missing = 1 - part
-    digits = 2 if missing <= 0 else min(max(math.floor(-math.log10(missing)) + 1, 2), 12)
+    digits = 2 if missing <= 0 else min(max(math.floor(-math.log10(missing)) + significant - 2, 2), 12)
     return f"{100 * part:.{digits}f} %"
 
 
@@ -43,8 +44,8 @@ def format_rate(part: float) -> str:
     return f"{100 * part:.1f} %"
 
 
-def format_time(time: float) -> str:
-    return NEVER if math.isinf(time) else format_seconds(float(f"{time:.4g}"))
+def format_time(time: float, significant: int = 4) -> str:
+    return NEVER if math.isinf(time) else format_seconds(float(f"{time:.{significant}g}"))
 
 
 def format_number(value: float) -> str:
@@ -55,19 +56,34 @@ def format_number(value: float) -> str:
 def format_confidence_interval(estimate: Estimate, form: str) -> str:
     """Format a confidence interval: `2.15 .. 2.17 ms`, or `over 2.15 ms` if it has no upper bound.
 
-    `form` is `time`, `rate` or `number`.
+    `form` is `time`, `rough time`, `rate` or `number`.
     """
-    format_value = {"time": format_time, "rate": format_rate, "number": format_number}[form]
-    low, high = format_value(estimate.low), format_value(estimate.high)
+    formats: dict[str, Callable[[float], str]] = {
+        "time": format_time,
+        "rough time": format_rough_time,
+        "rate": format_rate,
+        "number": format_number,
+    }
+    low, high = map(formats[form], (estimate.low, estimate.high))
     if math.isinf(estimate.high):
         return NEVER if math.isinf(estimate.low) else f"over {low}"
     figure, _, unit = low.partition(" ")
     return f"{figure if high.endswith(f' {unit}') else low} .. {high}"
 
 
-def format_availability(availability: Availability) -> str:
-    least, most = format_percent(availability.least), format_percent(availability.most)
+def format_availability(availability: Availability, significant: int = 3) -> str:
+    least, most = format_percent(availability.least, significant), format_percent(availability.most, significant)
     return least if availability.most - availability.least < 1e-15 else f"{least} .. {most}"
+
+
+def format_rough_time(time: float) -> str:
+    """Format a simulated time for the summary."""
+    return format_time(time, significant=3)
+
+
+def format_rough_availability(availability: Availability) -> str:
+    """Format an availability for the summary. It follows from an assumed uptime, so more digits would mislead."""
+    return format_availability(availability, significant=2)
 
 
 def format_crashes(largest: int | None, is_exact: bool) -> str:

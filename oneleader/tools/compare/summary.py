@@ -17,11 +17,11 @@ from oneleader.tools.compare.as_table import NOTHING, format_dead_end, wrap
 from oneleader.tools.compare.commentary import describe_constants, list_warnings
 from oneleader.tools.compare.evidence import describe_safety_evidence, describe_tolerance_evidence, list_evidence_notes
 from oneleader.tools.compare.number_format import (
-    format_availability,
     format_confidence_interval,
     format_crashes,
+    format_rough_availability,
+    format_rough_time,
     format_size,
-    format_time,
     join_words,
 )
 from oneleader.tools.compare.result import Comparison, ProofStatus, SizeResult
@@ -43,7 +43,7 @@ class Column:
 
     @property
     def availability(self) -> str:
-        return format_availability((self.placement or self.size).availability)
+        return format_rough_availability((self.placement or self.size).availability)
 
     @property
     def elections(self) -> Elections | None:
@@ -101,7 +101,7 @@ def format_conclusion(comparison: Comparison, width: int) -> Iterator[str]:
     yield _format_row(
         comparison,
         "failover time, p50",
-        lambda column: format_time(column.elections.median.value) if column.elections else NOTHING,
+        lambda column: format_rough_time(column.elections.median.value) if column.elections else NOTHING,
         f"simulated, {comparison.assumptions.plan.trials:,} trials" if has_trials else "not measured",
     )
     yield _format_row(
@@ -135,7 +135,7 @@ def _format_quorum(column: Column) -> str:
 def _format_writes(column: Column, choose: Callable[[Sequence[float]], float]) -> str:
     results = [zone.writes for zone in column.zones] or [column.size.writes]
     means = [writes.mean.value for writes in results if writes is not None]
-    return format_time(choose(means)) if means else NOTHING
+    return format_rough_time(choose(means)) if means else NOTHING
 
 
 def _format_tail(elections: Elections) -> str:
@@ -143,7 +143,7 @@ def _format_tail(elections: Elections) -> str:
     tail = elections.percentile_99
     if 0.1 <= tail.low <= tail.high < 10:
         return f"{math.floor(1000 * tail.low)} .. {math.ceil(1000 * tail.high)} ms"
-    return format_confidence_interval(tail, "time")
+    return format_confidence_interval(tail, "rough time")
 
 
 def _count_zones(column: Column, describe: Callable[[Zone], str]) -> str:
@@ -215,7 +215,7 @@ def format_placement(placement: Placement, width: int) -> Iterator[str]:
         ["zone is cut off", *map(_describe_isolation, zones)],
         [
             "write latency, mean",
-            *(format_time(zone.writes.mean.value) if zone.writes else NOTHING for zone in zones),
+            *(format_rough_time(zone.writes.mean.value) if zone.writes else NOTHING for zone in zones),
         ],
     ]
     for title, *cells in table:
@@ -230,11 +230,11 @@ def format_placement(placement: Placement, width: int) -> Iterator[str]:
         verdict = "It is unknown whether this placement tolerates the loss or isolation of any one zone."
     failover = ""
     if (elections := placement.elections) is not None:
-        median = format_time(elections.median.value)
+        median = format_rough_time(elections.median.value)
         tail = _format_tail(elections)
         failover = f" The median failover time is {median}, and the p99 is {tail}."
     yield from wrap(
-        f"{verdict} Its availability is {format_availability(placement.availability)} if each zone is up "
+        f"{verdict} Its availability is {format_rough_availability(placement.availability)} if each zone is up "
         f"{100 * layout.uptime:.10g} % of the time. "
         f"Each write latency assumes that the leader is in that zone, with round trips of "
         f"{_format_round_trips(layout)} between zones.{failover}",
@@ -244,7 +244,7 @@ def format_placement(placement: Placement, width: int) -> Iterator[str]:
 
 def _format_round_trips(layout: Layout) -> str:
     times = layout.round_trips if len(set(layout.round_trips)) > 1 else layout.round_trips[:1]
-    return join_words([format_time(time) for time in times])
+    return join_words([format_rough_time(time) for time in times])
 
 
 def _describe_loss(zone: Zone) -> str:
