@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from dataclasses import replace
 
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
@@ -15,12 +16,15 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, Reco
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
+from oneleader.modelcheck.proof.trusted.solving.discharge import limit_cpu_time
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.result import NOT_PROVED, PROVED, ProofStatus
 
 SEARCH_SECONDS = 30.0
 """The time limit for finding an invariant when the user has not asked for a proof."""
+ANY_NUMBER_SECONDS = 8.0
+"""The CPU time for extending a proof of elections to any number of nodes, which only adds a note."""
 OWN_GOAL_SECONDS = 5.0
 """The time limit for proving the spec's own recovery goals, which only add a note."""
 
@@ -52,7 +56,7 @@ def prove_sizes(
                 return Proofs({})
             proof = prove(protocol, options, run)
         check_proof_against_text(proof)
-        proof = add_recovery(proof, options, run, goals=[CAN_ELECT])
+        proof = add_recovery(proof, options, run, [CAN_ELECT]) if is_required else _prove_election(proof, options, run)
         if not proof.recovery and (goals := _list_quorum_goals(protocol)):
             with suppress(OutOfTimeError):
                 proof = add_recovery(proof, options, run.within(OWN_GOAL_SECONDS), goals=goals)
@@ -62,6 +66,18 @@ def prove_sizes(
         )
         return Proofs(dict.fromkeys(nodes, ProofStatus(NOT_PROVED, reason)))
     return Proofs({size: _summarize(proof, size) for size in nodes}, proof.recovery)
+
+
+def _prove_election(proof: Proof, options: ProofOptions, run: RunContext) -> Proof:
+    """Prove that quorums can elect for the compared sizes, and then try briefly for any number of nodes."""
+    sizes = tuple(filter(None, options.sizes))
+    fixed = add_recovery(proof, replace(options, sizes=sizes), run, [CAN_ELECT])
+    goals = list({found.goal for found in fixed.recovery})
+    if len(fixed.recovery) == len(sizes) and len(goals) == 1:
+        with suppress(OutOfTimeError):
+            again = replace(options, search=fixed.clauses == proof.clauses)
+            return add_recovery(fixed, again, limit_cpu_time(run, ANY_NUMBER_SECONDS), goals)
+    return fixed
 
 
 def _list_quorum_goals(protocol: Protocol) -> list[str]:

@@ -49,7 +49,7 @@ def add_recovery(
 
     By default, the goals are the spec's `recovers` properties and that every quorum can elect a leader.
     """
-    sizes = [size.size for size in proof.sizes if size.proved]
+    sizes = [size.size for size in proof.sizes if size.proved and (size.size or None in wanted.sizes)]
     if not sizes or not supports_recovery(proof, wanted):
         return proof
     if goals is None:
@@ -60,7 +60,7 @@ def add_recovery(
     if missing and wanted.search:
         extended = _add_lemmas(proof, wanted, run)
         if extended is not None:
-            proof = extended
+            proof = replace(extended, recovery=())  # The lemmas may allow schedules that suit more sizes.
             for goal in missing:
                 results[goal] = max(results[goal], _prove(proof, goal, sizes, wanted, run), key=len)
     if CAN_ELECT in results:
@@ -142,7 +142,7 @@ def _instantiate(
 def _prove(
     proof: Proof, goal: str, sizes: Sequence[int | None], wanted: ProofOptions, run: RunContext
 ) -> list[RecoveryProof]:
-    return prove_goal(partial(instantiate, proof), goal, sizes, wanted.seconds, run)
+    return prove_goal(partial(instantiate, proof), goal, sizes, wanted.seconds, run, proof.recovery)
 
 
 def _add_lemmas(proof: Proof, wanted: ProofOptions, run: RunContext) -> Proof | None:

@@ -23,15 +23,20 @@ generalize."""
 
 
 def prove_goal(
-    instantiate: Instantiate, goal: str, sizes: Sequence[int | None], seconds: float, run: RunContext = DEFAULT_RUN
+    instantiate: Instantiate,
+    goal: str,
+    sizes: Sequence[int | None],
+    seconds: float,
+    run: RunContext = DEFAULT_RUN,
+    known: Sequence[RecoveryProof] = (),
 ) -> list[RecoveryProof]:
-    """Return proofs of a goal for as many of the sizes as possible. `seconds` limits each solver query."""
-    proofs: dict[int | None, RecoveryProof] = {}
+    """Return `known` or new proofs of a goal for as many sizes as possible. `seconds` limits each solver query."""
+    proofs = {proof.size: proof for proof in known if proof.goal == goal}
     hints: tuple[Schedule, ...] = ()
     fixed_sizes = {size for size in sizes if size is not None} | ({TEMPLATE_SIZE} if None in sizes else set())
     with suppress(UnprovableError):
         for size in sorted(fixed_sizes):
-            if (proof := _prove_fixed_size(*instantiate(size), goal, hints, seconds, run)) is not None:
+            if proof := proofs.get(size) or _prove_fixed_size(*instantiate(size), goal, hints, seconds, run):
                 proofs[size] = proof
                 hints = tuple(dict.fromkeys(schedule for item in proof.strategies for schedule in item.schedules))
             elif size > 2:  # failures are slow, and a larger cluster rarely succeeds where a smaller one has failed
