@@ -84,6 +84,7 @@ class NativeEngine:
     given: Beginning = ()
     graph_states: int = 0
     plain: ReferenceEngine = field(init=False)
+    _has_failed_to_compile: bool = False
     _stack: ExitStack = field(default_factory=ExitStack)
     _known: dict[tuple[int, ...], Elections | None] = field(default_factory=dict)
     _stopped: dict[tuple[tuple[int, ...], bool], Status | None] = field(default_factory=dict)
@@ -149,6 +150,11 @@ class NativeEngine:
         given = self.plain.build_model(sizes).given
         return digest((omit_path(self.protocol), self.row, sizes, given, limits, self.is_too_large(sizes)))
 
+    @property
+    def is_repeatable(self) -> bool:
+        """Whether the results so far are unaffected by a lack of memory or a failure of the compiler."""
+        return not self._has_failed_to_compile and Status.MEMORY not in self._stopped.values()
+
     def is_too_large(self, sizes: tuple[int, ...]) -> bool:
         """Return whether this size or a smaller one is known to have more than `graph_states` states."""
         return any(
@@ -178,8 +184,9 @@ class NativeEngine:
             limits = Limits(memory_bytes=self.memory_bytes, seconds=self.seconds, max_graph_states=self.graph_states)
             try:
                 self._known[sizes] = self._stack.enter_context(explore_elections(model, self.further, limits))
-            except (CompilerNotFoundError, CompilationError, UnsupportedModelError, NumberOverflowError):
+            except (CompilerNotFoundError, CompilationError, UnsupportedModelError, NumberOverflowError) as error:
                 self._known[sizes] = None
+                self._has_failed_to_compile |= isinstance(error, CompilationError)
             except MemoryError:
                 raise SearchStoppedError(Status.MEMORY) from None
         return self._known[sizes]

@@ -53,9 +53,10 @@ class StoredTolerance:
                     raise KeyboardInterrupt
             return self._engine(protocol, sizes, history.pending.pop()), self._search.is_too_large(sizes)
 
-        result, history.is_too_large = recall_or_compute(
-            history.key, catch_up, lambda found: found[0].answer is not Answer.UNKNOWN, self._run, SCENARIOS
-        )
+        def is_final(found: tuple[ScenarioResult, bool]) -> bool:
+            return found[0].answer is not Answer.UNKNOWN and self._search.is_repeatable
+
+        result, history.is_too_large = recall_or_compute(history.key, catch_up, is_final, self._run, SCENARIOS)
         return result
 
     def is_too_large(self, sizes: tuple[int, ...]) -> bool:

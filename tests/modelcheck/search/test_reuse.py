@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import partial
 from importlib import metadata
 from itertools import islice
+from unittest.mock import patch
 
 import pytest
 
@@ -310,6 +311,13 @@ def test_stored_scenarios_are_repeated_only_before_a_new_one(scenarios):
     assert len(scenarios) == 2
     evaluate_scenarios(3)
     assert scenarios[2:-1] == scenarios[:2]
+
+
+def test_scenario_that_was_only_tested_for_lack_of_memory_is_not_stored(scenarios):
+    with patch("oneleader.modelcheck.fault_tolerance.compiled.explore_elections", side_effect=MemoryError):
+        assert evaluate_scenarios(1)[0][0].answer.name != "UNKNOWN"
+    evaluate_scenarios(1)
+    assert len(scenarios) == 2
 
 
 def test_stored_scenario_rules_out_larger_sizes(scenarios):
