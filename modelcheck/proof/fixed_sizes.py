@@ -104,8 +104,10 @@ class FixedSizeProver:
             return
 
         def emit(news: News) -> None:
-            if not isinstance(news, Proof):
+            if isinstance(news, str):
                 self._emit(news)
+            elif isinstance(news, Trace):
+                self._emit(replace(news, model=replace(news.model, protocol=self._protocol)))
             elif reduced := keep_proved_sizes(news) if count_proved_sizes(news) else news.reduced:
                 self._emit(replace(blank, reduced=reduced))
 

@@ -8,7 +8,13 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
-from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes, make_unattempted_proof
+from oneleader.modelcheck.proof.search.attempts import (
+    ProofOptions,
+    count_proved_sizes,
+    make_unattempted_proof,
+    rank_reduced_proof,
+)
+from oneleader.modelcheck.proof.search.inferred_clauses import count_learned
 from oneleader.modelcheck.proof.search.observer import Observer
 from oneleader.modelcheck.proof.trusted.clauses import omit_properties
 from oneleader.modelcheck.proof.trusted.result import Proof
@@ -31,16 +37,15 @@ def prove_other_properties(failed: Proof, options: ProofOptions, run: RunContext
     has_others = protocol.leader is not None or len(omitted) < len(own)
     if not (options.search and is_to_blame and has_others) or count_proved_sizes(failed):
         return failed
-    if failed.reduced is not None:
+    if failed.reduced is not None and not count_learned(failed.reduced.inferred):
         settled = {claim.name for claim in failed.reduced.original.properties}
         if failed.reduced.uses_membership_theorem or all(claim.name in settled or claim in omitted for claim in own):
             return failed
     deadline = min(time.monotonic() + MAX_SECONDS, options.search_deadline + options.overtime_seconds)
     names = [claim.name for claim in omitted]
     run.report(f"proving the properties other than {', '.join(names)}")
-    return replace(
-        failed, reduced=prove_without(protocol, names, options, run.until(deadline), prove) or failed.reduced
-    )
+    reduced = prove_without(protocol, names, options, run.until(deadline), prove)
+    return replace(failed, reduced=max(reduced, failed.reduced, key=rank_reduced_proof))
 
 
 def prove_without(

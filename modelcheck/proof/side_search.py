@@ -18,7 +18,13 @@ from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, is_only_thread
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver, News, find_relating_properties
-from oneleader.modelcheck.proof.search.attempts import Attempts, count_proved_sizes, list_unfinished_sizes, make_proof
+from oneleader.modelcheck.proof.search.attempts import (
+    Attempts,
+    count_proved_sizes,
+    list_unfinished_sizes,
+    make_proof,
+    rank_reduced_proof,
+)
 from oneleader.modelcheck.proof.search.ic3.system import find_unsupported
 from oneleader.modelcheck.proof.search.searches import Search
 from oneleader.modelcheck.proof.search.stored_invariants import may_reuse
@@ -170,7 +176,7 @@ class SideSearch:
             attempts.report_limit(news, self._run)
         elif isinstance(news, Proof):
             self.proof = max(news, self.proof or news, key=count_proved_sizes)
-            attempts.reduced = news.reduced
+            attempts.reduced = max(news.reduced, attempts.reduced, key=rank_reduced_proof)
             attempts.options.observer.on_proof(news)
         else:
             self._is_refuted = True

@@ -13,6 +13,7 @@ from oneleader.modelcheck.proof.search.attempts import (
     list_restricted_groups,
     list_unfinished_sizes,
     make_proof,
+    rank_reduced_proof,
 )
 from oneleader.modelcheck.proof.search.inferred_clauses import (
     LEARNED_ROLE,
@@ -102,13 +103,15 @@ class Findings:
             proof = replace(
                 self.proof, was_out_of_time=proof.was_out_of_time, search_limits=limits, is_searchable=is_searchable
             )
-        reduced = max(proof.reduced, self.reduced, key=_measure_reduced)
+        reduced = max(proof.reduced, self.reduced, key=rank_reduced_proof)
         if proof.proved or reduced is None:
             return proof
+        open_sizes = {size.size for part in proof.parts for size in part.sizes if not size.proved}
+        is_subsumed = bool(open_sizes) and open_sizes.isdisjoint(size.size for size in reduced.sizes)
         # A verdict names one network, which the reduced proof must cover.
         network = reduced.claimed_network
         is_covered = network.is_growing_set or proof.claimed_network in (self._unfinished.network, network)
-        return replace(proof, reduced=reduced if is_covered else None)
+        return replace(proof, reduced=reduced if is_covered and not is_subsumed else None)
 
     def list_clauses(self, proof: Proof | None = None) -> FoundClauses:
         """Return the clauses that are known to be inductive, at least at a small size, with those of `proof` first.
@@ -157,7 +160,7 @@ class Findings:
 
     def _add_proof(self, proof: Proof) -> None:
         assert proof.original == self._protocol  # The proof of a derived spec must be converted first.
-        self.reduced = max(self.reduced, proof.reduced, key=_measure_reduced)
+        self.reduced = max(self.reduced, proof.reduced, key=rank_reduced_proof)
         proof = self.complete(replace(proof, reduced=None))
         if _count_results(proof) >= _count_results(self.proof) and any(size.answers for size in proof.sizes):
             self._best = proof
@@ -185,10 +188,6 @@ def list_proved_names(proof: Proof) -> dict[int | None, frozenset[str]]:
 
 def _count_results(proof: Proof) -> int:
     return sum(map(count_proved_sizes, proof.parts))
-
-
-def _measure_reduced(reduced: Proof | None) -> tuple[int, int]:
-    return (0, 0) if reduced is None else (len(reduced.sizes), len(describe_proof_claims(reduced)))
 
 
 def _extract_clauses(proof: Proof) -> FoundClauses:

@@ -15,7 +15,7 @@ from oneleader.modelcheck.proof.search.open_obligations import select_lemmas
 from oneleader.modelcheck.proof.trusted.clauses import append_clauses
 from oneleader.modelcheck.proof.trusted.encode.obligations import Uses
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
-from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.scope import (
     Assumptions,
     describe_sizes,
@@ -221,6 +221,13 @@ def list_restricted_groups(protocol: Protocol, assumptions: Assumptions) -> list
 
 def count_proved_sizes(proof: Proof) -> int:
     return sum(size.proved for size in proof.sizes)
+
+
+def rank_reduced_proof(reduced: Proof | None) -> tuple[bool, int, int]:
+    """Return a key by which proofs of only some properties are ordered from the weakest to the strongest."""
+    if reduced is None:
+        return False, 0, 0
+    return any(size.size is None for size in reduced.sizes), len(reduced.sizes), len(describe_proof_claims(reduced))
 
 
 def has_only_fixed_sizes(proof: Proof) -> bool:

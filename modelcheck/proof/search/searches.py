@@ -36,6 +36,7 @@ from oneleader.modelcheck.proof.search.inference.templates.template_clauses impo
 from oneleader.modelcheck.proof.search.inferred_clauses import (
     FoundClauses,
     ProposedInvariant,
+    count_learned,
     keep_well_typed,
     merge_clauses,
     phrase_invariant,
@@ -182,6 +183,7 @@ def _propose_known_clauses(attempts: Attempts, found: FoundClauses) -> ProposedI
     """Return the inductive clauses together with the properties, so that the proof shows which step they fail on."""
     reduced = attempts.reduced
     proved = reduced.inferred if reduced is not None and reduced.network == found.network else ()
+    proved = () if count_learned(proved) else proved  # Without their hints, learned clauses are too slow to prove.
     clauses = () if attempts.theorem else merge_clauses(attempts.protocol, (*proved, *found.declarations))
     clauses = keep_well_typed(attempts.protocol, clauses)
     goals = list_state_goals(make_setting(attempts.protocol, FIRST_SIZE, attempts.assumptions))

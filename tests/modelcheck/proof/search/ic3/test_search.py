@@ -187,3 +187,12 @@ def test_message_may_count_for_the_next_term():
     text = ELECTION.format(**DEFAULTS).replace("send vote(t)", "send vote(t + 1)")
     assert search(api.parse(text.replace("t == term", "t == term + 1"))).proved
     assert not isinstance(search(api.parse(text.replace("t == term", "t <= term + 1"))), Proof)
+
+
+def test_violation_of_a_remaining_property_is_a_run_of_the_whole_spec():
+    text = "protocol even\nprocess node:\n    x: nat = 0\n    y: nat = 0\n    z: nat = 0\n"
+    text += "action go:\n    x := x + 3\n    y := y + 3\naction rise:\n    z := z + 1\n"
+    protocol = api.parse(text + "safety same: x == y\nsafety low: z < 2\n")
+    trace = search(protocol)
+    assert (trace.violation.property, trace.model.protocol) == ("low", protocol)
+    assert is_behaviour(trace)
