@@ -21,8 +21,8 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.result import NOT_PROVED, PROVED, ProofStatus
 
-SEARCH_SECONDS = 30.0
-"""The time limit for finding an invariant when the user has not asked for a proof."""
+SEARCH_SECONDS = 20.0
+"""The time for finding an invariant if the user has not asked for a proof. The searches after it can take 30 s."""
 ANY_NUMBER_SECONDS = 8.0
 """The CPU time for extending a proof of elections to any number of nodes, which only adds a note."""
 OWN_GOAL_SECONDS = 5.0

@@ -178,14 +178,17 @@ def _require_bounds(request: Request, options: Options) -> None:
 def _prove(request: Request, options: Options) -> Proofs:
     if request.prove is False:
         return Proofs({})
+    stage = "proving safety and fault tolerance"
 
     def is_violated() -> bool:
         sizes = sizes_of(request.protocol, min(request.nodes))
         if has_held_before(request.protocol, replace(request.row, sizes=(sizes,))):
             return False
-        return check_size(request.protocol, request.row, sizes, options).answer is Answer.VIOLATED
+        answer = check_size(request.protocol, request.row, sizes, options).answer
+        options.run.report(stage)
+        return answer is Answer.VIOLATED
 
-    options.run.report("proving safety and fault tolerance")
+    options.run.report(stage)
     return prove_sizes(
         request.protocol, request.nodes, options.run.quiet(), is_required=bool(request.prove), is_violated=is_violated
     )
