@@ -17,7 +17,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import product
 from pathlib import Path
@@ -30,6 +30,7 @@ from tests.recipes.recipes_support import RECIPES, edit_production
 COMMAND = "python -m bench.answers"
 SAMPLE_SIZE, SEED = 20, 1
 THIS, OTHER = "this", "other"
+INTERIM = "only up to"
 ANSWERS = {
     "check": {
         r"^\S+.*: holds.* tested": "partly tested",
@@ -60,6 +61,10 @@ class Cell:
     wall_seconds: float
     cpu_seconds: float
 
+    @property
+    def is_answered(self) -> bool:
+        return bool(self.evidence) and not self.evidence.startswith(INTERIM)
+
 
 def list_specs() -> dict[str, str]:
     """Return the texts of the recipes, the edits, the new elections, and a sample of the published ones."""
@@ -81,6 +86,19 @@ def find_evidence(command: str, line: str) -> str:
     return next((match.expand(evidence) for match, evidence in matches if match), "")
 
 
+def read_answer(command: str, lines: Iterable[tuple[float, str]], limit: float) -> tuple[str, float]:
+    """Return the first answer with its time, or else the largest size that `check` has announced within the limit."""
+    largest, answer, seconds = 0, None, 0.0
+    for seconds, line in lines:
+        if seconds >= limit:
+            break
+        if evidence := find_evidence(command, line):
+            return evidence, seconds
+        if (match := re.search(r"^oneleader: .*?(\d+) nodes.*: (?:safety )?holds", line)) and int(match[1]) > largest:
+            largest, answer = int(match[1]), (f"{INTERIM} {match[1]} nodes", seconds)
+    return answer or ("", seconds)
+
+
 def wait_for_answer(checkout: Path, command: str, text: str, limit: float) -> tuple[str, float, float]:
     """Run a command until it answers, and return the evidence, the wall time and the CPU time."""
     with tempfile.TemporaryDirectory(prefix="oneleader-bench-") as folder:
@@ -99,13 +117,14 @@ def wait_for_answer(checkout: Path, command: str, text: str, limit: float) -> tu
             timer = threading.Timer(limit, os.kill, (process.pid, signal.SIGTERM))
             timer.start()
             assert process.stdout is not None
-            evidence = next(filter(None, (find_evidence(command, line) for line in process.stdout)), "")
-            seconds = time.perf_counter() - started
+            evidence, seconds = read_answer(
+                command, ((time.perf_counter() - started, line) for line in process.stdout), limit
+            )
             timer.cancel()
             os.kill(process.pid, signal.SIGTERM)
             process.stdout.read()
             _, process.returncode, usage = os.wait4(process.pid, 0)
-    return evidence if seconds < limit else "", round(seconds, 1), round(usage.ru_utime + usage.ru_stime, 1)
+    return evidence, round(seconds, 1), round(usage.ru_utime + usage.ru_stime, 1)
 
 
 def format_table(cells: Sequence[Cell]) -> str:
@@ -117,7 +136,7 @@ def format_table(cells: Sequence[Cell]) -> str:
     }
     names = dict.fromkeys(cell.name for cell in cells)
     rows = [[f"`{name}`", *(texts.get((name, column), "-") for column in columns)] for name in names]
-    answered = [[bool(cell.evidence) for cell in cells if (cell.command, cell.checkout) == each] for each in columns]
+    answered = [[cell.is_answered for cell in cells if (cell.command, cell.checkout) == each] for each in columns]
     titles = (f"`{command}`" + ("" if checkout == THIS else ", other checkout") for command, checkout in columns)
     return markdown_table(("spec", *titles), [*rows, ["Answered", *(f"{sum(a)} of {len(a)}" for a in answered)]])
 
@@ -149,7 +168,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if options.document:
         replace_block(RESULTS / "answers.md", COMMAND, table)
     print(table, end="")
-    return int(any(cell.checkout == THIS and not cell.evidence for cell in cells))
+    return int(any(cell.checkout == THIS and not cell.is_answered for cell in cells))
 
 
 if __name__ == "__main__":
