@@ -131,7 +131,9 @@ def format_table(cells: Sequence[Cell]) -> str:
     """Return a row for each spec, and a last row that counts the answers."""
     columns = list(dict.fromkeys((cell.command, cell.checkout) for cell in cells))
     texts = {
-        (cell.name, (cell.command, cell.checkout)): f"{cell.evidence or '**none**'}, {cell.wall_seconds:.0f} s"
+        (cell.name, (cell.command, cell.checkout)): f"{cell.evidence}, {cell.wall_seconds:.0f} s"
+        if cell.evidence
+        else "**none**"
         for cell in cells
     }
     names = dict.fromkeys(cell.name for cell in cells)
