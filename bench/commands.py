@@ -156,12 +156,13 @@ def time_case(case: Case, checkout: Path, limit_seconds: float) -> FinishedProce
         text = _apply_changes((ROOT / case.spec).read_text(encoding="utf-8"), case.changes)
         spec.write_text(text, encoding="utf-8")
 
-        def run(*command: str) -> FinishedProcess:
+        def run(*command: str, spent: float = 0.0) -> FinishedProcess:
             environment = {"ONELEADER_CACHE": str(directory / "cache"), "ONELEADER_REUSE": "1", "PYTHONPATH": ""}
-            return run_process(command, directory, environment, limit_seconds)
+            return run_process(command, directory, environment, limit_seconds - spent)
 
-        def oneleader(arguments: str) -> FinishedProcess:
-            return run(str(_executable(checkout)), *(word.format(spec=spec) for word in shlex.split(arguments)))
+        def oneleader(arguments: str, spent: float = 0.0) -> FinishedProcess:
+            words = (word.format(spec=spec) for word in shlex.split(arguments))
+            return run(str(_executable(checkout)), *words, spent=spent)
 
         if case.warm_up is not None:
             oneleader(case.warm_up)
@@ -170,7 +171,11 @@ def time_case(case: Case, checkout: Path, limit_seconds: float) -> FinishedProce
         if case.edits_spec:
             spec.write_text(_apply_changes(text, EDIT), encoding="utf-8")
         if case.arguments is not None:
-            finished = _add_times([oneleader(arguments) for arguments in case.arguments.split(";")])
+            first, *others = case.arguments.split(";")
+            finished = oneleader(first)
+            for arguments in others:
+                if finished.wall_seconds < limit_seconds:
+                    finished = _add_times([finished, oneleader(arguments, finished.wall_seconds)])
         elif (finished := run("git", "clone", "--quiet", str(checkout), "clone")).exit_status == 0:
             finished = run("make", "-C", "clone", "verify")
     if finished.wall_seconds >= limit_seconds or (finished.exit_status == UNKNOWN and UNKNOWN not in case.statuses):
