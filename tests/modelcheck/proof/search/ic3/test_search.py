@@ -196,3 +196,20 @@ def test_violation_of_a_remaining_property_is_a_run_of_the_whole_spec():
     trace = search(protocol)
     assert (trace.violation.property, trace.model.protocol) == ("low", protocol)
     assert is_behaviour(trace)
+
+
+def test_bound_that_is_kept_in_a_message_needs_the_neighbours_of_the_pivot():
+    text = """protocol ahead
+process node:
+    term: nat = 0
+    heard: nat = 0
+message beat(t: nat)
+action rise:
+    broadcast beat(term)
+    term := term + 1
+on beat(t) from peer:
+    heard := t + 1
+safety reached: exists n in node: n.term >= heard
+"""
+    assert search(api.parse(text)).proved
+    assert not isinstance(search(api.parse(text.replace("t + 1", "t + 2"))), Proof)
