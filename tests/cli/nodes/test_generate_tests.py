@@ -20,6 +20,17 @@ from tests.support.commands import Result, run_cli, run_cli_process
 
 RAFT = "spec/protocols/raft.elect"
 OTHERS = sorted(path.stem for path in ROOT.glob("spec/protocols/*.elect") if path.stem != "raft")
+REQUESTS = {
+    "etcd_raft": {"win_pre_vote", "win"},
+    "hashicorp_raft": {"win"},
+    "hosted_lock": {"run"},
+    "job_claim": {"finish", "expire", "remove_claim", "remove_later_claim", "claim_other_slot"},
+    "lock_service": {"want_lock"},
+    "members": {"stand"},
+    "nats_raft": {"win"},
+    "ring": {"call_election"},
+}
+"""The actions and inputs about which `generate` warns, because a node does not run them by itself."""
 FILES = {"conftest.py", "steps.ndjson", *(f"test_elected_{of}.py" for of in ("steps", "values", "runs"))}
 DONE, BAD_INPUT = 0, 2
 PASSED, FAILED, MISUSED = 0, 1, 4
@@ -86,7 +97,11 @@ def test_generated_tests_pass_for_each_protocol(name: str, tmp_path: Path) -> No
     spec = f"spec/protocols/{name}.elect"
     done = generate("--out", str(tmp_path / "elected"), "--with-tests", str(tmp_path / "tests"), spec=spec)
     assert done.returncode == DONE
-    assert all("may keep acting as leader" in line for line in done.stderr.splitlines()), done.stderr
+    warnings = [line for line in done.stderr.splitlines() if "may keep acting as leader" not in line]
+    assert all("`ask`" in line for line in warnings), done.stderr
+    assert bool(warnings) == (name in REQUESTS), done.stderr
+    # A search that times out also names the requests that it could not rule out.
+    assert all(f"`{request}`" in done.stderr for request in REQUESTS.get(name, ())), done.stderr
     assert (names(tmp_path), names(tmp_path / "tests")) == ({"elected", "tests"}, FILES)
     ran = pytest_on(tmp_path / "tests")
     assert ran.returncode == PASSED, ran.stdout
