@@ -191,3 +191,39 @@ def test_steps_do_not_commute_with_partitions_or_consumption() -> None:
     assert steps_commute(model)
     assert not steps_commute(replace(model, faults=(Fault(FaultKind.PARTITION),)))
     assert not steps_commute(replace(model, network=replace(model.network, duplication=False)))
+
+
+UNASKED = """
+protocol unasked
+
+process node ordered:
+    is_ready: bool = false
+    is_leading: bool = false
+
+message ask()
+
+network: loss, duplication, reordering
+faults: none
+
+define is_first(): forall n in node: self <= n
+
+action announce if is_first() and not is_leading:
+    is_leading := true
+    broadcast ask()
+
+action prepare if not is_first():
+    is_ready := true
+
+on ask() from sender:
+    is_ready := true
+
+leader if is_leading with token 0
+"""
+
+
+@pytest.mark.parametrize("witness", ["exists ask() from a to b: b == self", "exists n led with k: true"])
+def test_por_does_not_show_one_process_the_next_step_of_another(witness):
+    model = models.model(f"{UNASKED}safety was_asked: is_ready implies {witness}\n", (3,))
+    full = everything(build_explorer(model))
+    assert [hit.checked.name for hit in full.hits] == ["was_asked"]
+    hold_against(model, full, ALL)

@@ -83,7 +83,8 @@ static inline int is_found_in_some(struct ahead *a, uint32_t property, int64_t m
     return found;
 }
 
-/* Evaluate a property that reads only its subject process, so that no combinations are needed. */
+/* Evaluate a property that reads only the variables of its subject process, so that no combinations are needed. A state
+ * property can still read the messages and the leadership history in other rows, so those must not show a visible step. */
 static int is_found_alone(struct ahead *a, uint32_t property, uint64_t *from, uint64_t *rows)
 {
     const struct graph *g = &a->followed;
@@ -111,8 +112,10 @@ static int is_found_alone(struct ahead *a, uint32_t property, uint64_t *from, ui
         if (s->in_step && (!others || g->held[others->from].process == p))
             continue;
         for (uint32_t i = a->first_held[p]; i < a->first_held[p + 1]; i++) {
+            if (g->held[i].is_heard)
+                continue;
             copy_words(rows + ROW_OF(p), g->held[i].row, WORDS_OF(p));
-            if (!g->held[i].is_heard && is_found(property, rows, rows, p - s->first)) {
+            if (is_found(property, rows, rows, p - s->first)) {
                 a->shown[0] = (uint16_t)i;
                 a->shown_count = 1;
                 if (others)
