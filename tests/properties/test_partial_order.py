@@ -87,6 +87,20 @@ def _claim(protocol: Protocol, number: int, chance: Random) -> str:
     return f"{word} aimed{number}{at}: {'' if word == 'reachable' else 'not '}({quantifiers}{body})\n"
 
 
+def _relate_to_history(protocol: Protocol, chance: Random) -> Iterator[str]:
+    """Yield properties that relate the variables of one process to the leadership history and the messages."""
+    events = ["exists earlier led with its_token: true"] if protocol.leader else []
+    if chance.random() < 0.3:  # A property about messages turns off parts of the reduction.
+        for name, fields in re.findall(r"^message (\w+)\((.*)\)", protocol.source.text, flags=re.MULTILINE):
+            names = ", ".join(f"field{number}" for number in range(fields.count(":")))
+            events.append(f"exists {name}({names}) from origin to target: true")
+    for number, event in enumerate(events * 3):
+        kind = chance.choice(protocol.kinds)
+        at = f" at {kind.name}" if len(protocol.kinds) > 1 else ""
+        fact = chance.choice(list(_facts(protocol.source.text, kind, "")))
+        yield f"reachable related{number}{at}: {fact} and {chance.choice(['', 'not '])}({event})\n"
+
+
 def commuting(text: str, chance: Random) -> str | None:
     """The protocol on a network that forgets nothing, with more properties; None where a bound is missing."""
     faults = chance.choice(FAULTS)
@@ -96,7 +110,8 @@ def commuting(text: str, chance: Random) -> str | None:
     text = re.sub(r"^network: .*", world, text, flags=re.MULTILINE)
     if (model := bounded(text)) is None:
         return None
-    return text + "".join(_claim(model.protocol, number, chance) for number in range(16))
+    claims = [_claim(model.protocol, number, chance) for number in range(16)]
+    return "".join([text, *claims, *_relate_to_history(model.protocol, chance)])
 
 
 def commuting_models(limit: int = 1500) -> st.SearchStrategy[Explored]:
