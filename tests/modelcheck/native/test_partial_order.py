@@ -227,3 +227,28 @@ def test_por_does_not_show_one_process_the_next_step_of_another(witness):
     full = everything(build_explorer(model))
     assert [hit.checked.name for hit in full.hits] == ["was_asked"]
     hold_against(model, full, ALL)
+
+
+ONE_RESTART = """
+protocol one_restart
+
+process node ordered:
+    durable phase: int 0..2 = 0
+
+network: loss, duplication, reordering
+faults: restart up to 1
+
+on start:
+    phase := min(phase + 1, 2)
+
+leader if phase == 2 with token 0
+
+reachable two_have_led: phase == 1 and exists a led with k: exists b led with j: a != b
+"""
+
+
+def test_por_does_not_combine_steps_that_need_the_same_counted_fault():
+    model = models.model(ONE_RESTART, (3,))
+    full = everything(build_explorer(model))
+    assert not full.hits
+    hold_against(model, full, ALL)
