@@ -10,12 +10,12 @@ import math
 import os
 import threading
 import time
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from oneleader.modelcheck.base.signals import intercept_interrupts
+from oneleader.modelcheck.base.signals import defer_interrupts, intercept_interrupts
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, ResultCache
 from oneleader.spec.immutable import immutable
 
@@ -124,12 +124,6 @@ class RunContext:
     def is_cancelled(self) -> bool:
         return self.cancellation is not None and self.cancellation.is_set()
 
-    @property
-    def poll_seconds(self) -> float | None:
-        """How long work may block without calling `check`, or None if only Ctrl-C can stop this run."""
-        is_unwatched = self.cancellation is None and self.deadline == math.inf and self.on_poll is None
-        return None if is_unwatched else POLL_INTERVAL_SECONDS
-
     def check(self) -> None:
         """Raise RunCancelledError or OutOfTimeError if the run has to stop."""
         if self.on_poll is not None:
@@ -141,12 +135,11 @@ class RunContext:
 
     def wait(self, future: Future[T]) -> T:
         """Return the result of a future, or raise like `check`. The owner of its worker must then end the work."""
-        from concurrent.futures import wait  # It is slow to import, and most checks start no worker.
-
         self.check()
-        while not wait([future], self.poll_seconds).done:
+        while not wait_briefly([future]):
             self.check()
-        return future.result()
+        with defer_interrupts():  # The future's callbacks may still need its lock.
+            return future.result()
 
     def call_native(self, call: Callable[[], T], cancel: Callable[[], None], poll: Callable[[], None]) -> T:
         """Run a long native call in another thread, and call `cancel` on Ctrl-C or when this run has to stop.
@@ -189,6 +182,14 @@ DEFAULT_RUN = RunContext()
 
 def _restore_limits(seconds_left: float, max_optimization: str) -> RunContext:
     return RunContext(max_optimization=max_optimization).within(seconds_left)
+
+
+def wait_briefly(futures: Collection[Future[T]], seconds: float = POLL_INTERVAL_SECONDS) -> set[Future[T]]:
+    """Wait until a future is done or `seconds` have passed, and return the futures that are done."""
+    from concurrent.futures import FIRST_COMPLETED, wait  # It is slow to import, and most checks start no worker.
+
+    with defer_interrupts():
+        return wait(futures, seconds, FIRST_COMPLETED).done
 
 
 def is_only_thread() -> bool:

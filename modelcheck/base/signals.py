@@ -109,9 +109,17 @@ def ignore_ctrl_c() -> None:
 
 @contextmanager
 def defer_interrupts() -> Iterator[None]:
-    """Postpone Ctrl-C and SIGTERM until the end of the block."""
+    """Postpone Ctrl-C and SIGTERM until the end of the block.
+
+    Calls on futures, executors and `Popen` objects need this. An exception at the wrong moment leaves one of their
+    locks held, and the cleanup then waits for that lock forever.
+    """
     interrupts: list[None] = []
-    with intercept_interrupts(lambda: interrupts.append(None)):
-        yield
+    try:
+        with intercept_interrupts(lambda: interrupts.append(None)):
+            yield
+    except Exception:
+        if not interrupts:  # The caller could handle the error and continue, so an interrupt takes precedence.
+            raise
     if interrupts:
         raise KeyboardInterrupt

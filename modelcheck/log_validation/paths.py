@@ -14,10 +14,9 @@ from types import TracebackType
 from typing import Self
 
 import networkx as nx
-from pysat.solvers import Solver
 
 from oneleader.modelcheck.log_validation.graph import Edge, Excuse, Graph, Vertex, list_needs
-from oneleader.modelcheck.proof.trusted.solvers import solve_with_budget
+from oneleader.modelcheck.proof.trusted.solvers import create_sat_solver, solve_with_budget
 
 CONFLICTS_PER_POLL = 500
 MERGE_CYCLES = 0
@@ -42,7 +41,7 @@ class PathSolver:
         """The receipts of undone events whose message has to be sent in the window."""
         self._ranks: dict[int, tuple[int, ...]] = {}
         self.edges, roots = self._remove_cycles(laps)
-        self._solver = Solver(name="minicard")
+        self._solver = create_sat_solver((), "minicard")
         self._add_variable = count(len(self.edges) + 1).__next__
         self._visits: dict[int, int] = defaultdict(self._add_variable)
         self._excuses: dict[Excuse, int] = defaultdict(self._add_variable)

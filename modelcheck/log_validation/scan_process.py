@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.log_validation import scan
 from oneleader.modelcheck.log_validation.errors import LimitReachedError, LogInputError
 from oneleader.modelcheck.log_validation.log_map import LogMap
@@ -73,7 +74,8 @@ def _read_output(child: subprocess.Popen[bytes], context: RunContext) -> list[by
     """Return the lines that a process writes until it ends or the run has to stop."""
     while True:
         try:
-            return child.communicate(timeout=POLL_SECONDS)[0].splitlines()
+            with defer_interrupts():
+                return child.communicate(timeout=POLL_SECONDS)[0].splitlines()
         except subprocess.TimeoutExpired:
             if context.is_expired or context.is_cancelled:
                 child.kill()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import signal
 import time
 from collections.abc import Callable, Sequence
-from concurrent.futures import FIRST_COMPLETED, Future, wait
+from concurrent.futures import Future
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
@@ -15,7 +15,7 @@ from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
 from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
-from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, wait_briefly
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
 from oneleader.modelcheck.mutations.classify import (
     A_LITTLE,
@@ -246,7 +246,7 @@ class SurveyRun:
                     return False
             if not running:
                 return judged == len(pending)
-            for future in wait(running, return_when=FIRST_COMPLETED).done:
+            for future in wait_briefly(running):
                 number, began = running.pop(future)
                 result = _get_result(future, pending[number])
                 if self._is_final(result, began):

@@ -15,7 +15,7 @@ from contextlib import ExitStack, closing, nullcontext
 from dataclasses import replace
 
 from oneleader.modelcheck.base.executor import call_worker, process_pool
-from oneleader.modelcheck.base.run import RunContext, is_only_thread
+from oneleader.modelcheck.base.run import RunContext, is_only_thread, wait_briefly
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
 from oneleader.modelcheck.proof.explain.findings import Diagnosis, Finding, Findings
 from oneleader.modelcheck.proof.search.attempts import count_proved_sizes, has_only_fixed_sizes
@@ -125,7 +125,7 @@ class Handover:
         if self._worker is None:
             return
         future, mailbox = self._worker
-        is_done = future.done()
+        is_done = bool(wait_briefly([future], seconds=0))
         for finding in mailbox.take():
             self._findings.add(finding)
         if is_done:

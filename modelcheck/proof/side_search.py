@@ -15,7 +15,7 @@ from contextlib import ExitStack, closing, nullcontext, suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base.executor import call_worker, process_pool
-from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, is_only_thread
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, is_only_thread, wait_briefly
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver, News, find_relating_properties
 from oneleader.modelcheck.proof.search.attempts import (
@@ -156,15 +156,13 @@ class SideSearch:
         if self._worker is None:
             return False
         future, news, lines = self._worker
-        is_done = future.done()
+        is_done = bool(wait_briefly([future], seconds=0))
         for item in news.take():
             self._receive(item)
         for line in lines.take():
             self._run.report(line)
         if is_done:
             error = future.exception()
-            if isinstance(error, KeyboardInterrupt):  # The SAT solver handles Ctrl-C even in a worker.
-                raise error
             if error is not None and not isinstance(error, OutOfTimeError):  # The templates may yet succeed.
                 self._receive(f"{NAME} has failed: {error!r}")
             self.close()

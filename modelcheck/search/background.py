@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext
+from oneleader.modelcheck.base.run import RunContext, wait_briefly
 from oneleader.modelcheck.checkpoint.serialization import read, serialize
 from oneleader.modelcheck.liveness.check import can_use_second_process
 from oneleader.modelcheck.search.models import describe_sizes
@@ -92,10 +92,8 @@ class BackgroundExplorer:
         """Wait for a worker's result. Return None if the caller must explore the model. Raises like `run.check`."""
         index = self._models.index(model)
         future = self._futures.pop(index)
-        from concurrent.futures import wait
-
         shown = ""
-        while not wait([future], POLL_INTERVAL_SECONDS).done:
+        while not wait_briefly([future]):
             run.check()
             if (line := self._read_progress(index)) != shown:
                 shown = line

@@ -6,6 +6,8 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from typing import Any, Protocol, Self
 
+from oneleader.modelcheck.base.run import wait_briefly
+from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.sharded.worker import Worker
 from oneleader.spec.immutable import immutable
 
@@ -87,18 +89,21 @@ class LocalPool:
 
     def call(self, worker: int, method: str, *arguments: object, results: int = 1) -> list[Promise]:
         work = getattr(self.workers[worker], method)
-        future = self._executors[worker].submit(
-            lambda: work(
-                *(argument.result() if isinstance(argument, _LocalPromise) else argument for argument in arguments)
+        with defer_interrupts():
+            future = self._executors[worker].submit(
+                lambda: work(
+                    *(argument.result() if isinstance(argument, _LocalPromise) else argument for argument in arguments)
+                )
             )
-        )
         return [_LocalPromise(future, None if results == 1 else index) for index in range(results)]
 
     def results(self, promises: Sequence[Promise], tick: Callable[[], None]) -> list[Any]:
         tick()
-        while wait([promise.future for promise in promises], POLL_INTERVAL_SECONDS).not_done:
-            tick()
-        return [promise.result() for promise in promises]
+        for promise in promises:
+            while not wait_briefly([promise.future]):
+                tick()
+        with defer_interrupts():
+            return [promise.result() for promise in promises]
 
     def replace_lost(self, tick: Callable[[], None]) -> set[int]:
         return set()
@@ -106,4 +111,6 @@ class LocalPool:
     def dismiss(self) -> None:
         for worker in self.workers:
             worker.cancel()
-        wait([executor.submit(worker.close) for executor, worker in zip(self._executors, self.workers, strict=True)])
+        pairs = zip(self._executors, self.workers, strict=True)
+        with defer_interrupts():
+            wait([executor.submit(worker.close) for executor, worker in pairs])

@@ -15,13 +15,17 @@ from collections.abc import Generator, Iterator
 from contextlib import closing, suppress
 from functools import cache
 from pathlib import Path
-from subprocess import TimeoutExpired
 from threading import get_ident
 from typing import Self
 
-from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.run import DEFAULT_RUN, POLL_INTERVAL_SECONDS, RunContext
 from oneleader.modelcheck.native.compilation import library_cache
-from oneleader.modelcheck.native.compilation.compiler_process import Process, run_compiler, scratch_directory
+from oneleader.modelcheck.native.compilation.compiler_process import (
+    Process,
+    has_exited,
+    run_compiler,
+    scratch_directory,
+)
 from oneleader.spec.cache import writable_cache
 from oneleader.spec.immutable import immutable
 
@@ -170,7 +174,7 @@ class Build:
 
     def poll(self) -> bool:
         """Start or continue the compilation, and return whether it has ended."""
-        while self._result is None and (self._process is None or self._process.poll() is not None):
+        while self._result is None and (self._process is None or has_exited(self._process)):
             try:
                 self._process = next(self._steps)
             except StopIteration as stop:
@@ -191,10 +195,9 @@ class Build:
 
 
 def _wait_for(process: Process, run: RunContext) -> None:
-    while process.returncode is None:
+    run.check()
+    while not has_exited(process, POLL_INTERVAL_SECONDS):
         run.check()
-        with suppress(TimeoutExpired):
-            process.wait(run.poll_seconds)
 
 
 def build(text: str, level: str = OPTIMISED, run: RunContext = DEFAULT_RUN) -> Path:

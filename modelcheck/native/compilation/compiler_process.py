@@ -49,6 +49,13 @@ def run_compiler(command: Sequence[str], log: Path) -> Iterator[Process]:
         yield process
 
 
+def has_exited(process: Process, seconds: float = 0) -> bool:
+    """Return whether a process has exited, after waiting for at most `seconds`."""
+    with defer_interrupts(), suppress(subprocess.TimeoutExpired):
+        process.wait(seconds)
+    return process.returncode is not None
+
+
 def _stop(process: Process, owner: int) -> None:
     if process.returncode is None and os.getpid() == owner:
         with defer_interrupts():

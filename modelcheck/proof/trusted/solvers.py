@@ -5,14 +5,16 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Executor, ThreadPoolExecutor
+from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import field
 from functools import cache
+from types import SimpleNamespace
 from typing import Any, TypeVar
 
 from oneleader import format_install_command
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.proof.trusted.earlier_answers import recall_or_solve
 from oneleader.spec.immutable import immutable
 
@@ -39,13 +41,44 @@ GLUCOSE = "glucose4"
 CONFLICTS_PER_CALL = 3000
 
 
-def create_sat_solver(clauses: Sequence[tuple[int, ...]], name: str = GLUCOSE) -> Any:
-    """Create an incremental SAT solver that is loaded with `clauses`. Raises MissingSolverError."""
+def create_sat_solver(clauses: Sequence[Sequence[int]], name: str = GLUCOSE, *, with_proof: bool = False) -> Any:
+    """Create a SAT solver that is loaded with `clauses`. Raises MissingSolverError."""
     try:
-        from pysat.solvers import Solver
+        from pysat import solvers
     except ImportError as missing:
         raise MissingSolverError("python-sat") from missing
-    return Solver(name=name, bootstrap_with=[list(clause) for clause in clauses], incr=name == GLUCOSE)
+    with defer_interrupts():  # The finalizer of a half-built solver would print a traceback.
+        return _make_interruptible_class(solvers)(
+            name=name,
+            bootstrap_with=[list(clause) for clause in clauses],
+            incr=name == GLUCOSE and not with_proof,
+            with_proof=with_proof,
+        )
+
+
+@cache
+def _make_interruptible_class(pysat: Any) -> Any:
+    """Return a subclass of PySAT's solver in which Ctrl-C takes effect only between native calls."""
+    thread_test, never_main = pysat.MainThread, SimpleNamespace(check=lambda: False)
+
+    class Solver(pysat.Solver):  # type: ignore[misc]
+        def solve_limited(self, assumptions: list[int]) -> Any:
+            # In the main thread, PySAT installs a signal handler that jumps out of the solver, even out of `malloc`,
+            # which hangs the process. It has no option to prevent that for CaDiCaL.
+            if not thread_test.check():
+                return super().solve_limited(assumptions)
+            try:
+                pysat.MainThread = never_main
+                return super().solve_limited(assumptions)
+            finally:
+                pysat.MainThread = thread_test
+
+        def delete(self) -> None:
+            if self.solver:
+                with defer_interrupts():  # After an interrupted deletion, PySAT would free the solver a second time.
+                    super().delete()
+
+    return Solver
 
 
 def is_satisfiable(solver: Any, assumptions: Sequence[int] = (), run: RunContext = DEFAULT_RUN) -> bool:
@@ -58,17 +91,9 @@ def is_satisfiable(solver: Any, assumptions: Sequence[int] = (), run: RunContext
 
 
 def solve_with_budget(solver: Any, assumptions: Sequence[int], conflicts: int) -> bool | None:
-    """Return whether the SAT solver finds a model, or None if it needs more than `conflicts` conflicts.
-
-    PySAT reports Ctrl-C with an exception class that cannot be imported. It is converted to KeyboardInterrupt.
-    """
+    """Return whether the SAT solver finds a model, or None if it needs more than `conflicts` conflicts."""
     solver.conf_budget(conflicts)
-    try:
-        result: bool | None = solver.solve_limited(assumptions=list(assumptions))
-    except Exception as problem:
-        if type(problem).__module__ == "pysolvers" and "interrupt" in str(problem):
-            raise KeyboardInterrupt from None
-        raise
+    result: bool | None = solver.solve_limited(list(assumptions))
     return result
 
 
@@ -128,9 +153,14 @@ class Z3Pool:
     run: RunContext
     timeouts: dict[str, tuple[float, list[SolverResponse]]] = field(default_factory=dict)
 
+    def submit(self, function: Callable[..., T], *arguments: object) -> Future[T]:
+        """Schedule a call of a function that uses Z3."""
+        with defer_interrupts():
+            return self.executor.submit(function, *arguments)
+
     def call(self, function: Callable[..., T], *arguments: object) -> T:
         """Call a function that uses Z3, and return its result. Raises like `run.wait`."""
-        return self.run.wait(self.executor.submit(function, *arguments))
+        return self.run.wait(self.submit(function, *arguments))
 
 
 @contextmanager

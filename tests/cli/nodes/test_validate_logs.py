@@ -1,6 +1,7 @@
 """`oneleader validate-trace --logs`, with a small log format for the spec `raft`."""
 
 import json
+import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -384,7 +385,7 @@ def test_log_in_place_of_the_map_is_explained(tmp_path):
 
 def test_ctrl_c_inside_the_sat_solver_is_an_interruption(tmp_path, monkeypatch):
     def interrupt(*_, **__):
-        raise type("error", (Exception,), {"__module__": "pysolvers"})("Caught keyboard interrupt")
+        signal.raise_signal(signal.SIGINT)
 
     monkeypatch.setattr("pysat.solvers.Solver.solve_limited", interrupt)
     for name, text in {"map.toml": MAP, "a.log": A, "b.log": B, "c.log": C}.items():

@@ -2,12 +2,15 @@
 
 import os
 import signal
+import subprocess
 from contextlib import suppress
 from pathlib import Path
 from threading import Event, Timer
 
 import pytest
 import z3
+from pysat import solvers as pysat_solvers
+from pysat.examples.genhard import PHP
 
 from oneleader.cli.options.proving import ProveOptions
 from oneleader.cli.proving import prove
@@ -32,6 +35,23 @@ def test_ctrl_c_interrupts_z3_query() -> None:
 
     with pytest.raises(KeyboardInterrupt):
         ask()
+
+
+@pytest.mark.parametrize("name", ["glucose4", "cadical153", "minisat22", "minicard"])
+def test_sat_solver_leaves_ctrl_c_to_the_python_handler(name: str) -> None:
+    def handle(*_: object) -> None:
+        raise InterruptedError
+
+    solver = solvers.create_sat_solver(PHP(HOLES).clauses, name)
+    previous = signal.signal(signal.SIGINT, handle)
+    # The solver holds the GIL, so a thread could send the signal only between its calls.
+    sender = ["sh", "-c", f"sleep 0.3; kill -INT {os.getpid()}"]
+    try:
+        with pytest.raises(InterruptedError), subprocess.Popen(sender):
+            solvers.is_satisfiable(solver)
+    finally:
+        signal.signal(signal.SIGINT, previous)
+    assert pysat_solvers.MainThread.check(), "other users of PySAT keep its handler"
 
 
 def test_ctrl_c_is_not_replaced_by_the_error_of_a_query(monkeypatch: pytest.MonkeyPatch) -> None:

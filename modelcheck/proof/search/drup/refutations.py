@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 
 from oneleader.modelcheck.proof.search.drup.trim import trim
 from oneleader.modelcheck.proof.trusted.certificate.drup import Clause, ProofError, ProofStep, read_drup
-from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, is_satisfiable
+from oneleader.modelcheck.proof.trusted.solvers import create_sat_solver, is_satisfiable
 
 
 def refute(clauses: Iterable[Clause]) -> tuple[ProofStep, ...] | None:
@@ -16,10 +16,6 @@ def refute(clauses: Iterable[Clause]) -> tuple[ProofStep, ...] | None:
         MissingSolverError: PySAT is not installed.
         ProofError: The formula contains the literal 0, or the solver's proof is invalid.
     """
-    try:
-        from pysat.solvers import Solver
-    except ImportError as problem:
-        raise MissingSolverError("python-sat") from problem
     formula = tuple(clauses)
     names = sorted({abs(literal) for clause in formula for literal in clause})
     if names[:1] == [0]:
@@ -28,7 +24,7 @@ def refute(clauses: Iterable[Clause]) -> tuple[ProofStep, ...] | None:
     numbers = {name: number for number, name in enumerate(names, 1)}
     numbers |= {-name: -number for name, number in numbers.items()}
     numbered = [[numbers[literal] for literal in clause] for clause in formula]
-    with Solver(name="glucose4", bootstrap_with=numbered, with_proof=True) as solver:
+    with create_sat_solver(numbered, with_proof=True) as solver:
         if is_satisfiable(solver):
             return None
         lines: list[str] = solver.get_proof()

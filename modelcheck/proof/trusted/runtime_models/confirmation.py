@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.proof.trusted.encoding_check.check import check_encoding
 from oneleader.modelcheck.proof.trusted.runtime_models.gaps import Gap, Query, UnmetError
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import (
@@ -72,15 +73,16 @@ def _drop_clock_readers(protocol: Protocol) -> Protocol:
 
 def iter_gaps(pool: Z3Pool, queries: Sequence[Query], seconds: float) -> Iterator[Gap]:
     """Yield the gap of each goal that is not proved, in order. Closing the iterator cancels the remaining queries."""
-    futures = [pool.executor.submit(z3_answers, query.file.text, seconds, True) for query in queries]
+    futures = [pool.submit(z3_answers, query.file.text, seconds, True) for query in queries]
     try:
         for query, future in zip(queries, futures, strict=True):
             answers = [answer for answer, _ in pool.run.wait(future)]
             answers += ["no answer"] * (len(query.gaps) - len(answers))
             yield from (gap for gap, answer in zip(query.gaps, answers, strict=True) if answer != UNSAT)
     finally:
-        for future in futures:
-            future.cancel()
+        with defer_interrupts():
+            for future in futures:
+                future.cancel()
 
 
 def prove_models(protocol: Protocol, result: GuaranteeResult) -> GuaranteeResult:

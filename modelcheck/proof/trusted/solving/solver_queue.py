@@ -8,6 +8,7 @@ from concurrent.futures import Future
 
 from oneleader.modelcheck.base.ray_cluster import ClusterError
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
+from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, SolverResponse, Z3Pool, z3_answers, z3_version
 from oneleader.spec.immutable import immutable
@@ -46,8 +47,9 @@ class SolverQueue:
         if self.pool.run.is_on_cluster:
             future = submit_to_cluster(_solve_remotely, z3_version(), text, limit)
         else:
-            future = self.pool.executor.submit(_solve_timed, text, limit, reuses_context)
-        future.add_done_callback(cache_result)
+            future = self.pool.submit(_solve_timed, text, limit, reuses_context)
+        with defer_interrupts():
+            future.add_done_callback(cache_result)
         return future
 
     def wait(self, future: Future[Solution]) -> Solution:
