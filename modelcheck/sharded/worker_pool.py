@@ -100,7 +100,7 @@ class LocalPool:
     def results(self, promises: Sequence[Promise], tick: Callable[[], None]) -> list[Any]:
         tick()
         for promise in promises:
-            while not wait_briefly([promise.future]):
+            while not wait_briefly([promise.future], POLL_INTERVAL_SECONDS):
                 tick()
         with defer_interrupts():
             return [promise.result() for promise in promises]
