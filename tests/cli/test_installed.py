@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from tests.paths import ROOT
+from tests.support.archives import unpack_tar
 
 THEIRS = ("spec", "runtime")
 GIT_FORMS = ("git", "zip", "clone", "clone without symlinks")
@@ -133,8 +134,7 @@ def install_form(form: str, world: World) -> dict[str, str]:
         case "wheel" | "sdist":
             world.pip("install", "--no-deps", str(built(form, folder)))
         case "editable sdist":
-            with tarfile.open(built("sdist", folder)) as archive:
-                archive.extractall(folder, filter="data")
+            unpack_tar(built("sdist", folder), folder)
             (unpacked,) = (path for path in folder.iterdir() if path.is_dir())
             world.pip("install", "--no-deps", "--editable", str(unpacked))
         case "git":

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 import subprocess
 import sys
-import tarfile
 import tomllib
 import zipfile
 from importlib.metadata import distribution
@@ -18,6 +17,7 @@ from oneleader import Lock, Once
 from oneleader.codegen.python.wheel import EXTRAS
 from tests.locks.stores_support import STORES, Store
 from tests.paths import ROOT
+from tests.support.archives import unpack_tar
 from tests.support.ports import free_ports
 
 MAX_WHEEL_BYTES = 500_000
@@ -108,8 +108,7 @@ def test_wheel_is_small_and_imports_nothing_from_the_full_package(wheel: Path) -
 
 
 def test_source_distribution_builds_the_same_wheel(wheel: Path, tmp_path: Path) -> None:
-    with tarfile.open(build(ROOT / "lite", "sdist", tmp_path / "sdist")) as archive:
-        archive.extractall(tmp_path / "unpacked", filter="data")
+    unpack_tar(build(ROOT / "lite", "sdist", tmp_path / "sdist"), tmp_path / "unpacked")
     (project,) = (tmp_path / "unpacked").iterdir()
     assert read_wheel(build(project, "wheel", tmp_path / "wheel")) == read_wheel(wheel)
 

@@ -2,10 +2,11 @@
 
 import atexit
 import shutil
-import tarfile
 import tempfile
 from functools import cache
 from pathlib import Path
+
+from tests.support.archives import unpack_tar
 
 AB86A01 = Path(__file__).parent / "ab86a01"
 DEBF372C = Path(__file__).parent / "debf372c"
@@ -32,6 +33,5 @@ def locate_client(release):
 def extract(archive):
     directory = Path(tempfile.mkdtemp(prefix="released-"))
     atexit.register(shutil.rmtree, directory, ignore_errors=True)
-    with tarfile.open(archive) as opened:
-        opened.extractall(directory, filter="data")
+    unpack_tar(archive, directory)
     return directory

@@ -2,15 +2,14 @@
 
 import json
 import lzma
-import tarfile
 
 from tests.released.places import DEBF372C
 from tests.released.today import answer
+from tests.support.archives import unpack_tar
 
 
 def unpack(archive, directory):
-    with tarfile.open(archive) as opened:
-        opened.extractall(directory, filter="data")
+    unpack_tar(archive, directory)
     return directory / "certificate"
 
 

@@ -1,7 +1,6 @@
 """A property that is proved only for fixed sizes is never claimed for any number, although the others are."""
 
 import shutil
-import tarfile
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -28,6 +27,7 @@ from oneleader.tools.compare.result import PROVED
 from oneleader.tools.report.proofs import build_proof_sections, list_proved_properties
 from tests.modelcheck.proof.search.ic3.specs_support import CERTIFICATE, OWN, load_commits
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
+from tests.support.archives import unpack_tar
 
 ADDITIONS = ("reduced", "recovery", "unused_in_recovery")
 """The fields of the stored certificate that need format 6. Its recovery schedules call an input."""
@@ -49,8 +49,7 @@ ON_WEAKEST_NETWORK = {"network": WEAKEST_NETWORK, "search": False}
 
 @pytest.fixture
 def certificate(tmp_path):
-    with tarfile.open(CERTIFICATE) as archive:
-        archive.extractall(tmp_path, filter="data")
+    unpack_tar(CERTIFICATE, tmp_path)
     return tmp_path / "certificate"
 
 
