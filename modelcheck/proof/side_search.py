@@ -163,6 +163,8 @@ class SideSearch:
             self._run.report(line)
         if is_done:
             error = future.exception()
+            if isinstance(error, KeyboardInterrupt):
+                raise error
             if error is not None and not isinstance(error, OutOfTimeError):  # The templates may yet succeed.
                 self._receive(f"{NAME} has failed: {error!r}")
             self.close()
