@@ -40,6 +40,8 @@ REMARK = re.compile(
 """What looks like the words of a person even in a line with a time."""
 TIME = re.compile(r"\d\d:\d\d:\d\d|\d{10}")
 STACK_TRACE = re.compile(r"\s+at |\s+\.\.\. \d|Caused by|[\w.$]+(?:Exception|Error)\b")
+PROGRESS = re.compile(r"\b(?:(?:starting|stopping) peer \w+|starting as etcd \w+|shutting down)\.\.\.$")
+"""The messages that etcd itself ends with an ellipsis whenever it starts or stops."""
 WRAPPER_KEYS = ("log", "MESSAGE", "message", "msg", "line", "textPayload")
 """Where container runtimes, journald and log collectors put the original line in a JSON record."""
 MEMBER = re.compile(r"[^\s,]+")
@@ -228,7 +230,7 @@ class _FileScanner:
 
 
 def _is_shortened(text: str) -> bool:
-    return "…" in text or "..." in text[:5] + text[-5:]
+    return "…" in text or "..." in text[:5] or ("..." in text[-5:] and not PROGRESS.search(text))
 
 
 def _find_first(patterns: list[re.Pattern[str]], views: tuple[str, ...]) -> tuple[int, re.Match[str]] | None:

@@ -7,6 +7,12 @@ from tests.modelcheck.log_validation.logs_support import validate
 A, B, C = (letter * 16 for letter in "abc")
 VOTERS = [f"{{Suffrage:Voter ID:{name} Address:{name}:1}}" for name in "abc"]
 CAMPAIGN = 'entering candidate state: node="Node at a:1 [Candidate]" term=3'
+ETCD_PROGRESS = (
+    "rafthttp: starting peer 2c2fe42276a0c009",
+    "rafthttp: stopping peer 2c2fe42276a0c009",
+    "etcdmain: the server is already initialized as member before, starting as etcd member",
+    "pkg/osutil: received terminated signal, shutting down",
+)
 
 
 def stamp(*lines):
@@ -34,6 +40,8 @@ def win_epoch(epoch):
         *((f"{marker}\n", 0) for marker in ("...", "[…]", "--", "<snip>", "(20 lines omitted)", "... and then ...")),
         *((remark, 3) for remark in ("\n", "Then the network came back:\n", "... ")),
         *((remark, 3) for remark in ("[nothing new until 10:00:00]\n", "Then, at 10:00:00:\n")),
+        ("10:00:00 I | raft: cast a vo...\n", 3),
+        *((f"10:00:00 I | {message}...\n", 1) for message in ETCD_PROGRESS),
         *((noise, 1) for noise in ("", "java.io.EOFException\n\tat a.b.C.lines(C.java:1)\n\t... 3 more\n")),
     ],
 )
