@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from oneleader.modelcheck.analysis.abstraction import SLICED, Abstraction
+from oneleader.modelcheck.analysis.abstraction import SLICED, UNTIMED, Abstraction
 from oneleader.modelcheck.base.outcome import Limits, Outcome, Status, Watch
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.search.adaptive_por import Search, SearchSequence
@@ -20,6 +20,8 @@ GROWTH = 4
 """The factor by which each repetition of the plain search raises its limit on states."""
 MAX_REPEATED_STATES = 4_000_000
 """The largest such limit. It bounds the work that is wasted if the abstraction reaches more than the model does."""
+FIRST_TURN_STATES = 4_000_000
+"""The limit from which a time abstraction takes turns with the plain search, because it can be the larger one."""
 
 
 class AbstractingSearch(SearchSequence):
@@ -53,7 +55,15 @@ class AbstractingSearch(SearchSequence):
             search = self._abstract(self._abstraction)
         except STOP_ERRORS as error:
             return replace(plain, status=Status.from_error(error))
-        abstract = self._run_search(search, watch)
+        turn_states = FIRST_TURN_STATES if UNTIMED in self._abstraction.names else 0
+        while (abstract := self._run_search(search, watch, turn_states)).status is Status.DEPTH:
+            longer = self._run_search(self._plain, watch, turn_states)
+            if longer.status is Status.DEPTH:
+                plain, turn_states = longer, GROWTH * turn_states
+            elif longer.status is Status.MEMORY:
+                turn_states = 0  # Only the abstraction can still finish.
+            else:
+                return longer
         if abstract.status in (Status.CANCELLED, Status.TIME):
             return replace(plain, status=abstract.status)
         while plain.status is Status.DEPTH:

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+from dataclasses import replace
+from types import SimpleNamespace
+
 import pytest
 
 from oneleader.modelcheck.analysis.abstraction import SLICED, UNTIMED, find_abstraction
+from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.search import adaptive_abstraction
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
@@ -69,12 +75,45 @@ def build(text):
         ("safety p: noted < 2", Answer.VIOLATED, ()),
     ],
 )
-def test_results_match_the_reference(claim, answer, abstractions):
+def test_results_match_the_reference(claim, answer, abstractions, monkeypatch):
     model = build(SPEC + claim + "\n")
     expected = explore(model, Options(choice=EngineOptions(EngineKind.PYTHON)))
     actual = explore(model, Options(choice=EngineOptions(reduced_after=1)))
     assert (actual.answer, actual.outcome.abstractions) == (answer, abstractions)
     assert actual.properties == expected.properties
+    monkeypatch.setattr(adaptive_abstraction, "FIRST_TURN_STATES", 2)
+    in_turns = explore(model, Options(choice=EngineOptions(reduced_after=1)))
+    assert (in_turns.answer, in_turns.properties) == (answer, expected.properties)
+
+
+@pytest.mark.parametrize(
+    ("plain_states", "plain_status", "abstract_states", "abstractions"),
+    [
+        (10**8, Status.EXHAUSTED, 10**12, ()),
+        (10**12, Status.EXHAUSTED, 10**8, (UNTIMED, SLICED)),
+        (10**7, Status.MEMORY, 10**8, (UNTIMED, SLICED)),
+    ],
+)
+def test_smaller_model_decides(plain_states, plain_status, abstract_states, abstractions):
+    model = build(SPEC.replace("count <= 2", "count <= 1"))
+    complete = explore(model, Options(choice=EngineOptions(EngineKind.PYTHON))).outcome
+    searched = []
+
+    def make_search(total, status):
+        def start(limits):
+            searched.append(states := min(limits.max_states or total, total))
+            outcome = replace(complete, states=states, status=status if states == total else Status.DEPTH)
+            return nullcontext(SimpleNamespace(run=lambda _: outcome, resume_remarks=()))
+
+        return start
+
+    plain, abstract = make_search(plain_states, plain_status), make_search(abstract_states, Status.EXHAUSTED)
+    with adaptive_abstraction.AbstractingSearch(
+        plain, lambda _: abstract, find_abstraction(model), 1, Limits()
+    ) as search:
+        outcome = search.run()
+    assert (outcome.status, outcome.abstractions) == (Status.EXHAUSTED, abstractions)
+    assert sum(searched) < 10**9
 
 
 @pytest.mark.parametrize(
