@@ -130,7 +130,7 @@ def search_liveness(safety: Exploration, options: Options, later_models: Sequenc
             is_large=outcome.reduced_after is not None or outcome.states >= LARGE_SEARCH_STATES,
             has_short_searches=outcome.reduced_after is None and outcome.states <= SHORT_SEARCH_STATES,
             may_reduce=PARTIAL_ORDER in safety.reductions,
-            recovery_budget=options.recovery_budget,
+            recovery_budget=options.recovery_budget if max(model.sizes) >= options.min_tested_size else 0,
         )
     )
     answer, reason = add_liveness_answers(

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import Fairness
@@ -94,6 +95,8 @@ class Options:
     """An alternative to the search for `recovers` properties."""
     recovery_budget: int = 0
     """If this is not 0, a `recovers` whose search needs a graph with more states is tested on random states instead."""
+    min_tested_size: int = SMALL_SIZE + 1
+    """The number of processes of one type from which `recovery_budget` applies. A test can miss a rare dead end."""
     merges_orders: bool = True
     """Whether constants that are only compared get one assignment for each order, instead of all."""
     python_states: int = 0

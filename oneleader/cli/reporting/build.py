@@ -56,11 +56,12 @@ def build_report(
     author: AuthorInputs = NO_INPUTS,
     *,
     predates_tests: bool = False,
+    tests_small_sizes: bool = False,
     restrict: Callable[[Evidence], Evidence] = lambda evidence: evidence,
 ) -> tuple[Report, bytes, tuple[StepDuration, ...]]:
     """Return a report, its certificate if any, and its timings. Exit on failure. `given` is as in `--given`.
 
-    `predates_tests` repeats the work of a release that had no tests of random states. `restrict` may discard results.
+    `predates_tests` and `tests_small_sizes` are as in `collect_inputs`. `restrict` may discard results.
 
     Raises:
         ConfigError: The author's settings are invalid for the spec.
@@ -83,7 +84,15 @@ def build_report(
             def extras() -> Extras:
                 return compute_optional_sections(subject, emitted, parts, context, given)
 
-            inputs = collect_inputs(protocol, CHECKS in parts, certify, extras, context, predates_tests=predates_tests)
+            inputs = collect_inputs(
+                protocol,
+                CHECKS in parts,
+                certify,
+                extras,
+                context,
+                predates_tests=predates_tests,
+                tests_small_sizes=tests_small_sizes,
+            )
         except EngineUnavailableError as error:
             fail(str(error))
         except MissingSolverError as error:

@@ -117,6 +117,7 @@ def _compute_again(
             stored.given or (),
             stored.author_inputs if stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS,
             predates_tests=TESTED_REMARK not in received.wording.phrases,
+            tests_small_sizes=received.version == "0.5.0",
             restrict=partial(restrict_evidence, stored),
         )[0]
     except ConfigError as problem:

@@ -7,6 +7,7 @@ proof search runs.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Limits
@@ -70,10 +71,12 @@ def collect_inputs(
     run: RunContext,
     *,
     predates_tests: bool = False,
+    tests_small_sizes: bool = False,
 ) -> ReportInputs:
     """Run the checks, obtain the certificate and compute the optional sections.
 
     To verify a report that `predates_tests` of random states, every model is searched in full, as its author did.
+    `tests_small_sizes` repeats the work of release 0.5.0, which did not always decide `recovers` for three nodes.
 
     Raises:
         SpecError: A check leaves a number unbounded.
@@ -90,6 +93,8 @@ def collect_inputs(
         recovery_budget=0 if predates_tests else RECOVERY_BUDGET_STATES,
         merges_orders=not predates_tests,
     )
+    if tests_small_sizes:
+        options = replace(options, min_tested_size=1)
     first, others = protocol.checks[:1], protocol.checks[1:]
     verdicts = list(_run_checks(protocol, first, options, measured))
     certified = None if _has_safety_violation(verdicts) else certify(protocol, run)

@@ -76,6 +76,14 @@ def test_name_or_time_limit_lifts_the_budget(arguments, monkeypatch: pytest.Monk
     assert set(list_results(api.check(api.parse(DIALS), jobs=1, **arguments), "is_cleared").values()) == {Result.HOLDS}
 
 
+@pytest.mark.parametrize(("spec", "expected"), [(DIALS, Result.HOLDS), (STUCK, Result.VIOLATED)], ids=["live", "stuck"])
+def test_three_nodes_are_searched_whatever_the_budget(spec, expected, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(checking, "RECOVERY_BUDGET_STATES", 1)
+    result = api.check(api.parse(spec.replace("!= 4", "!= 3")), within="3 nodes", jobs=1)
+    assert list_results(result, "is_cleared") == {3: expected}
+    assert not result.findings.explorations[0].liveness[0].is_sampled
+
+
 def test_sampled_dead_end_can_be_replayed(tmp_path) -> None:
     spec, trace = tmp_path / "dials.elect", tmp_path / "trace.json"
     spec.write_text(STUCK)
