@@ -23,6 +23,7 @@ from oneleader.generated.lease.client import PROCESS
 from oneleader.locks.background import Keeper
 from oneleader.runtime.base.clock import get_suspended_seconds
 from oneleader.runtime.base.portable_threads import PortableFuture, has_greenlets
+from oneleader.runtime.coordination.common.records import RecordLock
 from oneleader.runtime.coordination.redis import MAX_RENEWAL_INTERVAL_SECONDS, RedisLock
 from oneleader.runtime.coordination.service import Grant, LockService, RejectedError
 from oneleader.runtime.coordination.transport import CoordinationTransport
@@ -42,6 +43,7 @@ MAX_CHECK_INTERVAL_SECONDS = 1.0
 """Maximum seconds between two checks of the lease. The monotonic clock may miss a system suspend."""
 RENEWAL_WAIT_SECONDS = 0.25
 """How long a release waits for a renewal in progress. Abandoning that is harmless, but costs a connection."""
+MIN_CALL_SECONDS = 1.0
 MIN_DIRECT_SECONDS = 1.0
 """The shortest TTL, and the shortest timeout other than 0, that leave time for a blocking request."""
 
@@ -55,7 +57,7 @@ class RejectedWithinTimeoutError(RejectedError, TimeoutError):
 
 def compute_call_timeout(ttl: float) -> float:
     """Return a time limit for requests that leaves time to renew on a new connection if one goes silent."""
-    return min(max(0.3 * ttl, 1.0), 10.0)
+    return min(max(0.3 * ttl, MIN_CALL_SECONDS), 10.0)
 
 
 @functools.lru_cache(maxsize=64)
@@ -163,6 +165,8 @@ class LeaseClient(Keeper[int]):
         fraction = BUSY_PACE_FRACTION if len(self._worker.keepers) > MANY_LOCKS else PACE_FRACTION
         pace = min(fraction * self._ttl, max_pace)
         process = _configure_process(self._ttl, pace)
+        if isinstance(self._service, RecordLock) and self._timeout is not None:
+            self._service.gives_up_at = time.monotonic() + (self._timeout or MIN_CALL_SECONDS)
         service = self._first_grant or self._service
         self._transport = transport = CoordinationTransport(
             service, process, self._ttl, self._receive, self._url.format()

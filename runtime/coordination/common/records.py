@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import secrets
+import time
 from collections.abc import AsyncGenerator, Callable
 from contextlib import suppress
 from typing import NamedTuple, Protocol, TypeVar
@@ -17,6 +19,8 @@ from oneleader.runtime.coordination.service import Grant, RejectedError, Unavail
 POLL_INTERVAL_SECONDS = 0.1
 RESERVATION_SECONDS = 2.0
 """How long a waiter keeps its turn without renewing it. A waiter that crashes delays the others by at most this."""
+SHORT_TURN_SECONDS = 3 * POLL_INTERVAL_SECONDS
+"""How long a client that is about to give up leaves a free lock to the waiter that has reserved it."""
 
 ValueT = TypeVar("ValueT")
 
@@ -92,6 +96,8 @@ class RecordLock:
     """A `LockService` whose lock is stored in `record`. Waiters poll it, and the oldest reserves the next turn."""
 
     def __init__(self, record: Record, *, timeout: float = 5.0) -> None:
+        self.gives_up_at = math.inf
+        """The monotonic time at which the caller stops trying. A reservation does not keep it out until then."""
         self._calls = Calls(timeout)
         self._record = record
         self._me = secrets.token_hex(16)
@@ -102,10 +108,24 @@ class RecordLock:
 
     async def acquire(self, time_to_live: float) -> Grant | None:
         validate_time_to_live(time_to_live)
+        if (grant := await self._try_to_acquire(time_to_live)) is not None or not self._is_about_to_give_up():
+            return grant
+        async with self._calls.turn():
+            snapshot = await self._record.read()
+        if snapshot.decode(_LockState).expires_at > snapshot.now:
+            return None
+        # A waiter that is alive takes its turn meanwhile. The pause counts against the lease, so it must be short.
+        await asyncio.sleep(min(SHORT_TURN_SECONDS, (self.gives_up_at - time.monotonic()) / 3, time_to_live / 10))
+        return await self._try_to_acquire(time_to_live, ignores_reservation=True)
 
+    def _is_about_to_give_up(self) -> bool:
+        return self.gives_up_at - time.monotonic() < 2 * RESERVATION_SECONDS
+
+    async def _try_to_acquire(self, time_to_live: float, *, ignores_reservation: bool = False) -> Grant | None:
         def grant(state: _LockState, now: float) -> _LockState | None:
             is_held = state.expires_at > now
-            if not (is_held and state.holder == self._me) and not state.is_free_for(self._me, now):
+            may_take = state.holder == self._me if is_held else ignores_reservation or state.is_free_for(self._me, now)
+            if not may_take:
                 self._waiting_since = self._waiting_since or now
                 return None
             is_current = is_held and state.token > self._released
@@ -199,6 +219,7 @@ class RecordLock:
                 state = snapshot.decode(_LockState)
                 if (reserved := self._reserve(state, snapshot.now)) is not None:
                     await self._record.swap(snapshot, msgspec.json.encode(reserved).decode())
-            if state.is_free_for(self._me, snapshot.now):
+            may_skip_turn = state.expires_at <= snapshot.now and self._is_about_to_give_up()
+            if may_skip_turn or state.is_free_for(self._me, snapshot.now):
                 notify()
             await asyncio.sleep(POLL_INTERVAL_SECONDS)

@@ -1,9 +1,12 @@
 """The waiters for a lock in a record take turns."""
 
 import asyncio
+import time
+from types import SimpleNamespace
 
 import pytest
 
+from oneleader.runtime.coordination.common import records
 from oneleader.runtime.coordination.common.records import RESERVATION_SECONDS, RecordLock, Snapshot
 
 
@@ -66,3 +69,18 @@ async def test_waiter_that_is_gone_loses_its_turn(seconds):
     if not seconds:
         await waiter.close()
     assert await holder.acquire(60)
+
+
+@pytest.mark.parametrize("is_waiter_alive", [False, True])
+async def test_last_try_gets_a_free_lock_unless_the_waiter_takes_its_turn(is_waiter_alive, monkeypatch):
+    record = MemoryRecord()
+    holder, waiter, hurried = (RecordLock(record) for _ in range(3))
+    hurried.gives_up_at = time.monotonic()
+    grant = await holder.acquire(60)
+    await waiter.acquire(60)
+    await watch_until_reserved(waiter, record)
+    assert await hurried.acquire(60) is None
+    await holder.release(grant.token)
+    if is_waiter_alive:
+        monkeypatch.setattr(records, "asyncio", SimpleNamespace(sleep=lambda _: waiter.acquire(60)))
+    assert (await hurried.acquire(60) is None) == is_waiter_alive
