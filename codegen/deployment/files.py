@@ -70,7 +70,7 @@ class Deployment:
     founders: str
     """The list of initial members as text, or an empty string if membership is fixed."""
     given: tuple[str, ...]
-    """A line of TOML with example values for each `given` constant. It is commented out, so that no node uses it."""
+    """A line of TOML with example values for each `given` constant. Only the local trial uses it as it is."""
     actions: str
     """The list of the spec's actions as text, or an empty string if it has none."""
     guards_state: bool

@@ -117,8 +117,10 @@ def test_deployment_files_have_valid_example_values():
     files = {file.name: file.text for file in render_deployment(spec, Wheel("p", "1.0"))}
     (config_map,) = (document for document in documents(files["kubernetes.yaml"]) if document["kind"] == "ConfigMap")
     with load_modules(spec, generate(spec)) as modules:
-        for text in (files["node.example.toml"], files["compose.node.toml"], config_map["data"]["node.toml"]):
-            kinds = {"node": modules["node"].PROCESS}
+        kinds = {"node": modules["node"].PROCESS}
+        trial = load_settings(tomllib.loads(files["compose.node.toml"]), kinds, "node1")
+        assert list(trial.given["rank"].values()) == [1, 2, 3]
+        for text in (files["node.example.toml"], config_map["data"]["node.toml"]):
             with pytest.raises(ConfigError, match=r"given\."):
                 load_settings(tomllib.loads(text), kinds, "node1")
             settings = load_settings(tomllib.loads(text.replace("#given.", "given.")), kinds, "node1")
