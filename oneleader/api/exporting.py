@@ -8,7 +8,7 @@ from typing import Any, Literal
 from oneleader.api.errors import InputError, public
 from oneleader.codegen.instance import describe_omission
 from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.models import build_models
+from oneleader.modelcheck.search.models import build_models, describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.modelcheck.source_check.background import check_source
@@ -73,6 +73,8 @@ def export(
         return _export_lean(protocol, faults)
     warnings = _validate_invariant(protocol) if inductive else []
     model = build_model(protocol, within, faults, timed)
+    if has_several_sizes(protocol, within):
+        warnings.append(f"the export covers only {describe_sizes(model)}, and ignores the other sizes")
     exported = {declared.name for declared in model.protocol.properties}
     instance = replace(model, left_out=tuple(prop for prop in protocol.properties if prop.name not in exported))
     if to == "tla":
@@ -94,13 +96,16 @@ def build_model(protocol: Protocol, within: str | None, faults: str | None = Non
     if within is None and not protocol.checks:
         raise InputError(f"{protocol.source.name} has no check; pass one, such as --within '3 nodes'")
     check = protocol.checks[0] if within is None else check_from(within, protocol, "<within>")
-    if within is not None and sum(len(row.sizes) for row in check.rows) > 1:
-        raise InputError("expected one size for each process type", "within")
     options = Options(
         faults=None if faults is None else parse_faults(faults, protocol, "<faults>"),
         timing=None if timed is None else parse_timing(timed, protocol, "<timed>"),
     )
     return build_models(protocol, check, options)[0]
+
+
+def has_several_sizes(protocol: Protocol, within: str | None) -> bool:
+    """Return whether `within` names sizes that `build_model` ignores."""
+    return within is not None and sum(len(row.sizes) for row in check_from(within, protocol, "<within>").rows) > 1
 
 
 def _export_tla(instance: Instance, *, symmetry: bool, with_inductive: bool) -> dict[str, str]:

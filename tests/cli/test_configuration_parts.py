@@ -1,4 +1,4 @@
-"""Every command uses each part of a `Configuration`, or refuses it by name."""
+"""Every command uses each part of a `Configuration`, or names what it leaves out."""
 
 import json
 from dataclasses import fields
@@ -6,6 +6,9 @@ from dataclasses import fields
 import pytest
 
 from oneleader import api
+from oneleader.cli.nodes.simulate import build_world
+from oneleader.cli.options.nodes import SimulateOptions
+from oneleader.cli.shared.simulation_options import parse_cluster_sizes
 from oneleader.modelcheck.search.checks import run_check
 from oneleader.modelcheck.search.minimal_faults import find_minimal_faults
 from oneleader.modelcheck.search.models import build_model
@@ -97,7 +100,7 @@ def test_check_uses_part(part, tmp_path):
 @every_part
 def test_bmc_uses_or_refuses_part(part, tmp_path):
     # bmc searches beyond every bound of the spec.
-    expected = {"constants": [2, 2], "fairness": [2, 2], "bounds": [1, 1], "channel": [1, 1]}.get(part, [0, 1])
+    expected = {"constants": [3, 3], "fairness": [2, 2], "bounds": [1, 1], "channel": [1, 1]}.get(part, [0, 1])
     results = run_on_both(part, tmp_path, "bmc", "--depth", "3", "--property", "claim")
     assert [result.returncode for result in results] == expected
 
@@ -172,19 +175,40 @@ def test_every_field_of_a_row_is_configured_and_formatted(name):
     assert format_restrictions(protocol, row) == texts[name].split(", ")[1:]
 
 
+@pytest.mark.parametrize("command", ["graph", "export --to tla"])
+def test_further_sizes_are_ignored_with_a_warning(command):
+    first, both = (
+        run_cli(*command.split(), "raft", "--within", f"{sizes} nodes, term <= 1") for sizes in ("1", "1, 2")
+    )
+    assert (both.returncode, both.stdout) == (0, first.stdout)
+    assert both.stderr and not first.stderr
+
+
+@pytest.mark.parametrize("part", ["3 founders", "without loss"])
+def test_tune_names_the_part_of_within_that_it_ignores(part, capsys):
+    assert parse_cluster_sizes(None, api.load("members"), f"5 nodes, {part}") == (5,)
+    assert part in capsys.readouterr().err
+
+
 @pytest.mark.parametrize(
-    "arguments",
-    [
-        ("tune", "production_members", "--within", "5 nodes, 3 founders"),
-        ("simulate", "raft", "--within", "3 nodes, without loss"),
-        ("graph", "raft", "--within", "1, 2 nodes, term <= 1"),
-        ("export", "raft", "--to", "tla", "--within", "2, 3 nodes, term <= 1"),
-    ],
-    ids=lambda arguments: arguments[0],
+    ("within", "options", "status"),
+    [("", "", 1), (", without restart", "", 0), (", without restart", "--faults kill", 1)],
 )
-def test_unused_part_of_within_is_refused(arguments, tmp_path):
-    result = run_cli(*arguments, cwd=tmp_path)
-    assert result.returncode == 2 and "--within" in result.stderr
+def test_simulate_injects_an_excluded_fault_only_on_request(within, options, status, tmp_path):
+    (tmp_path / "boots.elect").write_text(
+        "protocol boots\nprocess node:\n    durable starts: nat = 0\nfaults: restart\n"
+        "on start: starts := starts + 1\nsafety once: starts < 2\n"
+    )
+    arguments = "--within", f"2 nodes{within}", "--runs", "3", "--jobs", "1", *options.split()
+    result = run_cli("simulate", "boots.elect", *arguments, cwd=tmp_path)
+    assert (result.returncode, "--within" in result.stderr) == (status, bool(options)), result.output
+
+
+def test_simulate_uses_the_network_of_within():
+    request = SimulateOptions("raft", within="3 nodes, without loss, without duplication, without reordering")
+    world = build_world(api.load("raft"), request)
+    assert (world.link.loss, world.link.duplication, world.link.in_order) == (0, 0, True)
+    assert "partition" not in world.faults
 
 
 def test_smaller_cluster_has_no_more_founders_than_nodes():

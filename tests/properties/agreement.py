@@ -102,7 +102,9 @@ def compare_bmc(case: Case) -> str:
         assert case.violations or case.is_cut, reasons
         return UNSAFE
     answers = {part["answer"] for part in parts}
-    assert "not asked" not in answers, reasons
+    if "not asked" in answers:
+        assert result.returncode == UNKNOWN
+        return require_listed("bmc", next(part["reason"] for part in parts if part["answer"] == "not asked"))
     if not answers <= {"proved", "no violation"}:
         return UNDECIDED
     assert not case.violations or (case.depth > depth and result.returncode != HOLDS), (reasons, case.violations)

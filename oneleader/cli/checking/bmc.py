@@ -42,9 +42,6 @@ def run(request: BmcOptions) -> None:
     protocol = read_checked(request.spec)
     if (found := find_cluster_wide_construct(protocol)) is not None:
         fail(f"{protocol.source.name}:{found[1].span.line}: `bmc` does not support {found[0]}; use `check` or `prove`")
-    for constant in (variable for kind in protocol.kinds for variable in kind.variables if variable.given):
-        where = f"{protocol.source.name}:{constant.span.line}"
-        fail(f"{where}: `bmc` does not support the `given` constant `{constant.name}`; use `check` or `prove`")
     only = _select_properties(protocol, request)
     settings = _build_settings(protocol, request, only)
     try:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from oneleader.api.exporting import build_model
+from oneleader.api.exporting import build_model, has_several_sizes
 from oneleader.cli.options.traces import GraphOptions
 from oneleader.cli.output.console import exit_on_error, fail, read_checked, write
 from oneleader.cli.output.formats import GRAPHS
@@ -25,7 +25,7 @@ def run(request: GraphOptions) -> None:
         graph = build_state_graph(model, request.limit)
     except (TooManyStatesError, ValueError) as error:
         fail(str(error))
-    if model.given or find_founder_variables(protocol):
+    if model.given or find_founder_variables(protocol) or has_several_sizes(protocol, request.within):
         print(f"oneleader: the graph shows only {describe_sizes(model)}", file=sys.stderr)
     text = GRAPHS[request.to](graph)
     if request.out is None:

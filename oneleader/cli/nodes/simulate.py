@@ -9,6 +9,7 @@ from dataclasses import fields, replace
 
 from click.exceptions import Exit
 
+from oneleader.cli.nodes.excluded_faults import exclude_faults
 from oneleader.cli.nodes.generate import emit
 from oneleader.cli.nodes.validate_trace import show_refusal, with_other
 from oneleader.cli.options.nodes import SimulateOptions
@@ -150,7 +151,8 @@ def build_world(protocol: Protocol, request: SimulateOptions, both: MixedCluster
         sizes, founders = (sizes[0] + SPARE_NODES,), sizes[0]
     every, lasting, asks = (time for time, _ in times)
     world = World(sizes, request.seconds, faults, every, lasting, asks, link, store, request.drift, timers, founders)
-    return replace(world, cleanup=cleanup[0], given=parse_given_values(effective, sizes, request.given))
+    world = replace(world, cleanup=cleanup[0], given=parse_given_values(effective, sizes, request.given))
+    return world if request.within is None else exclude_faults(world, effective, row, request)
 
 
 def _parse_faults(protocol: Protocol, words: str | None, sizes: tuple[int, ...], *, upgrades: bool) -> tuple[str, ...]:

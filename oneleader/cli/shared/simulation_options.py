@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 
 from oneleader.api.comparing import parse_given, parse_timers
-from oneleader.cli.output.console import exit_on_error, fail
+from oneleader.cli.output.console import exit_on_error, fail, print_note
 from oneleader.cli.shared.given_option import split_given
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.spec.configuration import format_restrictions
@@ -17,8 +16,8 @@ from oneleader.spec.typechecking.overrides import check_from
 def parse_cluster_sizes(spec: Path, protocol: Protocol, within: str | None) -> tuple[int, ...]:
     """Return the number of processes of each type, from `--within` or by default from the spec's first check."""
     row = parse_cluster_row(spec, protocol, within)
-    if within is not None and row.founders is not None:
-        fail(f"--within: every node of this simulation is a member; remove `{row.founders} founders`")
+    for part in () if within is None else format_restrictions(protocol, row):
+        print_note(f"warning: `{part}` is ignored, because this command takes only the sizes from --within")
     return row.sizes[0]
 
 
@@ -34,8 +33,6 @@ def parse_cluster_row(spec: Path, protocol: Protocol, within: str | None) -> Row
         for row in check.rows:
             if row.bounds or row.channel is not None:
                 fail("--within: a simulation has no bounds; pass only sizes, such as '3 nodes'")
-            for part in format_restrictions(protocol, replace(row, founders=None)):
-                fail(f"--within: a simulation takes its network and faults from other options; remove `{part}`")
             if len(row.sizes) > 1:
                 fail("--within: expected one size for each process type")
     return check.rows[0]
