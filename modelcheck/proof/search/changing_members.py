@@ -24,7 +24,7 @@ from oneleader.modelcheck.proof.search.inference.relational.fact import Form, li
 from oneleader.modelcheck.proof.search.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.modelcheck.proof.search.inference.search import Invariant
 from oneleader.modelcheck.proof.search.inferred_clauses import ProposedInvariant, phrase_invariant
-from oneleader.modelcheck.proof.trusted.clauses import append_clauses
+from oneleader.modelcheck.proof.trusted.clauses import append_clauses, omit_properties, omit_voters
 from oneleader.modelcheck.proof.trusted.effects import list_effects
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.result import Proof
@@ -40,6 +40,7 @@ from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof, b
 from oneleader.modelcheck.proof.trusted.statements import describe_claims_under
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.spec import protocol as ir
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_nodes, substitute_self
 from oneleader.spec.types import NAT, SetType
@@ -101,9 +102,11 @@ def add_own_clauses(attempts: Attempts, run: RunContext) -> Proof | Reason:
 
 
 def _omit_other_properties(protocol: Protocol, kept: Collection[str]) -> Protocol:
-    assert protocol.leader is not None
-    properties = tuple(claim for claim in protocol.properties if claim.name in kept)
-    return replace(protocol, properties=properties, leader=replace(protocol.leader, elected_by=None))
+    """Edit the text, with which the source check compares every proof. A spec that would be invalid stays whole."""
+    try:
+        return omit_voters(omit_properties(protocol, {claim.name for claim in protocol.properties}.difference(kept)))
+    except SpecError:
+        return protocol
 
 
 def _iter_unmet(setting: Setting, theorem: ProposedInvariant, trial: SizeProof) -> Iterator[str]:

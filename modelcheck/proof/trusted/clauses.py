@@ -12,6 +12,7 @@ from oneleader.spec.formatting.format import format_source
 from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
 from oneleader.spec.parsing.parser import parse
+from oneleader.spec.parsing.tokens import list_code_tokens
 from oneleader.spec.protocol import Expression, FaultKind, Protocol
 from oneleader.spec.source import Source, Span
 from oneleader.spec.typechecking.typecheck import check
@@ -81,10 +82,27 @@ def omit_properties(protocol: Protocol, names: Collection[str]) -> Protocol:
     source = protocol.source
     lines, items = list(source.lines), parse(source).items
     ends = [*(item.span.line for item in items[1:]), len(lines) + 1]
+    spans = {claim.span for claim in protocol.properties if claim.name in names}
     for item, end in zip(items, ends, strict=True):
-        if isinstance(item, syntax.PropertyItem) and item.name.text in names:
+        is_named = isinstance(item, syntax.PropertyItem) and item.name.text in names
+        if is_named or (isinstance(item, syntax.WritesItem) and item.span in spans):
             lines[item.span.line - 1 : end - 1] = [""] * (end - item.span.line)
     return check(Source(source.name, "\n".join(lines) + "\n"))[0]
+
+
+def omit_voters(protocol: Protocol) -> Protocol:
+    """Remove `elected by` from the text of a spec. The other declarations keep their lines. Raises SpecError."""
+    if protocol.leader is None or protocol.leader.elected_by is None:
+        return protocol
+    text, first = protocol.source.text, protocol.leader.span.line
+    later = (item.span.line for item in parse(protocol.source).items if item.span.line > first)
+    lines = range(first, min(later, default=len(protocol.source.lines) + 1))
+    code = [token for token in list_code_tokens(text) if token.line in lines]
+    commas = {code[index - 1].text: code[index - 2].start for index, token in enumerate(code) if token.text == "by"}
+    end = code[-1].start + len(code[-1].text)
+    start, stop = commas["elected"], commas.get("confirmed", end)
+    shortened = text[:start] + text[stop:end] + "\n" * text.count("\n", start, stop) + text[end:]
+    return check(Source(protocol.source.name, shortened))[0]
 
 
 def list_omitted_properties(whole: Protocol, reduced: Protocol) -> tuple[str, ...]:
