@@ -40,3 +40,12 @@ def test_claim_about_a_quorum_with_own_and_other_constants_holds_only_if_true(na
     assert (status, result["open"], advice in result["wrong"]) == (expected, [], bool(expected))
     status, output = check_report((folder / f"{name}.html").read_text(encoding="utf-8"), tmp_path)
     assert (status, advice in output) == (expected, bool(expected)), output
+
+
+@pytest.mark.parametrize(("name", "expected"), [("sturdy", 0), ("prune", 1)])
+@pytest.mark.all_cases
+def test_guarantee_for_changing_members_holds_only_if_its_axioms_do(name, expected):
+    status, result = recheck(extract(V0_4_0.with_name("155e2718") / "errata.tar.xz") / name)
+    assert (status, result["open"]) == (expected, [])
+    assert any("is_small-of-node-exist" in problem for problem in result["wrong"]) == bool(expected)
+    assert any("errata" in problem for problem in result["wrong"]) == bool(expected)

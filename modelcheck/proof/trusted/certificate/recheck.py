@@ -60,7 +60,7 @@ from oneleader.spec.protocol import Protocol
 
 TRUSTS_MEMBERSHIP = "The proof trusts the model of membership change, and the rules that relate the spec's steps to it."
 ERRATA = (
-    "{author} may have read this spec differently than it is written, and proved a false claim; see the errata in "
+    "{author} may have proved a false claim about this spec; see the errata in "
     "the manual, and run `oneleader check` and `oneleader prove` again"
 )
 
@@ -253,7 +253,8 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
 def _has_errata(claimed: CertificateContents) -> bool:
     """Return whether the certificate's author is a release that is known to have proved false claims."""
     manifest = claimed.manifest
-    return manifest.version < FIELDS_ADDED["source_check"] or manifest.made_by.startswith("oneleader 0.4.0 ")
+    is_listed = manifest.made_by.startswith(("oneleader 0.4.0 ", "oneleader 0.5.0 "))
+    return manifest.version < FIELDS_ADDED["source_check"] or (is_listed and not is_this_build(manifest.made_by))
 
 
 def _verify_source_check(claimed: CertificateContents, original: Protocol, whole: Protocol) -> Iterator[str]:

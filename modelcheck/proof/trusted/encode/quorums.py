@@ -41,7 +41,12 @@ def build_quorum_obligations(setting: Setting) -> tuple[QuorumObligation, ...]:
             files.append(build_fixed_intersection_obligation(setting, kind))
         elif size is not None:
             files += _build_fixed_size_obligations(setting, kind, definition, size)
-    files += [build_intersection_obligation(setting, first, second) for first, second in setting.meeting_quorums]
+    return (*files, *build_axiom_obligations(setting))
+
+
+def build_axiom_obligations(setting: Setting) -> tuple[QuorumObligation, ...]:
+    """Return the obligations behind the axioms of the quorum systems, which are only guessed at small sizes."""
+    files = [build_intersection_obligation(setting, first, second) for first, second in setting.meeting_quorums]
     for system in setting.quorum_systems.values():
         files += iter_quorum_obligations(setting, system)
     return tuple(_name_apart(files))

@@ -29,7 +29,7 @@ from oneleader.modelcheck.proof.trusted.encode.counted_quorums import (
     build_majority_obligation,
 )
 from oneleader.modelcheck.proof.trusted.encode.obligations import Goal, Obligation, ObligationFile, render_obligation
-from oneleader.modelcheck.proof.trusted.encode.quorums import build_quorum_obligations
+from oneleader.modelcheck.proof.trusted.encode.quorums import build_axiom_obligations, build_quorum_obligations
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, View, base_view
 from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
 from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
@@ -341,6 +341,8 @@ def _build_membership_queries(setting: Setting) -> Iterator[Query]:
         yield from _assume_one_vote(step, roles.election)
         yield Goal("stamp", "the stamp fits the term", is_stamped_consistently(step.before, roles))
 
+    for name, title, script in dict.fromkeys(build_axiom_obligations(setting)):
+        yield Query(ObligationFile(name_query(setting, name), title, script, (title,)), (Gap(title),))
     yield _build_own_majority_query(setting, roles.members)
     yield from _build_step_queries(setting, Basis(), require, assume, roles.members)
 
