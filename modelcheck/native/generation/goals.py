@@ -134,7 +134,7 @@ def _emit_crash_gone(context: EmitContext, goals: Goals) -> Iterator[str]:
     """Yield C code that crashes the processes in `gone` and heals any partition.
 
     If the goals are elections, the durable state of those processes is erased too. So are their sent messages in the
-    phase CUT_OFF, where they can no longer arrive.
+    phase CUT_OFF, where they can no longer arrive. Their constants remain, because `quorum` may read them.
     """
     first = 0
     for index, kind in context.kinds():
@@ -142,7 +142,8 @@ def _emit_crash_gone(context: EmitContext, goals: Goals) -> Iterator[str]:
         crash = f"    if (gone >> ({first} + me) & 1) {{ uint64_t *const y = {row};\n"
         if goals.elects:
             layout = context.layout.rows[index]
-            masks = merge_masks(block_masks(block) for name, block in layout.blocks.items() if name != "led")
+            kept = {"led", *(f"var_{variable.name}" for variable in kind.variables if variable.given)}
+            masks = merge_masks(block_masks(block) for name, block in layout.blocks.items() if name not in kept)
             crash += f"    if (phase == CUT_OFF) {{ {emit_clear_masks('y', masks)} }}\n"
         erase = emit_erase_call(kind, StateLoss.DISK if goals.elects else StateLoss.MEMORY)
         crash += f"{erase}\n    set_{kind_name(kind.name)}___up(y, 0); }}\n"

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 from itertools import pairwise
+from pathlib import Path
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import (
@@ -101,3 +103,10 @@ def test_native_engine_matches_reference_with_crash_faults() -> None:
     with NativeEngine(crashing, bounds) as native:
         for scenario in [*iter_crash_scenarios(crashing, (3,))][:2]:
             assert native(crashing, (3,), scenario).answer is reference(crashing, (3,), scenario).answer
+
+
+def test_crashed_node_keeps_its_weight() -> None:
+    protocol = api.load(Path(__file__).with_name("heavy.elect"))
+    single = [scenario for scenario in iter_crash_scenarios(protocol, (3,)) if len(scenario.down) == 1]
+    with NativeEngine(protocol, protocol.checks[0].rows[0], given=((("node", "weight"), (2, 1, 1)),)) as native:
+        assert [native(protocol, (3,), case).answer is Answer.SURVIVES for case in single] == [False, True, True]
