@@ -35,6 +35,7 @@ FILE_COMMANDS = (
     "check sluggish.elect --trace bounded-response.json",
     "prove raft.elect --sizes 3,any --out certificate --invariant raft.invariant",
     "prove counted.elect --sizes any --out certificate-counters",
+    "prove commits.elect --sizes 3,any --out certificate-learned",
     "report raft.elect --out raft-report.html",
     "report vote_forgotten.elect --out vote_forgotten-report.html",
     "report eldest.elect --out eldest-report.html --with refutations",
@@ -106,6 +107,30 @@ def run_cluster(protocol):
             (directory / f"{name}.toml").unlink()
 
 
+def remove_member():
+    """Remove node3 from a running cluster, and leave the state files of all three nodes in `removed`."""
+    (wheel,) = Path.cwd().glob("production_members_election-*.whl")
+    directory = Path("removed")
+    directory.mkdir(exist_ok=True)
+    config = Path("production_members/cluster.toml").resolve()
+    command = [sys.executable, "-m", "production_members_election"]
+    place = {"cwd": directory, "env": {**os.environ, "PYTHONPATH": str(wheel)}}
+    for name, port in HTTP_PORTS.items():
+        text = f'http = "127.0.0.1:{port}"\n' + config.read_text(encoding="utf-8")
+        (directory / f"{name}.toml").write_text(text, encoding="utf-8")
+    nodes = [subprocess.Popen([*command, f"{name}.toml", "--node", name], **place) for name in HTTP_PORTS]
+    try:
+        wait_for_leader(HTTP_PORTS)
+        subprocess.run([*command, "members", "node1.toml", "remove", "node3"], check=True, **place)
+        time.sleep(5)
+    finally:
+        for node in nodes:
+            node.terminate()
+            node.wait()
+        for path in directory.glob("*.toml"):
+            path.unlink()
+
+
 def compress_large_files():
     for directory in [path for path in Path().glob("certificate*") if path.is_dir()]:
         with tarfile.open(f"{directory}.tar.xz", "w:xz") as archive:
@@ -136,6 +161,7 @@ def record_nodes(checkout):
     for protocol in PROTOCOLS:
         print(answer(f"bundle {protocol}.elect --out .")[0], protocol)
     save("served", {protocol: run_cluster(protocol) for protocol in PROTOCOLS})
+    remove_member()
     # The wheels and the client each hold a copy of the runtime, which a shared archive stores only once.
     with tarfile.open("programs.tar.xz", "w:xz") as archive:
         add_client(archive, checkout)

@@ -5,9 +5,11 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 from bench.servers import RedisServer
+from oneleader import Lock
 from tests.support.postgresql import run_postgresql
 
 NAME = "released/it's 100% é"
@@ -56,6 +58,23 @@ def record_directory():
     return {**recording, "files": files}
 
 
+def record_reservation():
+    """Return the files of a lock that was released after its waiter had reserved it and had been killed."""
+    with tempfile.TemporaryDirectory() as temporary:
+        directory = Path(temporary)
+
+        def read_files():
+            return {str(path.relative_to(directory)): path.read_text("utf-8") for path in directory.glob("*/*")}
+
+        command = [sys.executable, "lock_client.py", directory.as_uri(), NAME]
+        with Lock(directory.as_uri(), NAME), subprocess.Popen(command, stdin=subprocess.PIPE, text=True) as waiter:
+            print("acquire 600", file=waiter.stdin, flush=True)
+            while not any("reservation" in text for text in read_files().values()):
+                time.sleep(0.1)
+            waiter.kill()
+        return {"name": NAME, "files": read_files()}
+
+
 def record_redis():
     def ask(*words):
         return json.loads(subprocess.check_output(["redis-cli", "-p", str(server.port), "-3", "--json", *words]))
@@ -84,4 +103,5 @@ def record_postgresql():
 
 def record_stores(checkout):
     stores = {"file": record_directory(), "redis": record_redis(), "postgresql": record_postgresql()}
+    stores["reservation"] = record_reservation()
     Path("stores.json").write_text(json.dumps(stores, indent=1) + "\n", encoding="utf-8")

@@ -6,6 +6,7 @@ import os
 import secrets
 import subprocess
 import sys
+import time
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 
@@ -13,13 +14,13 @@ import psycopg
 import pytest
 
 from bench.servers import RedisServer
-from oneleader import Once, __version__
+from oneleader import Lock, Once, __version__
 from tests.paths import PYTHONPATH
-from tests.released.places import V0_2_0, V0_3_0, V0_4_0, locate_client
+from tests.released.places import V0_2_0, V0_3_0, V0_4_0, V0_5_0, locate_client
 from tests.runtime.coordination.servers import started
 from tests.support.postgresql import run_postgresql
 
-RELEASES = {"0.2.0": V0_2_0, "0.3.0": V0_3_0, "0.4.0": V0_4_0}
+RELEASES = {"0.2.0": V0_2_0, "0.3.0": V0_3_0, "0.4.0": V0_4_0, "0.5.0": V0_5_0}
 CALENDARS = ("day", "week", "month", "30_2_*_*_*")
 STORES = [
     "file",
@@ -129,7 +130,7 @@ def test_stored_data_keeps_its_tokens_and_completed_slots(store, start_client):
     assert client("claim 3 at-most-once") > store.recording["job_token"]
 
 
-@pytest.mark.parametrize("released_version", ["0.3.0", "0.4.0"])
+@pytest.mark.parametrize("released_version", ["0.3.0", "0.4.0", "0.5.0"])
 def test_stored_claims_by_calendar_and_by_arguments_stay_completed(store, start_client):
     store.restore()
     client = start_client(__version__, store.recording["name"])
@@ -140,7 +141,7 @@ def test_stored_claims_by_calendar_and_by_arguments_stay_completed(store, start_
     assert client("call 8") is not None
 
 
-@pytest.mark.parametrize("released_version", ["0.3.0", "0.4.0"])
+@pytest.mark.parametrize("released_version", ["0.3.0", "0.4.0", "0.5.0"])
 def test_call_by_arguments_runs_in_one_version_only(turns):
     for customer, (runner, rival) in enumerate(turns):
         assert runner(f"call {customer}") is not None
@@ -159,7 +160,7 @@ def test_stored_claim_by_arguments_survives_a_new_optional_parameter(store):
     assert [bill(customer, {"é": [1.5, None], "due": at.date()}) for customer in (7, 8)] == [None, 8]
 
 
-@pytest.mark.parametrize("released_version", ["0.4.0"])
+@pytest.mark.parametrize("released_version", ["0.4.0", "0.5.0"])
 def test_stored_claims_by_key_and_with_tolerance_stay_completed(store, start_client):
     store.restore()
     client = start_client(__version__, store.recording["name"])
@@ -171,8 +172,21 @@ def test_stored_claims_by_key_and_with_tolerance_stay_completed(store, start_cli
             assert (claim is None) == is_completed
 
 
-@pytest.mark.parametrize("released_version", ["0.4.0"])
+@pytest.mark.parametrize("released_version", ["0.4.0", "0.5.0"])
 def test_call_by_key_runs_in_one_version_only(turns):
     for customer, (runner, rival) in enumerate(turns):
         assert runner(f"call-by-key {customer} first") is not None
         assert rival(f"call-by-key {customer} second") is None
+
+
+@pytest.mark.parametrize("timeout", [0, None])
+def test_stored_reservation_of_a_killed_waiter_keeps_nobody_out(timeout, tmp_path):
+    recording = json.loads((V0_5_0 / "stores.json").read_text(encoding="utf-8"))["reservation"]
+    for name, text in recording["files"].items():
+        if text:
+            state = json.loads(text)
+            state["reservation"]["renewed_at"] = time.time()
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text and json.dumps(state), encoding="utf-8")
+    with Lock(tmp_path.as_uri(), recording["name"], ttl=600, timeout=timeout) as lease:
+        assert lease.token > state["token"]

@@ -16,12 +16,12 @@ from oneleader.spec.typechecking.typecheck import load
 from tests.cli.nodes.nodes_support import PATIENCE
 from tests.paths import ROOT
 from tests.released.nodes import cluster
-from tests.released.places import DEBF372C, V0_2_0, V0_3_0, V0_4_0, locate_programs
+from tests.released.places import DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, locate_programs
 from tests.released.questions import describe_interface, keys_of, names_of_metrics, told
 from tests.released.today import answer
 from tests.support.ports import free_ports
 
-RELEASES = (DEBF372C, V0_2_0, V0_3_0, V0_4_0)
+RELEASES = (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0)
 with_each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 
 
@@ -76,7 +76,7 @@ def test_documented_runtime_modules_keep_their_public_names(release):
     ("release", "path"),
     [
         pytest.param(release, path, id=f"{release.name} {path}")
-        for release in (V0_2_0, V0_3_0, V0_4_0)
+        for release in (V0_2_0, V0_3_0, V0_4_0, V0_5_0)
         for path in read_recording("api", release)
     ],
 )
@@ -103,7 +103,7 @@ def test_saved_counterexample_replays(spec, trace, release):
 
 
 @pytest.mark.parametrize(("spec", "trace", "version"), [("restless", "stays", 2), ("sluggish", "bounded-response", 3)])
-@pytest.mark.parametrize("release", [V0_2_0, V0_3_0, V0_4_0], ids=lambda release: release.name)
+@pytest.mark.parametrize("release", [V0_2_0, V0_3_0, V0_4_0, V0_5_0], ids=lambda release: release.name)
 def test_saved_counterexample_in_a_later_format_replays(release, spec, trace, version):
     assert read_recording(trace, release)["version"] == version
     assert answer("replay", str(release / f"{spec}.elect"), str(release / f"{trace}.json"))[0] == 0

@@ -9,7 +9,7 @@ from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
 from oneleader.tools.report.verify import ASSET, TOTAL_SECONDS, parse_report
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
-from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0
+from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 from tests.released.today import answer
 
@@ -25,8 +25,9 @@ RAFT_CERTIFICATES = [AB86A01 / "certificate-raft.tar.gz", DEBF372C / "certificat
         V0_2_0 / "certificate-timed.tar.xz",
         V0_3_0 / "certificate.tar.xz",
         V0_4_0 / "certificate.tar.xz",
+        V0_5_0 / "certificate.tar.xz",
     ],
-    ids=["ab86a01", "debf372c", "timed", "5a99942a", "5a99942a timed", "b9ec1d80", "9adcd0a1"],
+    ids=["ab86a01", "debf372c", "timed", "5a99942a", "5a99942a timed", "b9ec1d80", "9adcd0a1", "155e2718"],
 )
 @pytest.mark.all_cases
 def test_released_certificate_holds(archive, tmp_path):
@@ -36,11 +37,19 @@ def test_released_certificate_holds(archive, tmp_path):
     assert result["goals"] > result["obligations"] > 10
     if archive.parent == AB86A01:
         assert result["stored_obligations"] == "different"
-    if archive.parent in (V0_3_0, V0_4_0):
+    if archive.parent in (V0_3_0, V0_4_0, V0_5_0):
         assert [entry["name"] for entry in result["guarantees"] if entry["proved"]] == [
             "one-leader-at-a-time",
             "rejoin",
         ]
+
+
+def test_released_certificate_with_learned_clauses_holds(tmp_path):
+    certificate = unpack(V0_5_0 / "certificate-learned.tar.xz", tmp_path)
+    assert "invariant learned" in (certificate / "proof.elect").read_text(encoding="utf-8")
+    status, result = recheck(certificate)
+    assert (status, result["wrong"], result["open"]) == (0, [], [])
+    assert result["claimed_for"][0].startswith("3 nodes")
 
 
 def test_released_file_of_clauses_completes_a_proof():
@@ -49,7 +58,7 @@ def test_released_file_of_clauses_completes_a_proof():
     assert status == 0, output
 
 
-@pytest.mark.parametrize("release", [V0_3_0, V0_4_0], ids=lambda release: release.name)
+@pytest.mark.parametrize("release", [V0_3_0, V0_4_0, V0_5_0], ids=lambda release: release.name)
 @pytest.mark.all_cases
 def test_released_certificate_with_vote_counters_holds(release, tmp_path):
     certificate = unpack(release / "certificate-counters.tar.xz", tmp_path)
@@ -111,7 +120,7 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
 
 
 @pytest.mark.parametrize("name", ["eldest", "vote_forgotten", "raft"])
-@pytest.mark.parametrize("release", [DEBF372C, V0_2_0, V0_3_0, V0_4_0], ids=lambda release: release.name)
+@pytest.mark.parametrize("release", [DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0], ids=lambda release: release.name)
 @pytest.mark.all_cases
 def test_released_report_holds(release, name, tmp_path):
     status, output = check_report(read_report(name, release), tmp_path)
