@@ -233,10 +233,14 @@ def main() -> None:
             sys.exit(3)
         click.echo(f"oneleader: {missing} is not installed. Install Oneleader again, with its dependencies.", err=True)
         sys.exit(3)
-    except Exception:
-        # Python would exit with status 1, which means a violation. An internal error is not a verdict.
-        traceback.print_exc()
-        sys.exit(3)
+    except Exception as error:
+        from oneleader.modelcheck.proof.trusted.solver_packages import find_unusable_solver
+
+        if (problem := find_unusable_solver(error)) is None:
+            traceback.print_exc()
+        else:
+            click.echo(f"oneleader: {problem}", err=True)
+        sys.exit(3)  # Python would exit with status 1, which means a violation. An internal error is not a verdict.
 
 
 if __name__ == "__main__":

@@ -12,23 +12,14 @@ from functools import cache
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
-from oneleader import format_install_command
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.proof.trusted.earlier_answers import recall_or_solve
+from oneleader.modelcheck.proof.trusted.solver_packages import MissingSolverError as MissingSolverError
+from oneleader.modelcheck.proof.trusted.solver_packages import import_solver
 from oneleader.spec.immutable import immutable
 
 T = TypeVar("T")
-
-
-class MissingSolverError(Exception):
-    """A solver is not installed."""
-
-    def __init__(self, package: str) -> None:
-        super().__init__(package)  # Keep the argument unchanged, so that the exception can be unpickled.
-
-    def __str__(self) -> str:
-        return f"{self.args[0]} is not installed, but is required: {format_install_command(self.args[0])}"
 
 
 def require_solvers() -> None:
@@ -43,10 +34,7 @@ CONFLICTS_PER_CALL = 3000
 
 def create_sat_solver(clauses: Sequence[Sequence[int]], name: str = GLUCOSE, *, with_proof: bool = False) -> Any:
     """Create a SAT solver that is loaded with `clauses`. Raises MissingSolverError."""
-    try:
-        from pysat import solvers
-    except ImportError as missing:
-        raise MissingSolverError("python-sat") from missing
+    solvers = import_solver("python-sat")
     with defer_interrupts():  # The finalizer of a half-built solver would print a traceback.
         return _make_interruptible_class(solvers)(
             name=name,
@@ -99,10 +87,7 @@ def solve_with_budget(solver: Any, assumptions: Sequence[int], conflicts: int) -
 
 def z3_version() -> str:
     """Return Z3's name and version. Raises MissingSolverError."""
-    try:
-        import z3
-    except ImportError as missing:
-        raise MissingSolverError("z3-solver") from missing
+    z3 = import_solver("z3-solver")
     return f"z3 {z3.get_version_string()}"
 
 
@@ -226,10 +211,7 @@ def _set_z3_handles_ctrl_c(enabled: bool) -> None:
 
 def _run_z3(text: str, seconds: float, reuses_context: bool = False) -> str:
     """Return Z3's output for an SMT-LIB script, with a time limit for each query. Raises MissingSolverError."""
-    try:
-        import z3
-    except ImportError as missing:
-        raise MissingSolverError("z3-solver") from missing
+    z3 = import_solver("z3-solver")
     idle = None
     if reuses_context:
         idle, _thread.idle = _thread.idle, None
@@ -325,10 +307,7 @@ def z3_answer(text: str, seconds: float) -> str:
 
 def cvc5_version() -> str:
     """Return cvc5's name and version. Raises MissingSolverError."""
-    try:
-        import cvc5
-    except ImportError as missing:
-        raise MissingSolverError("cvc5") from missing
+    cvc5 = import_solver("cvc5")
     return f"cvc5 {cvc5.__version__}"
 
 
@@ -422,11 +401,8 @@ def extract_query(text: str, index: int) -> str:
 
 def _run_cvc5(text: str, options: dict[str, str], seconds: float) -> tuple[list[str], bytes]:
     """Return cvc5's answers, and a proof of the last one if it is `unsat` and proofs are enabled."""
-    try:
-        import cvc5
-    except ImportError as missing:
-        raise MissingSolverError("cvc5") from missing
-    solver = cvc5.Solver()
+    cvc5 = import_solver("cvc5")
+    solver = cvc5.Solver(cvc5.TermManager())
     for name, value in options.items():
         solver.setOption(name, value)
     solver.setOption("tlimit-per", str(max(int(seconds * 1000), 1)))
