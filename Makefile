@@ -29,7 +29,7 @@ LINKS := $(addprefix oneleader/,spec modelcheck codegen generated runtime)
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help setup verify test slow gate full tiers external tools cluster coverage chaos lint format trusted bench lock codemirror clean
+.PHONY: help setup verify test slow gate full tiers external tools cluster fresh coverage chaos lint format trusted bench lock codemirror clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' Makefile
@@ -108,6 +108,9 @@ tools: $(RAY) ## install what `make external` needs (uses apt and micromamba)
 
 cluster: $(RAY) ## run one search on a local Ray cluster
 	$(BIN)/python -m pytest --require-tools tests/cli/checking/test_on.py::test_a_local_cluster_gives_the_same_verdict
+
+fresh: $(DEV) ## install the wheel without the pinned versions, run the four jobs and verify the report
+	$(BIN)/python -m pytest --require-tools tests/cli/test_declared_versions.py::test_installation_from_the_readme_does_the_four_jobs
 
 coverage: $(DEV) | $(LINKS) ## measure the line coverage of `make test`, including child processes
 	rm -rf build/coverage

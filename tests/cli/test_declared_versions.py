@@ -11,6 +11,7 @@ import pytest
 from packaging.requirements import Requirement
 
 from tests.paths import ROOT
+from tests.support.commands import DEPRECATION_FILTERS
 from tests.support.tools import NEWEST_PYTHON, OLDEST_PYTHON, PROJECT
 
 pytestmark = pytest.mark.real_solvers
@@ -18,12 +19,13 @@ pytestmark = pytest.mark.real_solvers
 EXTRAS = ("certificates", "etcd", "figures", "metrics", "postgresql", "recheck", "zookeeper")
 """Ray and Zig are left out because of their size."""
 JOBS = (
-    "specs production --copy my.elect",
     "check my.elect --nodes 3 --no-progress",
     "generate my.elect --out elector --no-progress",
-    "compare my.elect --nodes 3 --trials 10 --samples 100 --plot plot.svg --no-progress",
+    "compare my.elect --nodes 3 --trials 10 --samples 100 --no-progress",
     "report my.elect --out report.html --no-progress",
     "report --check report.html --no-progress",
+    "prove my.elect --nodes 3 --out proof --no-progress",
+    "recheck proof --no-progress",
 )
 IMPORT_EVERYTHING = """
 import importlib, pkgutil, oneleader
@@ -54,7 +56,8 @@ asyncio.run(nest())
 
 
 def run(*command: str | Path, cwd: Path) -> subprocess.CompletedProcess[str]:
-    environment = {name: value for name, value in os.environ.items() if name not in ("PYTHONPATH", "MAKEFLAGS")}
+    unset = ("PYTHONPATH", "PYTHONWARNINGS", "MAKEFLAGS")
+    environment = {name: value for name, value in os.environ.items() if name not in unset}
     environment |= {"ONELEADER_CACHE": str(cwd / "cache"), "ONELEADER_REUSE": "1"}
     result = subprocess.run(command, cwd=cwd, env=environment, capture_output=True, text=True)
     assert result.returncode == 0, result.stdout + result.stderr
@@ -70,18 +73,38 @@ def list_lowest_versions() -> list[str]:
     return pins
 
 
-def install_and_use(interpreter: Path, pins: list[str], folder: Path) -> None:
+def install_wheel(interpreter: Path | str, extras: tuple[str, ...], options: list[str], folder: Path) -> Path:
+    """Install the wheel into a new environment, without `constraints.txt`, and return its interpreter."""
     run(sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", folder, cwd=ROOT)
     (wheel,) = folder.glob("*.whl")
     run(interpreter, "-m", "venv", "environment", cwd=folder)
     python = folder / "environment" / "bin" / "python"
-    packages = f"{wheel}[{','.join(EXTRAS)}]", *pins
-    run(python, "-m", "pip", "install", "--quiet", "--no-compile", "--only-binary", ":all:", *packages, cwd=folder)
+    run(python, "-m", "pip", "install", "--quiet", "--no-compile", *options, f"{wheel}[{','.join(extras)}]", cwd=folder)
+    return python
+
+
+def run_jobs(command: list[Path | str], jobs: tuple[str, ...], folder: Path) -> None:
+    for job in jobs:
+        stderr = run(*command, "-m", "oneleader", *job.split(), cwd=folder).stderr
+        assert "warning" not in stderr.lower() and "deprecat" not in stderr.lower(), job
+
+
+def install_and_use(interpreter: Path, pins: list[str], folder: Path) -> None:
+    python = install_wheel(interpreter, EXTRAS, ["--only-binary", ":all:", *pins], folder)
     run(python, "-c", IMPORT_EVERYTHING, cwd=folder)
     locks = run(python, "-c", TAKE_LOCKS, cwd=folder)
     assert (locks.stdout.split(), locks.stderr) == (["1", "2"], "")
-    for job in JOBS:
-        assert "warning" not in run(python, "-m", "oneleader", *job.split(), cwd=folder).stderr.lower(), job
+    plot = "compare my.elect --nodes 3 --trials 10 --samples 100 --plot plot.svg --no-progress"
+    run_jobs([python], ("specs production --copy my.elect", *JOBS, plot), folder)
+
+
+@pytest.mark.external("package-index")
+def test_installation_from_the_readme_does_the_four_jobs(tmp_path: Path) -> None:
+    """Python hides a dependency's deprecation warnings by default, although they announce the next failure."""
+    assert "pip install --prefer-binary '.[recheck]'" in (ROOT / "README.md").read_text(encoding="utf-8")
+    python = install_wheel(sys.executable, ("recheck",), ["--prefer-binary"], tmp_path)
+    options = [f"-W{rule}" for rule in DEPRECATION_FILTERS]
+    run_jobs([python, *options], ("specs raft --copy my.elect", *JOBS), tmp_path)
 
 
 @pytest.mark.external("oldest-python", "package-index")

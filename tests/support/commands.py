@@ -23,6 +23,13 @@ from oneleader.cli.output.status_line import LOGGED_STATUS
 from tests.paths import PYTHONPATH
 
 HOLDS, VIOLATED, BAD_INPUT, UNKNOWN = 0, 1, 2, 3
+DEPRECATION_FILTERS = (
+    "error::DeprecationWarning",
+    "error::PendingDeprecationWarning",
+    "error::FutureWarning",
+    "ignore:This process:DeprecationWarning",  # Python warns about a fork beside any thread, even a solver's idle one.
+)
+"""The warning filters of a new interpreter, to which those of pytest do not apply."""
 
 
 @dataclass(frozen=True)
@@ -94,7 +101,7 @@ def cli_command(*arguments: str | Path) -> list[str]:
 
 def cli_environment(**changes: str) -> dict[str, str]:
     """Return an environment in which a new interpreter imports this checkout."""
-    return {**os.environ, "PYTHONPATH": PYTHONPATH, **changes}
+    return {**os.environ, "PYTHONPATH": PYTHONPATH, "PYTHONWARNINGS": ",".join(DEPRECATION_FILTERS), **changes}
 
 
 @contextmanager
