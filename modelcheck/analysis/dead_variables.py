@@ -13,6 +13,7 @@ differ only in dead variables are bisimilar, so verdicts and the lengths of coun
 from __future__ import annotations
 
 import math
+from collections import defaultdict
 from collections.abc import Iterator
 from itertools import product
 from typing import assert_never
@@ -90,7 +91,35 @@ def find_dead_variables(model: Model, until: float = math.inf) -> tuple[DeadVari
                 values = _find_dead_values(model, kind, variable, control, effort)
                 if values:
                     rules.append(DeadVariable(kind.name, variable.name, control.name, values))
-    return tuple(rules)
+    return _close_chains(model, rules)
+
+
+def _close_chains(model: Model, rules: list[DeadVariable]) -> tuple[DeadVariable, ...]:
+    """Extend the rules so that one simultaneous reset gives equivalent states the same representative.
+
+    A dead control variable might as well have any value, so everything that it controls is dead too. A rule that closes
+    a cycle is dropped, because two variables must not each be reset on account of the other.
+    """
+    accepted: dict[tuple[str, str], list[DeadVariable]] = defaultdict(list)
+
+    def list_causes(rule: DeadVariable) -> list[DeadVariable]:
+        causes = [rule]
+        for cause in causes:
+            if is_conditional(cause):
+                causes += [other for other in accepted[cause.kind, cause.control] if other not in causes]
+        return causes
+
+    def is_conditional(rule: DeadVariable) -> bool:
+        return rule.values != _domain(model.kinds[rule.kind].variable(rule.control))
+
+    for rule in rules:
+        if not any(cause.control == rule.variable and is_conditional(cause) for cause in list_causes(rule)):
+            accepted[rule.kind, rule.variable].append(rule)
+    closed: dict[tuple[str, str, str], Values] = defaultdict(frozenset)
+    for rule in rules:
+        for cause in list_causes(rule) if rule in accepted[rule.kind, rule.variable] else ():
+            closed[rule.kind, rule.variable, cause.control] |= cause.values
+    return tuple(DeadVariable(*key, values) for key, values in closed.items())
 
 
 def clock_variables(protocol: Protocol) -> frozenset[tuple[str, str]]:
