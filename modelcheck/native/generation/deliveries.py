@@ -141,7 +141,7 @@ def _emit_not_spared(context: EmitContext, sender: str, receiver: str) -> str:
         f"(j == {j.number} && me == {me.number})"
         for j in context.model.spared
         for me in context.model.spared
-        if j != me and (j.kind, me.kind) == (sender, receiver) and context.model.is_spared(j, me)
+        if (j.kind, me.kind) == (sender, receiver) and context.model.is_spared(j, me)
     ]
     return f" && !({' || '.join(spared)})" if spared else ""
 
