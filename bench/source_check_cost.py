@@ -1,4 +1,4 @@
-"""Measure how much the source check and the encoding check add to the wall time of whole commands.
+"""Measure how much the source, encoding and compilation checks add to the wall time of whole commands.
 
 python -m bench.source_check_cost [--runs 5] [--document]
 """
@@ -20,16 +20,17 @@ from oneleader.spec.builtin import list_builtin_specs
 COMMAND = "python -m bench.source_check_cost"
 SPECS = ("production", "raft", "ring")
 WITH_CHECK = "from oneleader.__main__ import main; main()"
-WITHOUT_ENCODING_CHECK = f"""
+WITH_SOURCE_CHECK_ONLY = f"""
 from oneleader.modelcheck.source_check import background
 background.run_check_once = lambda key, check: None
+background.has_passed = lambda key: True
 {WITH_CHECK}
 """
 WITHOUT_CHECKS = f"""
 from oneleader.modelcheck.source_check import background, result
 background.fingerprint = lambda protocol: ""
 background._recall = lambda key: result.SourceCheck(0, 0, 0, 0, ())
-{WITHOUT_ENCODING_CHECK}
+{WITH_SOURCE_CHECK_ONLY}
 """
 """The product has no option that turns a check off, so these programs pretend that it has passed."""
 
@@ -53,7 +54,7 @@ def time_command(program: str, arguments: Sequence[str], text: str) -> float:
 
 def measure(arguments: Sequence[str], text: str, runs: int) -> tuple[str, ...]:
     """Return the table row for one command."""
-    programs = WITHOUT_CHECKS, WITHOUT_ENCODING_CHECK, WITH_CHECK
+    programs = WITHOUT_CHECKS, WITH_SOURCE_CHECK_ONLY, WITH_CHECK
     jobs = [(partial(time_command, program, arguments, text), runs + 1) for program in programs]
     # The first run of each may compile the model or the bytecode.
     neither, source, both = (statistics.median(seconds[1:]) for seconds in run_interleaved(jobs))
@@ -76,7 +77,7 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
             rows.append(measure(command, text, options.runs))
             print(*rows[-1], file=sys.stderr, flush=True)
     table = markdown_table(
-        ("command", "without checks", "with the source check", "ratio", "with the encoding check too", "ratio"), rows
+        ("command", "without checks", "with the source check", "ratio", "with all checks", "ratio"), rows
     )
     table += f"\nMedians of {options.runs} interleaved runs on {describe_machine()}.\n"
     if options.document:

@@ -12,6 +12,7 @@ from importlib import import_module
 import pytest
 
 from oneleader.cli.main import GC_THRESHOLD_OBJECTS
+from oneleader.modelcheck.compilation_check import requests
 from oneleader.modelcheck.native.compilation import build
 from tests.paths import ROOT
 from tests.support.machine_cache import MACHINE_CACHE
@@ -22,6 +23,10 @@ os.environ.pop("GITHUB_ACTIONS", None)
 # No test may depend on what another one has checked or proved before.
 os.environ["ONELEADER_REUSE"] = "0"
 os.environ["OPENBLAS_NUM_THREADS"] = "1"
+
+# Thousands of tests search a small model, so the compilation check compares only a few states of each. Its own
+# tests restore the budget.
+requests.BUDGET_STEPS = 60
 
 register_profiles()
 

@@ -53,6 +53,24 @@ class Lookahead:
     results: list[tuple[object, Any]] = field(default_factory=list)  # a list, because models are not hashable
 
 
+@dataclass(eq=False)
+class PendingChecks:
+    """The checks of a translation that a process has started or put off. See `source_check.pending`.
+
+    Attributes:
+        cleanup: Stops the child processes.
+        checks: The checks by their keys. Each raises an error if it fails.
+        children: The processes that run some of them.
+        followers: What to do once all have passed.
+    """
+
+    cleanup: ExitStack
+    process_id: int = field(default_factory=os.getpid)
+    checks: dict[str, Callable[[], None]] = field(default_factory=dict)
+    children: dict[str, Any] = field(default_factory=dict)
+    followers: list[Callable[[], None]] = field(default_factory=list)
+
+
 @immutable
 class RunContext:
     """The resources of a run. By default it has all cores and no deadline, and it neither reports nor saves anything.
@@ -68,6 +86,7 @@ class RunContext:
         lookahead: The work that has been started early, or None if that is not allowed.
         on_poll: Called whenever the work checks whether it has to stop, also in other threads and forked processes. Its
             argument tells whether it may take long, which it must not while a native call runs.
+        pending: The checks that a verdict still has to wait for, or None if each check runs at once.
     """
 
     deadline: float = math.inf
@@ -79,6 +98,7 @@ class RunContext:
     max_optimization: str = "-O3"
     lookahead: Lookahead | None = None
     on_poll: Callable[[bool], None] | None = None
+    pending: PendingChecks | None = None
 
     def __reduce__(self) -> tuple[Callable[[float, str], RunContext], tuple[float, str]]:
         """Send only the limits to another process. The deadline becomes a duration, because clocks differ."""

@@ -24,6 +24,7 @@ from oneleader.modelcheck.liveness.searches.early_proofs import try_proofs, try_
 from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, check_recovers, try_proof
 from oneleader.modelcheck.native.bindings.checkpoint import SUFFIX
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.source_check.pending import wait_for_checks
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Property, PropertyKind
 
@@ -89,6 +90,11 @@ def check_liveness(
         if known[claim.name].stopped is Status.CANCELLED:
             raise KeyboardInterrupt
 
+    def may_save(result: LivenessResult) -> bool:
+        if result.holds and limits.run.cache.is_active:
+            wait_for_checks(limits.run)
+        return _is_decided(result)
+
     for index, claim in enumerate(claims):
         cache_key = "liveness", model, claim, reductions, native, limits.max_depth, limits.max_states
         tape = None
@@ -113,7 +119,7 @@ def check_liveness(
                     may_reduce=is_reduced,
                     budget=recovery_budget,
                 )
-                outcome = known.get(claim.name) or limits.run.cache.compute(cache_key, search, _is_decided)
+                outcome = known.get(claim.name) or limits.run.cache.compute(cache_key, search, may_save)
             if (
                 prover is not None
                 and not is_large

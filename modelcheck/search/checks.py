@@ -12,12 +12,14 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from types import MappingProxyType
 
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
+from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.liveness.check import SMALL_SIZE, liveness_properties
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.search import no_compiler
@@ -39,6 +41,7 @@ from oneleader.modelcheck.search.resume import ExplorationCheckpoint
 from oneleader.modelcheck.search.reuse import REUSE_REMARK, EarlierRun, is_reusable
 from oneleader.modelcheck.search.verdict import Answer, Exploration, PythonLimit, Verdict
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.source_check.pending import call_after_checks, defer_checks, is_deferring, wait_for_checks
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol
 
@@ -175,6 +178,7 @@ def run_check(
     Raises:
         SpecError: The check does not bound the spec, or is otherwise invalid for it.
         EngineUnavailableError: The requested engine cannot search a model.
+        SourceMismatchError: A compiled model differs from the reference semantics.
     """
     models = plan_models(protocol, check, options)
     next_models: list[Model] = []
@@ -184,7 +188,7 @@ def run_check(
     order = sorted(range(len(models)), key=lambda number: rank(models[number]))
     results: dict[int, Exploration] = {}
     start = time.monotonic()
-    with allow_precompilation(options.run) as run:
+    with defer_checks(options.run) as deferring, allow_precompilation(deferring) as run:
         for position, number in enumerate(order):
             python_states = options.python_states + no_compiler.count_python_states(results.values())
             unexplored = [models[later] for later in order[position + 1 :] if later not in known]
@@ -199,8 +203,22 @@ def run_check(
             )
             if ends_check(results[number], run):
                 break
+        if all(result.answer is Answer.HOLDS or result.is_deferred for result in results.values()):
+            request_constants_check(models, run, merges_orders=options.merges_orders)
+        if results and not is_deferring(options.run):
+            results[number] = _confirm(results[number], run)
     skipped = tuple(model for number, model in enumerate(models) if number not in results)
     return build_verdict(protocol, check.name, [results[number] for number in sorted(results)], skipped)
+
+
+def _confirm(last: Exploration, run: RunContext) -> Exploration:
+    """Wait for the compilation checks of the searches so far, unless the last one has made them unnecessary."""
+    try:
+        if last.answer is not Answer.VIOLATED and not last.is_interrupted:
+            wait_for_checks(run)
+    except KeyboardInterrupt:
+        return report_unstarted(last.model, Status.CANCELLED, run)
+    return last
 
 
 def recall_check(protocol: Protocol, check: Check, options: Options) -> tuple[Exploration, ...] | None:
@@ -256,17 +274,20 @@ def explore(
         may_defer=may_defer,
         safety=safety,
     )
-    with allow_precompilation(options.run.labelled(describe_sizes(model))) as run:
+    with defer_checks(options.run.labelled(describe_sizes(model))) as deferring, allow_precompilation(deferring) as run:
         try:
             result = run_strategies(STRATEGIES, task, run)
         except KeyboardInterrupt:
             return _report_stop(task, Status.CANCELLED, run)
-    if isinstance(result, Reason):  # The last strategy always has a result, so the time has run out before it.
-        return _report_stop(task, Status.TIME, run)
-    if not run.is_expired and not result.is_deferred:
-        task.checkpoint.save(result)
-        if task.earlier_run is not None:
-            task.earlier_run.save(result)
+        is_final = not run.is_expired
+        if isinstance(result, Reason):  # The last strategy always has a result, so the time has run out before it.
+            result, is_final = _report_stop(task, Status.TIME, run), False
+        if run.cache.is_active or not is_deferring(options.run):
+            result = _confirm(result, run)
+        if is_final and not result.is_deferred:
+            task.checkpoint.save(result)
+            if task.earlier_run is not None:
+                call_after_checks(partial(task.earlier_run.save, result), run)
     return result
 
 

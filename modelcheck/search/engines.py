@@ -16,6 +16,11 @@ from oneleader.modelcheck.analysis.abstraction import Abstraction, find_abstract
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, steps_commute
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Watch
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.compilation_check.requests import (
+    request_abstraction_check,
+    request_safety_check,
+    request_search_check,
+)
 from oneleader.modelcheck.native.bindings.checkpoint import (
     RESTARTED_REMARK,
     CheckpointedSearch,
@@ -26,7 +31,7 @@ from oneleader.modelcheck.native.bindings.checkpoint import (
 )
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, NumberOverflowError, compile_model, compile_tiered
 from oneleader.modelcheck.native.bindings.shard import add_sharding
-from oneleader.modelcheck.native.bindings.trace_reconstruction import reconstruct_trace
+from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError, reconstruct_trace
 from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.compilation.precompile import find_reductions
 from oneleader.modelcheck.native.compilation.tiers import precompile_specialized
@@ -145,6 +150,7 @@ def prepare_native_engine(model: Model, options: Options, *, is_long: bool = Fal
             raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
 
     def abstract(abstraction: Abstraction) -> Search:
+        request_abstraction_check(model, abstraction, options.run)
         try:
             return prepare_native_engine(abstraction.model, options, is_long=True).search
         except (CompilerNotFoundError, CompilationError) as problem:
@@ -224,7 +230,7 @@ def _compile_search(model: Model, reductions: Reductions, options: Options, *, i
         )
         try:
             with open_search(limits) as running:
-                yield _NativeSearchAdapter(running, is_restarted=is_restarted)
+                yield _NativeSearchAdapter(running, run, is_restarted=is_restarted)
         except CheckpointError as problem:
             raise EngineUnavailableError(f"--resume: {problem}") from problem
 
@@ -234,7 +240,8 @@ def _compile_search(model: Model, reductions: Reductions, options: Options, *, i
 class _NativeSearchAdapter:
     """An adapter that converts the traces of a native search into traces of the reference semantics."""
 
-    def __init__(self, search: NativeSearch | ShardedSearch, *, is_restarted: bool) -> None:
+    def __init__(self, search: NativeSearch | ShardedSearch, run: RunContext, *, is_restarted: bool) -> None:
+        self._run = run
         self._search = search
         self._explorer = search.explorer
         self.resume_remarks = (RESTARTED_REMARK,) if is_restarted else search.resume_remarks
@@ -252,6 +259,7 @@ class _NativeSearchAdapter:
             raise EngineUnavailableError(f"{problem}; use --engine python, which has unbounded integers") from problem
         except (CompilerNotFoundError, CompilationError) as problem:
             raise EngineUnavailableError(f"a worker cannot compile the model: {problem}") from problem
+        request_search_check(self._explorer, outcome, self._run)
         if self._explorer.reductions.partial_order:
             self._raw_hits = {as_asked(self._explorer, hit): hit for hit in outcome.hits}
             outcome = replace(outcome, hits=tuple(self._raw_hits))
@@ -264,9 +272,12 @@ class _NativeSearchAdapter:
         path = self._search.trace(raw_hit)
         if path is None:
             return None
-        return (expand_trace if self._explorer.reductions.partial_order else reconstruct_trace)(
-            self._explorer, path, raw_hit
-        )
+        replay = expand_trace if self._explorer.reductions.partial_order else reconstruct_trace
+        try:
+            return replay(self._explorer, path, raw_hit)
+        except EngineMismatchError:
+            request_safety_check(self._explorer, self._run)  # Its report would name the cause.
+            raise
 
 
 def describe_symmetry(model: Model, choice: EngineOptions) -> str:

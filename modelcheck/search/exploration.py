@@ -36,6 +36,7 @@ from oneleader.modelcheck.semantics.initial_states import bounds_of_given
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.modelcheck.semantics.reference import take_initial_step
+from oneleader.modelcheck.source_check.pending import wait_for_checks
 from oneleader.modelcheck.traces.explain import explain_violation
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import PropertyKind
@@ -102,7 +103,8 @@ def _run_search(model: Model, engine: Engine, options: Options) -> SearchResult:
     with engine.search(_limit_memory(options.limits) if options.distribution is None else options.limits) as search:
         outcome = search.run(watch_search(options.run))
         trace = search.trace(outcome.violations[0]) if outcome.violations else None
-    if outcome.status is Status.EXHAUSTED:
+    if is_saved and outcome.status is Status.EXHAUSTED:
+        wait_for_checks(options.run)
         entry.save((outcome, trace, search.remarks))
     return outcome, trace, (*search.resume_remarks, *search.remarks)
 

@@ -17,6 +17,7 @@ from oneleader.modelcheck.search.exploration import search_safety
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.properties import FAILURE, list_checked_properties
+from oneleader.modelcheck.source_check.pending import defer_checks
 
 SEARCH_SECONDS = 2.0
 TOTAL_SECONDS = 20.0
@@ -44,9 +45,9 @@ def _search(violated: Exploration, names: frozenset[str], options: Options) -> t
     run = replace(options.run, cache=NO_CACHE).within(TOTAL_SECONDS).limit_optimization(QUICKLY_COMPILED).quiet()
     seconds = min(options.limits.seconds or SEARCH_SECONDS, SEARCH_SECONDS)
     brief = replace(options.with_limits(run=run, seconds=seconds), checkpoint_directory=None)
-    # Ctrl-C must not discard the counterexample that has been found.
-    with suppress(*STOP_ERRORS, EngineUnavailableError):
-        outcome = search_safety(replace(violated.model, only=names), brief, lambda _: None).outcome
+    # Ctrl-C must not discard the counterexample that has been found. Only a violation counts, so no check is awaited.
+    with suppress(*STOP_ERRORS, EngineUnavailableError), defer_checks(run) as unchecked:
+        outcome = search_safety(replace(violated.model, only=names), brief.with_run(unchecked), lambda _: None).outcome
         return () if outcome is None else outcome.violations
     return ()
 

@@ -3,22 +3,16 @@
 from __future__ import annotations
 
 import json
-import os
-import select
-import signal
-import sys
-import threading
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import asdict, replace
 from functools import partial
-from typing import NoReturn, TextIO
 
 from oneleader.build_id import build_id
 from oneleader.modelcheck.base.earlier_runs import RESULTS, Store, is_reuse_enabled
-from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext, is_only_thread
-from oneleader.modelcheck.base.signals import defer_interrupts, ignore_ctrl_c
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.source_check.child import may_fork, start_child
 from oneleader.modelcheck.source_check.result import TYPED_FORM, SourceCheck
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import renumber_locals
@@ -45,9 +39,14 @@ def check_source(protocol: Protocol, form_name: str = TYPED_FORM, lines: frozens
     return _recall(key) or _remember(key, _import_comparison()(protocol, form_name, lines))
 
 
+def has_passed(key: str) -> bool:
+    """Return whether `run_check_once` has succeeded with a key in this build."""
+    return key in _passed_keys or (is_reuse_enabled() and bool(FURTHER_CHECKS.load(_name_entry(key))))
+
+
 def run_check_once(key: str, check: Callable[[], None]) -> None:
     """Run a further check, which raises if it fails, unless one with this key has passed in this build."""
-    if key not in _passed_keys and not (is_reuse_enabled() and FURTHER_CHECKS.load(_name_entry(key))):
+    if not has_passed(key):
         check()
         if is_reuse_enabled():
             FURTHER_CHECKS.save(_name_entry(key), "passed")
@@ -81,15 +80,15 @@ def check_source_beside(
 
     tasks: list[Callable[[], object]] = [lambda: asdict(check_source(protocol))]
     tasks += (partial(anticipate, function) for function in further)
-    with _start_child(tasks, run.without_deadline()) as read_result:
+    with start_child(tasks, run.without_deadline()) as child:
 
         def wait(*needed: Callable[[], None]) -> SourceCheck:
-            if key not in _passed and (encoded := read_result(0)):
+            if key not in _passed and (encoded := child.read_result(0)):
                 _remember(key, _decode(encoded))
             # Without a result from the child, this finds the difference again and raises it.
             result = _passed.get(key) or check_source(protocol)
             for function in needed:
-                _passed_keys.update(json.loads(read_result(1 + further.index(function)) or "[]"))
+                _passed_keys.update(json.loads(child.read_result(1 + further.index(function)) or "[]"))
             return result
 
         try:
@@ -101,57 +100,6 @@ def check_source_beside(
             wait()
 
 
-@contextmanager
-def _start_child(tasks: Sequence[Callable[[], object]], run: RunContext) -> Iterator[Callable[[int], str]]:
-    """Fork a process for some tasks, and provide a function that waits for the JSON of one, or "" after a failure.
-
-    A process pool would start a thread, and the engines do not fork their own workers while there is one.
-    """
-    with ExitStack() as cleanup:
-        try:
-            reader, writer = os.pipe()
-            pipe = cleanup.enter_context(os.fdopen(reader, "rb", buffering=0))
-            with defer_interrupts(), os.fdopen(writer, "w", encoding="utf-8") as output:
-                if (child := os.fork()) == 0:
-                    _run_child(tasks, output)
-                cleanup.callback(_stop_child, child)
-        except OSError:  # The system refuses to fork.
-            pipe = None
-        lines: list[bytes] = []
-
-        def read_result(index: int) -> str:
-            if pipe is None:
-                return ""
-            poller = select.poll()
-            poller.register(pipe)
-            while len(lines) <= index:
-                if poller.poll(1000 * POLL_INTERVAL_SECONDS):
-                    lines.append(pipe.readline())
-                else:
-                    run.check()
-            return lines[index].decode() if lines[index].endswith(b"\n") else ""
-
-        yield read_result
-
-
-def _run_child(tasks: Sequence[Callable[[], object]], output: TextIO) -> NoReturn:
-    try:
-        ignore_ctrl_c()
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)
-        for task in tasks:
-            output.write(json.dumps(task()) + "\n")
-            output.flush()
-    finally:
-        os._exit(0)
-
-
-def _stop_child(child: int) -> None:
-    with suppress(ChildProcessError):  # An embedding program may have collected it.
-        if os.waitpid(child, os.WNOHANG)[0] == 0:
-            os.kill(child, signal.SIGKILL)
-            os.waitpid(child, 0)
-
-
 def _import_comparison() -> Callable[..., SourceCheck]:
     from oneleader.modelcheck.source_check.compare import compare_with_text  # A cached result does not need it.
 
@@ -159,9 +107,7 @@ def _import_comparison() -> Callable[..., SourceCheck]:
 
 
 def _may_fork(protocol: Protocol, run: RunContext) -> bool:
-    if len(protocol.source.text) < MIN_FORKED_CHARACTERS or run.jobs == 1 or sys.platform != "linux":
-        return False
-    return threading.current_thread() is threading.main_thread() and is_only_thread()
+    return len(protocol.source.text) >= MIN_FORKED_CHARACTERS and may_fork(run)
 
 
 def _recall(key: str) -> SourceCheck | None:

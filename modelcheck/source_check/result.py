@@ -52,7 +52,13 @@ class SourceMismatchError(Exception):
 
 
 def report_mismatch(
-    source: Source, line: int, by_text: str, by_form: str, state: Sequence[str] = (), form: str = TYPED_FORM
+    source: Source,
+    line: int,
+    by_text: str,
+    by_form: str,
+    state: Sequence[str] = (),
+    form: str = TYPED_FORM,
+    remedy: str = "another way to write this declaration may avoid it",
 ) -> SourceMismatchError:
     """Return the error for a declaration on `line` that has two different values."""
     lines = [
@@ -62,6 +68,6 @@ def report_mismatch(
         f"  the text gives: {by_text}",
         f"  {form} gives: {by_form}",
         "This is a bug in Oneleader. Please report it, with the spec and this message.",
-        "Meanwhile, another way to write this declaration may avoid it.",
+        f"Meanwhile, {remedy}.",
     ]
     return SourceMismatchError("\n".join(lines))

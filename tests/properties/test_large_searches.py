@@ -17,6 +17,7 @@ from oneleader.modelcheck.liveness.models.model_preparation import prepare_model
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.reference import recovers as reference_recovers
 from oneleader.modelcheck.liveness.searches import recovers
+from oneleader.modelcheck.native.bindings.engine import build_explorer
 from oneleader.modelcheck.native.generation.emit_context import goals_of
 from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
 from oneleader.modelcheck.search.checks import Options, explore
@@ -42,7 +43,7 @@ def test_local_states_are_those_of_the_reachable_states(found: Explored, data: s
     assume(not reads_messages(found.model.protocol, claim))
     model = prepare_model(found.model, claim, 1)
     reductions = compute_reductions(model, ALL, covers=False)
-    words = list_states_without_messages(model, reductions, Limits())
+    words = list_states_without_messages(build_explorer(model, replace(reductions, partial_order=True)), Limits())
     assume(words is not None)
     compiled = compile_with_goals(model, goals_of(claim), reductions)
 

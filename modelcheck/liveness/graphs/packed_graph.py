@@ -8,12 +8,13 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from ctypes import byref, c_uint32, c_uint64, c_void_p
 from dataclasses import field
-from functools import partial
+from functools import cached_property, partial
 
 from oneleader.modelcheck.analysis.reductions import SYMMETRY, Reductions
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.compilation_check.requests import request_check
 from oneleader.modelcheck.liveness.graphs.checkpoint import get_tape
 from oneleader.modelcheck.liveness.models.model_preparation import (
     get_leads_to_increment,
@@ -35,7 +36,7 @@ from oneleader.modelcheck.native.bindings.trace_reconstruction import follow_pat
 from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
 from oneleader.modelcheck.native.compilation.precompile import find_reductions
 from oneleader.modelcheck.native.compilation.tiers import load_tiered, precompile_specialized
-from oneleader.modelcheck.native.generation.emit import emit
+from oneleader.modelcheck.native.generation.emit import ModelSource, emit
 from oneleader.modelcheck.native.generation.emit_context import Goals, goals_of
 from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.native.states.labels import Action, ActionKind, list_actions
@@ -106,7 +107,7 @@ class CompiledModel:
     def epochs(self) -> tuple[Epoch, ...]:
         return self.explorer.reductions.epochs
 
-    @property
+    @cached_property
     def actions(self) -> Sequence[Action]:
         """The actions, in the order of the indices that label edges."""
         return list_actions(self.explorer.emitted.layout)
@@ -157,13 +158,23 @@ def compile_with_goals(
 
     Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
     """
-    emitted = emit(model, reductions, goals, spec)
+    from oneleader.modelcheck.liveness.graphs.comparison import GraphComparison  # It imports this module.
+
+    def compile_with(chosen: Reductions, context: RunContext) -> Explorer:
+        return _load(emit(model, chosen, goals, spec), context, is_long=is_long)
+
+    explorer = compile_with(reductions, run)
+    request_check(explorer, partial(GraphComparison, goals=goals), compile_with, run)
+    return CompiledModel(explorer)
+
+
+def _load(emitted: ModelSource, run: RunContext, *, is_long: bool) -> Explorer:
     library, optimizer = load_tiered(
         emitted.program, run.limit_optimization(QUICKLY_COMPILED), expect_long_search=is_long
     )
     declare_functions(library, "search.c")
     declare_functions(library, "liveness.c")
-    return CompiledModel(Explorer(emitted, library, optimizer))
+    return Explorer(emitted, library, optimizer)
 
 
 @immutable

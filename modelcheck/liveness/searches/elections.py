@@ -23,6 +23,7 @@ from oneleader.modelcheck.liveness.graphs.packed_graph import (
 from oneleader.modelcheck.liveness.models.model_preparation import prepare_election_model
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids
 from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.models.preparation_check import check_preparation
 from oneleader.modelcheck.native.generation.emit_context import Goals
 from oneleader.modelcheck.semantics.model import Model, Name
 
@@ -89,6 +90,7 @@ def explore_elections(model: Model, raised_by: int, limits: Limits) -> Iterator[
     `CompilerNotFoundError`, `CompilationError`, `SearchStoppedError`, `NumberOverflowError` or `MemoryError`.
     """
     prepared = prepare_election_model(model, raised_by)
+    check_preparation(model, prepared)
     compiled = compile_with_goals(
         prepared, Goals(elects=True), compute_liveness_reductions(prepared, ALL, limits), run=limits.run
     )

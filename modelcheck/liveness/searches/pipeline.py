@@ -19,6 +19,8 @@ from oneleader.modelcheck.liveness.graphs.packed_graph import (
     compile_with_goals,
     compute_liveness_reductions,
 )
+from oneleader.modelcheck.liveness.models.preparation_check import check_preparation, check_survivors
+from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
 from oneleader.modelcheck.liveness.reference.recovers import VisitCallback
 from oneleader.modelcheck.liveness.results import BaseResult
 from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
@@ -27,7 +29,7 @@ from oneleader.modelcheck.native.states.state_layout import UnsupportedModelErro
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Property
+from oneleader.spec.protocol import Property, PropertyKind
 
 ResultT = TypeVar("ResultT", bound=BaseResult)
 
@@ -73,6 +75,9 @@ class LivenessTask(Generic[ResultT]):
 
         `known` are the fields of the result that do not depend on the search. The algorithms find them in `blank`.
         """
+        check_preparation(self.model, prepared, self.claim)
+        if self.claim.kind is PropertyKind.RECOVERS:
+            check_survivors(self.model, self.claim, list_crash_groups(self.model, self.claim)[0])
         limits = self.remaining_limits()
         clocks = prepared.protocol.clocks
         timing = () if clocks is None else tuple(describe_timing(clocks, drifts=prepared.drifts))

@@ -26,6 +26,7 @@ from operator import eq
 from oneleader.modelcheck.analysis.reductions import ALL, steps_commute
 from oneleader.modelcheck.analysis.shiftable_numbers import find_epochs
 from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.compilation_check.requests import request_safety_check
 from oneleader.modelcheck.liveness.counterexamples.blocked_run import (
     CHANNEL,
 )
@@ -65,6 +66,7 @@ from oneleader.modelcheck.liveness.models.unreachable_goals import Unreachabilit
 from oneleader.modelcheck.liveness.reference import recovers as reference
 from oneleader.modelcheck.liveness.results import Reason, RecoversResult
 from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask
+from oneleader.modelcheck.native.bindings.engine import build_explorer
 from oneleader.modelcheck.native.bindings.trace_reconstruction import follow_path
 from oneleader.modelcheck.native.compilation.build import CompilationError
 from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
@@ -210,12 +212,15 @@ def _classify(failing_states: int, blocked_states: int) -> Reason:
 def _check_local_states(task: LivenessTask[RecoversResult], compiled: CompiledModel, limits: Limits) -> RecoversResult:
     """Search from each combination of local states, without messages. Only a result that holds is final."""
     reductions = compiled.explorer.reductions
-    try:
-        words = None if reductions.epochs else list_states_without_messages(compiled.model, reductions, limits)
-    except CompilationError:
-        words = None
-    if words is None:
+    if reductions.epochs:
         return task.blank
+    try:
+        reduced = build_explorer(compiled.model, replace(reductions, partial_order=True), limits.run)
+    except CompilationError:
+        return task.blank
+    if (words := list_states_without_messages(reduced, limits)) is None:
+        return task.blank
+    request_safety_check(reduced, limits.run)
     groups, phase = list_crash_groups(task.model, task.claim)
     with open_graph(compiled, limits) as reached:
         reached.add(words)

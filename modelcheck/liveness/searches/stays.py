@@ -37,6 +37,7 @@ from oneleader.modelcheck.liveness.graphs.packed_graph import (
 )
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, list_subjects
 from oneleader.modelcheck.liveness.models.phases import FAULT_STEPS, Phase
+from oneleader.modelcheck.liveness.models.preparation_check import check_protected_quorums
 from oneleader.modelcheck.liveness.models.stays_model import (
     build_stays_model,
     describe_free_timers,
@@ -80,7 +81,9 @@ def check_stays(
         model, StaysResult(claim), limits, reductions, native, is_long=sum(model.sizes) >= MANY_PROCESSES
     )
     combined = StaysResult(claim, Reason.NO_QUORUM)
-    for spared in iter_protected_quorums(model, claim):
+    choices = list(iter_protected_quorums(model, claim))
+    check_protected_quorums(model, claim, choices)
+    for spared in choices:
         prepared = build_stays_model(model, claim, spared)
         combined = _combine(combined, task.search(prepared, _check_natively, _check_with_reference, spared=spared))
         if combined.stopped is not None or combined.is_violated:

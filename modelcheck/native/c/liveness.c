@@ -895,6 +895,9 @@ API uint64_t graph_edges(const struct graph *g, const uint32_t **from, const uin
     return g->edges.count;
 }
 
+/* Return whether goal `which` holds in a state for all processes. */
+API int graph_holds(const struct graph *g, uint32_t number, uint32_t which) { return holds(state_at(g, number), which); }
+
 /* Write for each state whether goal `which` holds for process `me`. */
 API void graph_all_holding(const struct graph *g, uint32_t which, int64_t me, uint8_t *out)
 {

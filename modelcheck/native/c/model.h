@@ -33,16 +33,16 @@ static void model_canonical(const uint64_t *in, uint64_t *out);
 
 #define REBASE_DROPPING_STALE 2 /* also drop messages with a number below that of every process */
 
+static int model_symmetric = 1; /* whether symmetry reduction is on */
+
 #ifdef MODEL_LIVENESS
 static int model_phase;
 static uint32_t model_label; /* label of the current step; see modelcheck/native/states/labels.py */
 static uint32_t model_shifts; /* bit mask of the epochs that the step has shifted */
-static int model_symmetric = 1; /* whether symmetry reduction is on */
 static int model_rebasing = 1;  /* whether epochs are shifted: 0, 1 or REBASE_DROPPING_STALE */
 static int model_leaving = 0;   /* whether in-flight messages to crashed processes are dropped */
 static int model_levelling = 0; /* whether epochs ignore crashed processes */
 #else
-#define model_symmetric 1
 #define model_rebasing 1
 #define model_leaving 0
 #define model_levelling 0

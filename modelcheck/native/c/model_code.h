@@ -14,6 +14,7 @@ struct model_code {
     uint64_t worker_bytes, scratch_bytes; /* the size of a worker, and of the part that only the model uses */
     const uint8_t *property_kinds;
     int **overflow_pointer;
+    int *symmetric;
     void (*initial)(struct worker *w);
     void (*expand)(struct worker *w, const uint64_t *state);
     void (*check)(struct worker *w, const uint64_t *state);
@@ -21,7 +22,7 @@ struct model_code {
     /* The remaining entries are zero in a build that runs only safety searches. */
     uint32_t actions, tick;
     int subjects;
-    int *phase, *symmetric, *rebasing, *leaving, *levelling;
+    int *phase, *rebasing, *leaving, *levelling;
     uint32_t *label, *shifts;
     int (*holds)(const uint64_t *state, uint32_t which, int64_t me);
     void (*silenced)(const uint64_t *state, uint64_t gone, int phase, uint64_t *out);

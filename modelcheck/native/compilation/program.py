@@ -148,7 +148,7 @@ def _exports() -> str:
 
 def _engine(*, has_liveness: bool) -> str:
     liveness = ("liveness_checkpoint.c", "liveness.c", "bounded_response.c", "random.c", "samples.c")
-    return _join(*map(read_c_source, ("search.c", *(liveness if has_liveness else ()))))
+    return _join(*map(read_c_source, ("search.c", "probe.c", *(liveness if has_liveness else ()))))
 
 
 def _liveness_macros() -> str:

@@ -148,7 +148,7 @@ def assemble_program(
 
 
 def _emit_canonical(layout: Layout, reductions: Reductions) -> str:
-    """Return the C function `canonical(rows)`. In a liveness program, symmetry can be switched off at run time."""
+    """Return the C function `canonical(rows)`. Symmetry can be switched off at run time."""
     if not reductions.symmetry:
         return _emit_without_symmetry(layout, "canonical")
     return "\n".join(

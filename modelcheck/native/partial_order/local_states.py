@@ -10,20 +10,18 @@ from __future__ import annotations
 import sys
 from array import array
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from ctypes import c_uint64
 from dataclasses import replace
 from functools import cache
 from itertools import chain, islice, product
 from math import ceil
 
-from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, Words, compile_tiered
-from oneleader.modelcheck.native.generation.emit import emit
+from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, Words
 from oneleader.modelcheck.native.source import declare_functions
-from oneleader.modelcheck.semantics.model import Model
 
 MAX_STORED_STATES = 400_000
 COST_OF_STORED_STATE = 100
@@ -38,12 +36,11 @@ Choices = tuple[frozenset[int], ...]
 """The local states of each process, as the bits that they set in a packed state."""
 
 
-def list_states_without_messages(model: Model, reductions: Reductions, limits: Limits) -> array[int] | None:
+def list_states_without_messages(explorer: Explorer, limits: Limits) -> array[int] | None:
     """Return the words of a packed state for each combination, or None if there are too many or a step fails.
 
-    Raises like `limits.run.check`, and like `build_explorer`.
+    The explorer must use partial-order reduction. Raises like `limits.run.check`.
     """
-    explorer = compile_tiered(emit(model, replace(reductions, partial_order=True)), limits.run)
     max_states = ceil(limits.max_graph_states / COST_OF_STORED_STATE) or MAX_STORED_STATES
     with NativeSearch(explorer, replace(limits, max_states=max_states)) as search:
         status = search.run().status
@@ -98,7 +95,23 @@ def iter_combinations(choices: Iterable[Choices], run: RunContext) -> Iterator[i
 
 
 def _collect_choices(explorer: Explorer, stored: Iterable[Words], run: RunContext) -> set[Choices] | None:
-    """Return the distinct choices of the stored states. They omit `OCCUPIED`, which canonicalization sets again."""
+    """Return the distinct choices of the stored states, or None if one has too many."""
+    choices: set[Choices] = set()
+    with open_choice_reader(explorer) as read_choices:
+        for state in stored:
+            run.check()
+            if (own := read_choices(state)) is None:
+                return None
+            choices.add(own)
+    return choices
+
+
+@contextmanager
+def open_choice_reader(explorer: Explorer) -> Iterator[Callable[[Words], Choices | None]]:
+    """Provide a function that returns the choices of a stored state, or None if it has too many.
+
+    They omit `OCCUPIED`, which canonicalization sets again.
+    """
     library, words = explorer.core, explorer.emitted.layout.words
     declare_functions(library, "partial_order/local_states.c")
     records = (c_uint64 * (library.search_most_local_states() * (1 + words)))()
@@ -106,17 +119,16 @@ def _collect_choices(explorer: Explorer, stored: Iterable[Words], run: RunContex
     occupied = int.from_bytes(array("Q", [1 << 63] + [0] * (words - 1)).tobytes(), sys.byteorder)
     if not (scratch := library.search_scratch_new()):
         raise MemoryError
+
+    def read_choices(state: Words) -> Choices | None:
+        count = library.search_local_states(scratch, (c_uint64 * words)(*state), records)
+        by_owner: dict[int, list[int]] = defaultdict(list)
+        for start in range(0, count * record_bytes, record_bytes):
+            bits = int.from_bytes(view[start + 8 : start + record_bytes], sys.byteorder)
+            by_owner[records[start // 8]].append(bits ^ occupied)
+        return tuple(frozenset(by_owner[owner]) for owner in sorted(by_owner)) or None
+
     try:
-        choices: set[Choices] = set()
-        for state in stored:
-            run.check()
-            if not (count := library.search_local_states(scratch, (c_uint64 * words)(*state), records)):
-                return None
-            by_owner: dict[int, list[int]] = defaultdict(list)
-            for start in range(0, count * record_bytes, record_bytes):
-                bits = int.from_bytes(view[start + 8 : start + record_bytes], sys.byteorder)
-                by_owner[records[start // 8]].append(bits ^ occupied)
-            choices.add(tuple(frozenset(by_owner[owner]) for owner in sorted(by_owner)))
-        return choices
+        yield read_choices
     finally:
         library.search_scratch_free(scratch)

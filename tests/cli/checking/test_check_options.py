@@ -74,6 +74,7 @@ def test_spec_has_every_kind_of_property():
 def test_options_reach_the_native_search(name, check, monkeypatch):
     analyses = record_calls(monkeypatch, precompile, "compute_reductions")
     graphs = record_calls(monkeypatch, packed_graph, "byref")  # each graph passes its limits to C
+    monkeypatch.setattr(packed_graph, "request_check", lambda *_: None)  # Its graphs of one state are no searches.
     without = [word for reduction in REDUCTIONS for word in ("--without", reduction)]
     model_options = ("--network", "reliable", "--faults", "restart", "--fairness", "weak timeout, weak delivery")
     check(name, *without, *model_options, "--timed", "rest 2 s", "--memory", "300M", "--time", "500")

@@ -1,0 +1,149 @@
+"""Request the compilation check of a model on which a verdict may rely. `source_check.pending` decides when it runs."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import lru_cache, partial
+from itertools import groupby
+
+from oneleader.modelcheck.analysis.abstraction import Abstraction
+from oneleader.modelcheck.analysis.compared_constants import find_thresholds
+from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.base.outcome import Outcome, Status
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.compilation_check.abstraction import AbstractionComparison
+from oneleader.modelcheck.compilation_check.comparison import DifferenceError
+from oneleader.modelcheck.compilation_check.compiled import CompiledComparison
+from oneleader.modelcheck.compilation_check.constants import compare_assignments
+from oneleader.modelcheck.compilation_check.partial_order import PartialOrderComparison
+from oneleader.modelcheck.compilation_check.plain import PlainComparison
+from oneleader.modelcheck.compilation_check.report import OPTIONS, find_avoiding_option, report_difference
+from oneleader.modelcheck.native.bindings.engine import Explorer, build_explorer
+from oneleader.modelcheck.native.compilation.build import CompilationError, identify_compilers
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.source_check.pending import require_check
+
+BUDGET_STEPS = DEFAULT_BUDGET_STEPS = 8_000
+"""The work for the first model of a spec with some set of reductions, in steps of the reference semantics."""
+LARGE_SPEC_PARTS = 24
+"""A spec with fewer branches and properties gets a smaller share of it, but at least half."""
+LIVENESS_DIVISOR = 3
+"""A liveness check gets less, because a safety search has used the same handlers before."""
+REPEAT_DIVISOR = 6
+"""A further model with the same reductions gets less, because it differs mainly in the layout of its states."""
+MIN_FORKED_STEPS = 200
+"""A smaller check takes less time than starting a process."""
+TYPICAL_PROCESSES = 3
+"""A model with fewer processes does not stand for the larger ones."""
+
+
+def request_search_check(explorer: Explorer, outcome: Outcome, run: RunContext) -> None:
+    """Request the check of a safety search, unless it has found a violation or was cut short."""
+    if outcome.status in (Status.EXHAUSTED, Status.DEPTH) and not outcome.violations:
+        request_safety_check(explorer, run)
+
+
+def request_safety_check(explorer: Explorer, run: RunContext) -> None:
+    """Request the check of a model that was compiled without goals."""
+
+    def make_comparison(compiled: Explorer) -> CompiledComparison:
+        return (PartialOrderComparison if compiled.reductions.partial_order else PlainComparison)(compiled)
+
+    request_check(explorer, make_comparison, partial(build_explorer, explorer.model), run)
+
+
+def request_check(
+    explorer: Explorer,
+    make_comparison: Callable[[Explorer], CompiledComparison],
+    compile_with: Callable[[Reductions, RunContext], Explorer],
+    run: RunContext,
+) -> None:
+    """Request the check of a compiled model. After a difference, `compile_with` is used to try fewer reductions.
+
+    Raises:
+        SourceMismatchError: The initial state differs, or the check has run at once and found a difference.
+    """
+    model, program = explorer.model, explorer.emitted.program
+
+    def agrees_with(difference: DifferenceError, reductions: Reductions) -> bool:
+        try:
+            compiled = compile_with(reductions, replace(DEFAULT_RUN, cancellation=run.cancellation))
+            make_comparison(compiled).check(BUDGET_STEPS, [difference.state])
+        except (DifferenceError, CompilationError):
+            return False
+        return True
+
+    def check(budget: int) -> None:
+        try:
+            make_comparison(explorer).check(budget)
+        except DifferenceError as difference:
+            option = find_avoiding_option(explorer.reductions, partial(agrees_with, difference))
+            raise report_difference(model, difference, "the compiled model", option) from None
+
+    if model.given:  # All assignments of the constants share one check, but each has its own initial state.
+        check(0)
+    code = hashlib.sha256((program.macros + program.model).encode()).hexdigest()
+    key = digest((code, identify_compilers(), _identify(model)))
+    budget = _choose_budget(model, (explorer.reductions.names, program.has_liveness), key)
+    budget //= LIVENESS_DIVISOR if program.has_liveness else 1
+    require_check(f"compilation {key} {budget}", partial(check, budget), run, is_long=budget >= MIN_FORKED_STEPS)
+
+
+def request_abstraction_check(model: Model, abstraction: Abstraction, run: RunContext) -> None:
+    """Request the check that an abstraction has all runs of its model. Raises like `request_check`."""
+
+    def check() -> None:
+        try:
+            AbstractionComparison(model, abstraction.model).run(budget)
+        except DifferenceError as difference:
+            form = f"the model after {' and '.join(abstraction.names)}"
+            raise report_difference(model, difference, form, OPTIONS["partial_order"]) from None
+
+    key = digest((_identify(model), abstraction.model.protocol))
+    budget = _choose_budget(model, abstraction.names, key)
+    require_check(f"abstraction {key} {budget}", check, run, is_long=budget >= MIN_FORKED_STEPS)
+
+
+def request_constants_check(models: Sequence[Model], run: RunContext, *, merges_orders: bool) -> None:
+    """Request the check that the models of a `check` cover all values of the constants. Raises like `request_check`."""
+
+    def check(group: Sequence[Model]) -> None:
+        first = group[0]
+        try:
+            compare_assignments(group, find_thresholds(first.protocol, first.caps) if merges_orders else {}, budget)
+        except DifferenceError as difference:
+            raise report_difference(first, difference, "the choice of constants", "--given NAME=VALUES") from None
+
+    budget = BUDGET_STEPS // REPEAT_DIVISOR
+    with_constants = (model for model in models if model.given and not model.for_proofs)
+    for shared, members in groupby(with_constants, lambda model: replace(model, given=())):
+        group = list(members)
+        key = digest((_identify(shared), shared.fixed, [model.given for model in group]))
+        require_check(f"constants {key} {budget}", partial(check, group), run, is_long=budget >= MIN_FORKED_STEPS)
+
+
+def _identify(model: Model) -> object:
+    """Return what determines a model, apart from the values of its constants."""
+    protocol = model.protocol
+    limits = model.sizes, model.caps, model.lower, model.channel, model.lower_channel
+    claims = [claim.name for claim in protocol.properties], model.only
+    return protocol.source.text, protocol.clocks, model.network, model.faults, model.spared, limits, claims
+
+
+def _choose_budget(model: Model, techniques: object, key: str) -> int:
+    is_typical = sum(model.sizes) >= TYPICAL_PROCESSES
+    family = model.protocol.source.text, techniques, model.network, model.faults, is_typical
+    first = _get_first_key(digest(family))
+    first[:] = first or [key]
+    parts = min(len(model.protocol.points) + len(model.protocol.properties), LARGE_SPEC_PARTS)
+    budget = max(BUDGET_STEPS * parts // LARGE_SPEC_PARTS, BUDGET_STEPS // 2)
+    return budget if first == [key] else budget // REPEAT_DIVISOR
+
+
+@lru_cache(maxsize=1_000)
+def _get_first_key(_family: str) -> list[str]:
+    """Return the cell for the key of the first model that this process has met in a family of similar ones."""
+    return []
