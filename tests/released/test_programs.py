@@ -90,6 +90,11 @@ def test_documented_name_keeps_its_interface(release, path):
     assert set(before["bases"]) <= set(now["bases"])
 
 
+def test_refuted_spec_and_refused_lock_fail_as_they_did(tmp_path):
+    output = subprocess.check_output([sys.executable, "failures.py", tmp_path], cwd=V0_5_0)
+    assert json.loads(output) == read_recording("failures", V0_5_0)
+
+
 def test_script_that_calls_the_checker_still_runs():
     command = [sys.executable, "checker_script.py", "vote_forgotten.elect"]
     output = subprocess.check_output(command, cwd=DEBF372C, timeout=PATIENCE)
