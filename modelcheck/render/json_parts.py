@@ -1,7 +1,7 @@
 """Shared building blocks for the JSON output of commands.
 
-Each command's output is a msgspec type, and `docs/schemas/*.schema.json` is generated from these types, so they match
-the output exactly. A field is described by its annotation, and a struct by its docstring.
+Each command's output is a msgspec type, and `docs/schemas/*.schema.json` is generated from these types, so they have
+every key. A field is described by its annotation, and a struct by its docstring.
 """
 
 from __future__ import annotations

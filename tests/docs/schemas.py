@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import json
+from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import reduce
+from operator import getitem
 from typing import Any
 
 import msgspec
@@ -23,6 +27,11 @@ from oneleader.tools.fault_injection.as_json import TriedFile
 from oneleader.tools.lease.as_json import LeaseFile
 from oneleader.tools.simulate.as_json import SimulatedFile
 from oneleader.tools.tune.export import TunedFile
+from tests.paths import ROOT
+from tests.released.outputs import list_released_schemas
+
+DIRECTORY = ROOT / "docs/schemas"
+CLOSED, OPEN = '"additionalProperties": false', '"additionalProperties": true'
 
 
 @dataclass(frozen=True)
@@ -58,21 +67,57 @@ DOCUMENTS = {
 
 
 def schema_text(name: str) -> str:
-    """Return the expected contents of `docs/schemas/NAME.schema.json`."""
+    """Return the contents of `docs/schemas/NAME.schema.json`, which must accept the output of other releases too."""
+    schema = build_exact_schema(name)
+    for released in list_released_schemas(name):
+        required = defaultdict(set)
+        for path, part in iter_parts(released):
+            if "properties" in part:
+                required[path].update(part.get("required", ()))
+        for path, part in iter_parts(schema):
+            if "required" in part and path in required:
+                part["required"] = [key for key in part["required"] if key in required[path]]
+    return json.dumps(schema, indent=2, ensure_ascii=False).replace(CLOSED, OPEN) + "\n"
+
+
+def iter_parts(schema: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
+    """Yield each subschema with the path of the values that it describes."""
+
+    def walk(part, path, ancestors):
+        if not isinstance(part, dict):
+            return
+        yield path, part
+        reference = part.get("$ref", "")
+        if reference.startswith("#/") and reference not in ancestors:
+            yield from walk(reduce(getitem, reference.split("/")[1:], schema), path, ancestors | {reference})
+        for key, child in part.get("properties", {}).items():
+            yield from walk(child, f"{path}.{key}", ancestors)
+        for keyword, suffix in (("items", "[]"), ("additionalProperties", ".*"), ("then", ""), ("else", "")):
+            yield from walk(part.get(keyword), path + suffix, ancestors)
+        for child in (*part.get("anyOf", ()), *part.get("oneOf", ()), *part.get("allOf", ())):
+            yield from walk(child, path, ancestors)
+
+    return walk(schema, "", frozenset())
+
+
+def build_exact_schema(name: str) -> dict[str, Any]:
+    """Return a schema for this version's output alone, which rejects a missing or undocumented key."""
+    name = name.removesuffix(".schema.json")
+    if name == "trace":
+        return json.loads((DIRECTORY / "trace.schema.json").read_text(encoding="utf-8").replace(OPEN, CLOSED))
     document = DOCUMENTS[name]
     (whole, *_), parts = msgspec.json.schema_components(
         (document.whole, *document.beside), ref_template="#/$defs/{name}"
     )
     described = _tidy_schema(parts.pop(whole["$ref"].rpartition("/")[2]))
     assert not isinstance(described, list)
-    schema = {
+    return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "$id": f"{name}.schema.json",
         "title": document.title,
         **described,
         "$defs": _tidy_schema(dict(sorted(parts.items()))),
     }
-    return json.dumps(schema, indent=2, ensure_ascii=False) + "\n"
 
 
 def _tidy_schema(schema: Any) -> Any:

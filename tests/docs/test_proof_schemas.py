@@ -15,14 +15,13 @@ import pytest
 from jsonschema import Draft202012Validator
 from referencing import Registry, Resource
 
+from tests.docs.schemas import build_exact_schema
 from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
 NAMES = ("proof", "recheck", "bmc", "trace")
-SCHEMAS = {
-    name: json.loads((ROOT / "docs/schemas" / f"{name}.schema.json").read_text(encoding="utf-8")) for name in NAMES
-}
+SCHEMAS = {name: build_exact_schema(name) for name in NAMES}
 REGISTRY: Registry[Any] = Registry().with_resources(
     (f"{name}.schema.json", Resource.from_contents(schema)) for name, schema in SCHEMAS.items()
 )

@@ -18,12 +18,9 @@ from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
 from oneleader.spec.typechecking.typecheck import check
-from tests.paths import ROOT
+from tests.docs.schemas import build_exact_schema
 
-SCHEMAS = {
-    name: json.loads((ROOT / "docs/schemas" / name).read_text(encoding="utf-8"))
-    for name in ("verdict.schema.json", "trace.schema.json")
-}
+SCHEMAS = {name: build_exact_schema(name) for name in ("verdict.schema.json", "trace.schema.json")}
 REGISTRY: Registry[Any] = Registry().with_resources(
     (name, Resource.from_contents(schema)) for name, schema in SCHEMAS.items()
 )

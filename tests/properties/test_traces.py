@@ -28,11 +28,11 @@ from oneleader.modelcheck.semantics.properties import (
 from oneleader.modelcheck.semantics.reference import list_successors
 from oneleader.modelcheck.traces.explain import explain, explain_failure, explain_standard, explain_witness
 from oneleader.modelcheck.traces.trace import Trace, is_behaviour
-from tests.paths import ROOT
+from tests.docs.schemas import build_exact_schema
 from tests.properties.protocols import Explored, models
 from tests.support.profiles import examples
 
-SCHEMA = json.loads((ROOT / "docs/schemas" / "trace.schema.json").read_text(encoding="utf-8"))
+SCHEMA = build_exact_schema("trace")
 VALIDATOR = jsonschema.Draft202012Validator(SCHEMA)
 LONGEST = 8
 

@@ -17,6 +17,7 @@ import pytest
 from jsonschema import Draft202012Validator
 from referencing import Registry, Resource
 
+from tests.docs.schemas import build_exact_schema
 from tests.paths import ROOT
 from tests.support.commands import cli_command, run_cli
 
@@ -24,7 +25,7 @@ RAFT = "spec/protocols/raft.elect"
 BROKEN = "spec/broken/leader_takes_new_term.elect"
 WRONG = (BROKEN, "--runs", "60")
 SCHEMAS = {
-    name: json.loads((ROOT / "docs/schemas" / name).read_text(encoding="utf-8"))
+    name: build_exact_schema(name)
     for name in ("simulate.schema.json", "trace.schema.json", "validate-trace.schema.json")
 }
 REGISTRY: Registry[Any] = Registry().with_resources(

@@ -10,11 +10,12 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.log_validation import graph, replay, scan, search
+from tests.docs.schemas import build_exact_schema
 from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
-SCHEMA = json.loads((ROOT / "docs/schemas" / "validate-logs.schema.json").read_text(encoding="utf-8"))
+SCHEMA = build_exact_schema("validate-logs")
 GOLDEN = ROOT / "tests" / "cli" / "golden"
 MAP = r"""identity = 'I am (\w+)'
 always_logged = ["term", "role=leader", "send vote"]

@@ -20,12 +20,13 @@ from oneleader.runtime.simulation.cluster import cluster_of
 from oneleader.runtime.step_down import resign
 from oneleader.runtime.trace import record_trace
 from oneleader.spec.analysis.identity import spec_names
+from tests.docs.schemas import build_exact_schema
 from tests.modelcheck.trace_validation.runs import RAFT, Files, edit_line, simulated
 from tests.paths import ROOT
 from tests.support.commands import Result, run_cli
 
 SPEC = "spec/protocols/raft.elect"
-SCHEMA = json.loads((ROOT / "docs/schemas" / "validate-trace.schema.json").read_text(encoding="utf-8"))
+SCHEMA = build_exact_schema("validate-trace")
 FILES = simulated(4)
 
 

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from jsonschema import validate
 
+from tests.docs.schemas import build_exact_schema
 from tests.modelcheck.refinement.verdict_support import CORE, FULL
-from tests.paths import ROOT
 from tests.support.commands import Result, run_cli
 
 
@@ -22,7 +22,7 @@ def run(folder: Path, full: str, *more: str) -> Result:
 def test_refines_finds_abstract_spec_in_same_directory(tmp_path: Path) -> None:
     done = run(tmp_path, FULL, "--sizes", "2,3", "--json")
     said = json.loads(done.stdout)
-    validate(said, json.loads((ROOT / "docs/schemas" / "refines.schema.json").read_text(encoding="utf-8")))
+    validate(said, build_exact_schema("refines"))
     assert (done.returncode, said["answer"], said["proved"]) == (0, "proved", [2, 3])
 
 

@@ -18,6 +18,7 @@ from typing import Any
 import pytest
 from jsonschema import Draft202012Validator
 
+from tests.docs.schemas import build_exact_schema
 from tests.paths import ROOT
 from tests.support.commands import cli_command, run_cli
 
@@ -26,9 +27,7 @@ RING = str(ROOT / "spec" / "protocols" / "ring.elect")
 HALF = str(ROOT / "spec" / "broken" / "half_is_enough.elect")
 SMALL = ("--nodes", "2,3", "--bounds", "term <= 1", "--trials", "40", "--samples", "200", "--time", "100")
 SEARCH = (*SMALL, "--no-prove")
-VALIDATOR = Draft202012Validator(
-    json.loads((ROOT / "docs/schemas" / "compare.schema.json").read_text(encoding="utf-8"))
-)
+VALIDATOR = Draft202012Validator(build_exact_schema("compare"))
 
 
 run = partial(run_cli, "compare", cwd=ROOT)

@@ -9,12 +9,13 @@ from jsonschema import Draft202012Validator
 
 from oneleader import api
 from tests.compiler import needs_compiler
+from tests.docs.schemas import build_exact_schema
 from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.support.commands import BAD_INPUT, run_cli
 
 pytestmark = needs_compiler
-SCHEMA = Draft202012Validator(json.loads((ROOT / "docs/schemas" / "compare.schema.json").read_text(encoding="utf-8")))
+SCHEMA = Draft202012Validator(build_exact_schema("compare"))
 QUICK = {"bounds": "term <= 1", "trials": 20, "samples": 300, "jobs": 1}
 
 

@@ -22,11 +22,12 @@ from oneleader.cli.sizing.tune import _plan_sweep
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.tools.tune.pool import start_workers
 from oneleader.tools.tune.sweep import WINDOWS, measure_setting
+from tests.docs.schemas import build_exact_schema
 from tests.paths import ROOT
 from tests.support.commands import cli_command, run_cli
 
 RAFT = "spec/protocols/raft.elect"
-SCHEMA = json.loads((ROOT / "docs/schemas" / "tune.schema.json").read_text(encoding="utf-8"))
+SCHEMA = build_exact_schema("tune")
 VALIDATOR = Draft202012Validator(SCHEMA)
 HARMLESS = ("--loss", "0", "--pauses", "none", "--start", "50 ms", "--spread", "50 ms", "--heartbeat", "20 ms")
 """Nothing rare can go wrong, so nothing has to be forced, which is quick."""

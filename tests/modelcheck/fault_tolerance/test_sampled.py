@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import csv
-import json
 
 import pytest
 from jsonschema import Draft202012Validator
@@ -20,12 +19,13 @@ from oneleader.tools.compare import run, safety
 from oneleader.tools.compare.as_csv import comparison_to_csv
 from oneleader.tools.compare.tolerance import Tolerance, evaluate_tolerance
 from tests.compiler import needs_compiler
+from tests.docs.schemas import build_exact_schema
 from tests.golden import assert_golden
 from tests.modelcheck.fault_tolerance.reference_support import spec
 from tests.paths import ROOT
 
 pytestmark = needs_compiler
-SCHEMA = Draft202012Validator(json.loads((ROOT / "docs/schemas" / "compare.schema.json").read_text(encoding="utf-8")))
+SCHEMA = Draft202012Validator(build_exact_schema("compare"))
 QUICK = {"trials": 5, "samples": 50, "jobs": 1, "prove": False}
 VOTING = """protocol voting
 process node:

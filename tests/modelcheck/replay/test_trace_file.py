@@ -14,12 +14,12 @@ from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.docs.schemas import build_exact_schema
 from tests.golden import assert_golden
 from tests.modelcheck.behaviours import RAFT, forgetful_trace, locks_trace, split_trace, witness_trace
 from tests.modelcheck.trace_validation.runs import simulated, validate_files
-from tests.paths import ROOT
 
-SCHEMA = json.loads((ROOT / "docs/schemas" / "trace.schema.json").read_text(encoding="utf-8"))
+SCHEMA = build_exact_schema("trace")
 VALIDATOR = jsonschema.Draft202012Validator(SCHEMA)
 TRACES = [forgetful_trace(), split_trace(), split_trace(5), locks_trace(), witness_trace()]
 

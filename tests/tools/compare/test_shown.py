@@ -31,12 +31,10 @@ from oneleader.tools.compare.number_format import (
 from oneleader.tools.compare.result import NOT_PROVED, Comparison, ProofStatus
 from oneleader.tools.compare.summary import format_conclusion
 from oneleader.tools.tune.estimates import Estimate
-from tests.paths import ROOT
+from tests.docs.schemas import build_exact_schema
 from tests.tools.compare.made import LOCKS, RAFT, comparison, of_size, tolerance
 
-VALIDATOR = Draft202012Validator(
-    json.loads((ROOT / "docs/schemas" / "compare.schema.json").read_text(encoding="utf-8"))
-)
+VALIDATOR = Draft202012Validator(build_exact_schema("compare"))
 NEVER = Estimate(math.inf, 1.0, math.inf)
 
 
