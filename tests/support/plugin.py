@@ -12,6 +12,9 @@ from tests.support import tools
 from tests.support.profiles import follow_seed
 from tests.tiers.lists import DIRECTORY, read_tiers
 
+OUTSIDE_THE_GATE = pytest.StashKey[set[str]]()
+"""The collected test functions that need no external tool, but have only exhaustive cases."""
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--exhaustive", action="store_true", help="also run the tests that the default suites omit")
@@ -46,8 +49,17 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         if tier := tiers.get(item.nodeid):
             item.add_marker(tier.value)
         (kept if _is_in_suite(item) and _is_in_shard(item) else dropped).append(item)
+    config.stash[OUTSIDE_THE_GATE] = _find_exhaustive_functions(items)
     config.hook.pytest_deselected(items=dropped)
     items[:] = kept
+
+
+def _find_exhaustive_functions(items: list[pytest.Item]) -> set[str]:
+    exhaustive, others = set(), set()
+    for item in items:
+        if not item.get_closest_marker("external") and item.nodeid not in item.config.args:
+            (exhaustive if item.get_closest_marker("exhaustive") else others).add(item.nodeid.partition("[")[0])
+    return exhaustive - others
 
 
 def _is_in_suite(item: pytest.Item) -> bool:

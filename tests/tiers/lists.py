@@ -39,6 +39,12 @@ def write_tiers(directory: Path, tiers: Mapping[str, Tier]) -> None:
         (directory / f"{tier}.txt").write_text("".join(lines), encoding="utf-8")
 
 
+def read_exempt_functions(directory: Path) -> frozenset[str]:
+    """Return the test functions that may have no case in the gate."""
+    lines = (directory / "exempt.txt").read_text(encoding="utf-8").splitlines()
+    return frozenset(line for line in lines if line and not line.startswith("#"))
+
+
 def is_defined(root: Path, test: str) -> bool:
     """Return whether a test's module still names its function. This is much faster than collecting the module."""
     module, *_, function = test.partition("[")[0].split("::")

@@ -10,14 +10,21 @@ import pytest
 
 from tests.paths import ROOT
 from tests.support.commands import cli_environment
+from tests.support.plugin import OUTSIDE_THE_GATE
 from tests.tiers.choice import assign_tiers, unite_coverage
-from tests.tiers.lists import DIRECTORY, Tier, is_defined, read_tiers, write_tiers
+from tests.tiers.lists import DIRECTORY, Tier, is_defined, read_exempt_functions, read_tiers, write_tiers
 from tests.tiers.measurements import Measurement, load_measurements
 
 
 def test_every_listed_test_exists():
     """A renamed test would otherwise move to `make test` unnoticed. Rename it in the list too."""
-    assert [test for test in read_tiers(ROOT / DIRECTORY) if not is_defined(ROOT, test)] == []
+    listed = *read_tiers(ROOT / DIRECTORY), *read_exempt_functions(ROOT / DIRECTORY)
+    assert [test for test in listed if not is_defined(ROOT, test)] == []
+
+
+def test_every_function_has_a_case_in_the_gate_unless_it_is_exempt(pytestconfig):
+    """This sees the modules that the run has collected, which in the gate are all of them."""
+    assert sorted(pytestconfig.stash[OUTSIDE_THE_GATE] - read_exempt_functions(ROOT / DIRECTORY)) == []
 
 
 def test_no_test_chooses_its_own_tier():
