@@ -22,7 +22,9 @@ log = logging.getLogger("oneleader")
 
 
 @contextlib.asynccontextmanager
-async def run_node(settings: Settings, process: Process[Any, Any]) -> AsyncIterator[Node]:
+async def run_node(
+    settings: Settings, process: Process[Any, Any], *, reopens: Node | None = None, serves_http: bool = True
+) -> AsyncIterator[Node]:
     """Run a node and its configured services for the duration of an `async with` block.
 
     This raises the same exceptions as `open_node`, `serving` and `hosting`.
@@ -30,6 +32,8 @@ async def run_node(settings: Settings, process: Process[Any, Any]) -> AsyncItera
     Args:
         settings: The validated configuration.
         process: The generated process type to run.
+        reopens: A closed node with the same settings, which runs again instead of a new one.
+        serves_http: False if the caller uses `serve_http`, so that the server can outlast the block.
 
     Yields:
         The running node.
@@ -37,10 +41,9 @@ async def run_node(settings: Settings, process: Process[Any, Any]) -> AsyncItera
     config = settings.config
     async with contextlib.AsyncExitStack() as stack:
         trace = record_trace(Path(config.trace), settings, process) if config.trace else None
-        node = await stack.enter_async_context(open_node(settings, process, trace, has_services=True))
-        if config.http is not None:
-            address = await stack.enter_async_context(serving(node, parse_address(config.http)))
-            log.info("%s serves HTTP at http://%s", settings.me, address)
+        node = await stack.enter_async_context(open_node(settings, process, trace, has_services=True, reopens=reopens))
+        if serves_http:
+            await serve_http(node, stack)
         if config.locks is not None:
             longest = settings.longest_lease
             files = tls_files(settings)
@@ -50,6 +53,13 @@ async def run_node(settings: Settings, process: Process[Any, Any]) -> AsyncItera
         await stack.enter_async_context(serve_members_command(node, Path(config.state)))
         _log_startup(node, process)
         yield node
+
+
+async def serve_http(node: Node, stack: contextlib.AsyncExitStack) -> None:
+    """Serve HTTP until `stack` is closed, if the node is configured to. May raise `OSError`."""
+    if (where := node.settings.config.http) is not None:
+        address = await stack.enter_async_context(serving(node, parse_address(where)))
+        log.info("%s serves HTTP at http://%s", node.settings.me, address)
 
 
 def _log_startup(node: Node, process: Process[Any, Any]) -> None:

@@ -60,7 +60,7 @@ class BaseAsyncElection:
 
     @property
     def node(self) -> Node | None:
-        """The running node, or None if this process is standing by or the election is not open."""
+        """The node, or None if this process is standing by or the election is not open."""
         check_not_forked(self._pid)
         return None if self._runner is None else self._runner.node
 
@@ -68,15 +68,18 @@ class BaseAsyncElection:
         """Return the fencing token if this process is the leader right now, otherwise None."""
         return None if (node := self.node) is None else node.token()
 
-    def leadership(self, ends_process_after: float | None = None) -> AsyncIterator[Term]:
+    def leadership(
+        self, ends_process_after: float | None = None, *, raise_on_disk_error: bool = False
+    ) -> AsyncIterator[Term]:
         """Yield a `Term` each time this process becomes the leader, as `Node.leadership` does.
 
-        If the work fails repeatedly, the node pauses for up to five seconds before it campaigns again.
+        If the work fails repeatedly, the node pauses for up to five seconds before it campaigns again. After a
+        disk error, this waits until the disk works again, or with `raise_on_disk_error`, raises `NodeFailedError`.
         """
         check_not_forked(self._pid)
         if self._runner is None:
             raise RuntimeError("this election is not open; use it inside `async with election:`")
-        return self._backoff.leadership(self._runner, ends_process_after)
+        return self._backoff.leadership(self._runner, ends_process_after, raise_on_disk_error=raise_on_disk_error)
 
 
 class BaseElection(Election):

@@ -36,6 +36,7 @@ from oneleader.runtime.coordination.transport import NotAClientError
 from oneleader.runtime.execution.actions import describe_requests
 from oneleader.runtime.http import metrics_answer
 from oneleader.runtime.leadership.leader_move import describe_missing_transfer
+from oneleader.runtime.lifecycle.disk_failure import wait_until_preserved
 from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.persistence.sqlite_version import UnsupportedSQLiteError
 from oneleader.runtime.process import Process
@@ -214,20 +215,28 @@ async def _run(
             log.info("%s is stopping on %s", settings.me, received.name)
             stop.set_result(received)
 
-    for signal_number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(signal_number, on_signal, signal_number)
+    def handle_stop_signals() -> None:
+        for signal_number in (signal.SIGTERM, signal.SIGINT):
+            loop.add_signal_handler(signal_number, on_signal, signal_number)
+
+    handle_stop_signals()
     try:
         async with run_node(settings, process) as node, _reload_handler(node, read) as reload:
             loop.add_signal_handler(signal.SIGHUP, reload)
             if signal.SIGHUP in deferred:  # The files may have changed after they were read.
                 reload()
-            if command is not None:
-                return 128 + stop.result() if stop.done() else await run_while_leading(node, command, reload)
-            failed = asyncio.ensure_future(node.failed())
-            await asyncio.wait((stop, failed), return_when=asyncio.FIRST_COMPLETED)
-            if failed.done():
-                failed.result()
-            failed.cancel()
+            try:
+                if command is not None:
+                    return 128 + stop.result() if stop.done() else await run_while_leading(node, command, reload)
+                failed = asyncio.ensure_future(node.failed())
+                await asyncio.wait((stop, failed), return_when=asyncio.FIRST_COMPLETED)
+                if failed.done():
+                    failed.result()
+                failed.cancel()
+            except NodeFailedError:
+                handle_stop_signals()  # A command's supervisor has replaced the handlers.
+                await wait_until_preserved(node.disk, stop)
+                raise
     except InsecureAddressError as problem:
         log.critical("%s", problem.format_message("set [tls]", "set insecure = true"))
         return BAD_CONFIG

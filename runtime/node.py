@@ -66,7 +66,7 @@ MAX_CHECK_INTERVAL_SECONDS = 1.0
 
 
 class NodeFailedError(Exception):
-    """The node has stopped permanently, because its disk failed or the protocol reached an impossible case."""
+    """The node has stopped, because its disk failed or the protocol reached an impossible case."""
 
 
 class Node:
@@ -83,11 +83,8 @@ class Node:
         failed: asyncio.Future[None],
     ) -> None:
         self.settings = settings
-        self.replica = replica
-        self.transport = transport
         self.blocks = RunningBlocks(settings.me, replica)
         self.terms = OpenTerms(settings.me, self.blocks)
-        self.handover = Handover(settings, replica, transport, lambda: self.list_successors())
         self.stalls = StallWarning(settings.me, replica.process)
         self.mode: ExclusiveMode | None = None
         """Whether the node leads only with grants. None if it has no lease layer."""
@@ -109,14 +106,32 @@ class Node:
         self._warned_immediate_return = False
         self.on_renewal: Callable[[int, float], None] = lambda _, __: None
         """Receives the token and the end of confirmed leadership, whenever that may have moved."""
-        self._failed = failed
-        self.announcer = LeaderAnnouncer(settings, replica, transport, self._loop, self._describe_slow_writes)
-        self._notifier = ChangeNotifier(settings.me, self.announcer.announce_change)
+        self._attach(replica, transport, failed)
+        self._notifier = ChangeNotifier(settings.me, lambda token: self.announcer.announce_change(token))
         self.electorate: MembershipManager | None = None
         """Manages membership changes. None if membership is fixed."""
         self.mover: LeaderMover | None = None
         self.reloader: AddressReloader | None = None
         """Both are None for the client of a lock service."""
+
+    def _attach(
+        self, replica: Replica, transport: TcpTransport | CoordinationTransport, failed: asyncio.Future[None]
+    ) -> None:
+        self.replica, self.transport, self._failed = replica, transport, failed
+        self.handover = Handover(self.settings, replica, transport, lambda: self.list_successors())
+        self.announcer = LeaderAnnouncer(self.settings, replica, transport, self._loop, self._describe_slow_writes)
+
+    def _reopen(self, wiring: Wiring, disk: NodeDisk, failed: asyncio.Future[None]) -> None:
+        """Go on with new parts. The callbacks, the counters and any blocks that are still running carry over."""
+        self.replica.counts.elections.record_resignation()
+        vars(wiring.replica.counts).update(vars(self.replica.counts))
+        vars(wiring.transport.stats).update(vars(self.transport.stats))
+        disk.monitor.durations, disk.monitor.slow_count = self.disk.monitor.durations, self.disk.monitor.slow_count
+        if wiring.rejoiner is not None and self.rejoiner is not None:
+            wiring.rejoiner.completed = self.rejoiner.completed
+        self._attach(wiring.replica, wiring.transport, failed)
+        self.blocks.attach(wiring.replica)
+        self.withdrawal.attach(wiring.replica)
 
     # Application API
 
@@ -333,10 +348,6 @@ class Node:
         if self._failed.done():
             self._failed.result()
 
-    def adopt_callbacks(self, previous: Node) -> None:
-        """Take over the `on_change` callbacks of a node that this one replaces."""
-        self._notifier.callbacks.extend(previous._notifier.callbacks)
-
     def report_exception(self, error: BaseException) -> None:
         """Report an exception that ended a leadership block."""
         self.withdrawal.report_exception(error)
@@ -437,6 +448,7 @@ async def open_node(
     service: LockService | None = None,
     *,
     has_services: bool = False,
+    reopens: Node | None = None,
 ) -> AsyncIterator[Node]:
     """Run a node for the duration of an `async with` block.
 
@@ -448,6 +460,7 @@ async def open_node(
         recording: A context manager that yields a callback for each step. It stays entered while the node runs.
         service: A lock service for a lease client to use instead of the one at the configured address.
         has_services: Whether the caller serves `http` and `locks`. If not, a warning says that they have no effect.
+        reopens: A closed node with the same settings, which runs again instead of a new one.
 
     Yields:
         The running node.
@@ -480,7 +493,10 @@ async def open_node(
         everyone = settings.everyone
         wiring = Wiring(settings, process, everyone, store, service, record, fail)
         replica, transport = wiring.replica, wiring.transport
-        wiring.node = node = Node(settings, replica, transport, failed)
+        stack.callback(replica.close)  # A node that cannot listen must not look healthy.
+        wiring.node = node = reopens or Node(settings, replica, transport, failed)
+        if reopens is not None:
+            node._reopen(wiring, disk, failed)
         node.disk = disk
         disk.writes.on_failure = replica.stop
         node.mode, node.rejoiner, node.admission = wiring.mode, wiring.rejoiner, wiring.admission

@@ -9,44 +9,47 @@ import contextlib
 import logging
 import os
 import sqlite3
-import stat
-import tempfile
 import threading
+import time
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from pathlib import Path
 from types import TracebackType
 from typing import Final, Protocol, Self
 
 from oneleader.runtime.persistence.database import (
     FieldWriter,
-    build_field_rows,
     connect,
-    initialize_database,
     lock_file,
     read_state,
     refuse_wal_mode,
     sync_directory,
 )
 from oneleader.runtime.persistence.errors import ForeignStateError as ForeignStateError
-from oneleader.runtime.persistence.errors import StorageError as StorageError
-from oneleader.runtime.persistence.errors import StorageInUseError as StorageInUseError
 from oneleader.runtime.persistence.errors import (
+    StateLostError,
     describe_in_use,
-    describe_unusable,
     describe_write_failure,
 )
+from oneleader.runtime.persistence.errors import StorageError as StorageError
+from oneleader.runtime.persistence.errors import StorageInUseError as StorageInUseError
 from oneleader.runtime.persistence.file_lock import FileLock, lock_database
+from oneleader.runtime.persistence.files import create_file
+from oneleader.runtime.persistence.files import journal_path as journal_path
+from oneleader.runtime.persistence.files import state_exists as state_exists
 from oneleader.runtime.persistence.identity import CONFIGURED_WITH as CONFIGURED_WITH
 from oneleader.runtime.persistence.identity import FOUNDED_BY as FOUNDED_BY
 from oneleader.runtime.persistence.identity import Identity as Identity
 from oneleader.runtime.persistence.identity import PredecessorState, adopt_state, check_identity, identity_rows
 from oneleader.runtime.persistence.sqlite_version import require_supported_sqlite
+from oneleader.runtime.persistence.write_back import HeldState, save_beside, write_back
 
 log = logging.getLogger("oneleader")
 
 CLOSE_TIMEOUT_SECONDS: Final = 5.0
-MIN_DATABASE_BYTES: Final = 512
-"""The size in bytes of the smallest SQLite database."""
+TAKEN_SECONDS: Final = 2.0
+"""A process that locks a file for this long has taken it. A standby that only tries to start releases it sooner."""
+LOCK_RETRY_SECONDS: Final = 0.02
 
 
 class DurableStore(Protocol):
@@ -84,27 +87,21 @@ class MemoryStorage:
 
 
 class Storage:
-    """An exclusively locked state file. It is safe to share between threads."""
+    """An exclusively locked state file. It is safe to share between threads.
 
-    def __init__(
-        self,
-        path: Path,
-        connection: sqlite3.Connection,
-        file_lock: FileLock | None,
-        identity: Identity,
-        fields: Mapping[str, bytes],
-    ):
-        self._file_lock = file_lock
-        self._path = path
-        self._connection = connection
-        self._identity = identity
-        self._fields = dict(fields)
-        self._writer = FieldWriter(connection, identity_rows(identity))
+    If the file is deleted, damaged or replaced, the next `store`, `check_path` or `close` writes the state back.
+    """
+
+    def __init__(self, held: HeldState, connection: sqlite3.Connection, file_lock: FileLock | None) -> None:
+        self._held, self._path = held, held.path
+        self._connection, self._file_lock = connection, file_lock
+        self._writer = FieldWriter(connection, identity_rows(held.identity))
+        self._is_closed = self._is_lost = self._is_disowned = False
         self._pid = os.getpid()
         self._lock = threading.Lock()
         self._unusable: str | None = None
         with self._record_failure():
-            self._opened = path.stat()
+            self._written = self._path.stat()
 
     @classmethod
     def open(
@@ -118,6 +115,7 @@ class Storage:
         inherited: PredecessorState | None = None,
         previous_spec: str | None = None,
         validate: Callable[[Mapping[str, bytes]], None] = lambda _: None,
+        measure_age: Callable[[Mapping[str, bytes]], int] = lambda _: 0,
     ) -> Storage:
         """Open a state file, creating it if necessary.
 
@@ -132,6 +130,7 @@ class Storage:
             inherited: A predecessor's state to accept as well. It is migrated, and then belongs to `identity`.
             previous_spec: The start of the hash of the spec text that wrote the file, if the file does not record it.
             validate: A function that raises if the fields are unusable. The file is then left as it was.
+            measure_age: A function whose result is greater for the fields of a later state.
 
         Raises:
             ForeignStateError: The file is damaged or belongs to another process.
@@ -152,7 +151,8 @@ class Storage:
                     # An empty journal still shows that the file was lost, and SQLite replays nothing from it.
                     os.truncate(journal_path(path), 0)
                     new = after_loss
-                _create(path, identity, new or {})
+                create_file(path, identity, new or {})
+            directory = path.parent.stat()
             file_lock = lock_database(path)
         except BlockingIOError as error:
             raise StorageInUseError(describe_in_use(Path(path))) from error
@@ -168,9 +168,9 @@ class Storage:
             stored_identity, fields = read_state(path, connection)
             identity, fields = adopt_state(path, stored_identity, fields, identity, inherited, previous_spec)
             validate(fields)
-            storage = cls(path, connection, file_lock, identity, fields)
-            storage.store({}, again=True)  # This also records the current identity, and any migrated fields.
+            storage = cls(HeldState(path, directory, identity, fields, measure_age), connection, file_lock)
             with storage._record_failure():
+                storage._write(fields)  # This also records the current identity, and any migrated fields.
                 sync_directory(path)
             on_failure.pop_all()
         return storage
@@ -185,7 +185,7 @@ class Storage:
         with self._lock:
             self._check_usable()
             stored_identity, fields = read_state(self._path, self._connection)
-            check_identity(self._path, self._identity, stored_identity)
+            check_identity(self._path, self._held.identity, stored_identity)
             return fields
 
     def store(self, changed: Mapping[str, bytes], *, again: bool = False) -> None:
@@ -194,10 +194,15 @@ class Storage:
             self._check_usable()
             if not changed and not again:
                 return
-            fields = {**self._fields, **changed}
             with self._record_failure():
-                self._writer.write(fields)
-            self._fields = fields
+                if not self._is_in_place(trusts_stamp=True):
+                    self._write_back()
+                self._write({**self._held.fields, **changed})
+
+    def _write(self, fields: Mapping[str, bytes]) -> None:
+        self._writer.write(fields)
+        self._held = replace(self._held, fields=fields)
+        self._written = self._stat_own_file() or self._written
 
     def sync(self) -> None:
         """Test the disk with a sync that writes no data. May raise `StorageError`."""
@@ -210,26 +215,97 @@ class Storage:
                     self._file_lock.sync()
 
     def check_path(self) -> None:
-        """Raise `StorageError` if the open file is no longer at its path, so that a restart would not find it."""
+        """Write the state back if a restart would not find it. Raise `StorageError` if that fails."""
+        with self._lock:
+            self._check_usable()
+            with self._record_failure():
+                if not self._is_in_place():
+                    self._write_back()
+
+    def preserve(self) -> None:
+        """Write the last good state back if the path lacks it after a failure or `close`.
+
+        This raises the same exceptions as `write_back`.
+        """
+        with self._lock:
+            if self._unusable is not None:
+                self._preserve()
+
+    def disown(self) -> None:
+        """Leave the path to the process that has taken it. May raise `StorageError`.
+
+        If that process does not use this file, the state is saved beside the path.
+        """
+        with self._lock, self._record_failure():
+            self._disown()
+
+    def _disown(self) -> None:
+        if not self._is_disowned and (self._is_lost or self._stat_own_file() is None):
+            log.error(
+                "another process has taken %s, so this one's state is saved as %s", self._path, save_beside(self._held)
+            )
+        self._is_disowned = True
+
+    def _preserve(self) -> None:
+        if self._is_disowned:
+            return
+        self._connection.close()
         try:
-            if os.path.samestat(self._opened, self._path.stat()):
-                return
-        except FileNotFoundError:
-            with contextlib.suppress(StorageError):  # The directory may be gone too.
-                mark_as_lost(self._path)
-        except OSError as error:
-            raise StorageError(describe_write_failure(self._path, error)) from error
-        raise StorageError(
-            f"The state file {self._path} was deleted, moved or replaced while the node was running. If it was moved, "
-            "put it back and restart the node. Otherwise, treat the disk as lost."
-        )
+            self._replace_lock(write_back(self._held, self._file_lock, is_latest=False))
+        except StateLostError:
+            self._is_lost = True  # A new file may get the inode number of the lost one.
+            raise
+        if self._is_closed:
+            self._replace_lock(None)
+
+    def _stat_own_file(self) -> os.stat_result | None:
+        """Return the status of the open file, or None if it is not at its path."""
+        try:
+            found = self._path.stat()
+        except (FileNotFoundError, NotADirectoryError):
+            return None
+        return found if os.path.samestat(found, self._written) else None
+
+    def _is_in_place(self, *, trusts_stamp: bool = False) -> bool:
+        """Return whether the path has what was last written. A file's timestamp can miss a change during a write."""
+        if (found := self._stat_own_file()) is None or found.st_size != self._written.st_size:
+            return False
+        is_untouched = trusts_stamp and found.st_ctime_ns == self._written.st_ctime_ns
+        return is_untouched or self._writer.is_intact(self._path)
+
+    def _write_back(self) -> None:
+        """Put the state into a new file at the path, and use that file from now on."""
+        deadline = time.monotonic() + TAKEN_SECONDS
+        while True:
+            self._connection.close()
+            try:
+                self._replace_lock(write_back(self._held, self._file_lock, is_latest=True))
+                self._written = self._path.stat()
+                self._connection = connect(self._path, is_locked=self._file_lock is not None)
+                lock_file(self._path, self._connection)
+                break
+            except StorageInUseError as error:
+                if time.monotonic() > deadline:
+                    self._disown()
+                    raise StorageInUseError(f"Another process has put its own file at {self._path}.") from error
+            time.sleep(LOCK_RETRY_SECONDS)
+        self._writer = FieldWriter(self._connection, identity_rows(self._held.identity))
+        self._write(self._held.fields)
+
+    def _replace_lock(self, lock: FileLock | None) -> None:
+        previous, self._file_lock = self._file_lock, lock
+        if previous is not None and previous is not lock:
+            previous.release()
 
     @contextlib.contextmanager
     def _record_failure(self) -> Iterator[None]:
         """Make the storage unusable if the `with` block fails, and raise a disk's error as `StorageError`."""
         try:
             yield
-        except (sqlite3.Error, OSError) as error:
+        except StorageError as error:
+            self._unusable = str(error)
+            raise
+        except (sqlite3.Error, OSError, ForeignStateError) as error:
             self._unusable = describe_write_failure(self._path, error)
             raise StorageError(self._unusable) from error
         except BaseException:
@@ -242,20 +318,26 @@ class Storage:
             return
         with contextlib.ExitStack() as stack:
             stack.callback(self._lock.release)
-            if self._file_lock is not None:
-                stack.callback(self._file_lock.release)
-            stack.callback(self._connection.close)
-            if self._unusable is None:
-                self._unusable = f"The state file {self._path} was closed."
-                if os.getpid() == self._pid:  # After a fork, the parent is still writing to the file.
-                    self._convert_to_rows()
+            stack.callback(self._replace_lock, None)
+            stack.callback(lambda: self._connection.close())  # Writing the state back replaces the connection.
+            was_closed, self._is_closed = self._is_closed, True
+            if not was_closed and os.getpid() == self._pid:  # After a fork, the parent is still writing to the file.
+                self._finish_file()
+            self._unusable = self._unusable or f"The state file {self._path} was closed."
 
-    def _convert_to_rows(self) -> None:
-        try:
-            self._writer.convert_to_rows(self._fields)
-        except sqlite3.Error as error:
-            if self._path.exists():  # A deleted file has already been reported.
+    def _finish_file(self) -> None:
+        """Leave the state at its path, if possible in the format that earlier releases read."""
+        if self._unusable is None:
+            try:
+                with self._record_failure():
+                    if not self._is_in_place():
+                        self._write_back()
+                    self._writer.convert_to_rows(self._held.fields)
+            except StorageError as error:
                 log.warning("%s could not be converted to the format that earlier releases read: %s", self._path, error)
+        if self._unusable is not None:
+            with contextlib.suppress(StorageError):  # The failure has been reported.
+                self._preserve()
 
     def __enter__(self) -> Self:
         return self
@@ -268,72 +350,3 @@ class Storage:
     def _check_usable(self) -> None:
         if self._unusable is not None:
             raise StorageError(f"{self._unusable} It must be reopened before it can be read or written.")
-
-
-def state_exists(path: Path, *, create: bool = True, may_be_lost: bool = False) -> bool:
-    """Return whether a state file exists, without opening it.
-
-    Raises:
-        ForeignStateError: The file cannot be a state, or only its journal is left and `may_be_lost` is false.
-        StorageError: The file is missing, and `create` is false.
-    """
-    try:
-        file_stat = path.stat()
-    except FileNotFoundError:
-        _check_may_create(path, create=create, may_be_lost=may_be_lost)
-        return False
-    if not stat.S_ISREG(file_stat.st_mode):
-        raise ForeignStateError(f"{path} is not a regular file. Set `state` to the path of this node's state file.")
-    if file_stat.st_size < MIN_DATABASE_BYTES:
-        # SQLite would treat an empty file, and some one-byte files, as a new database. A state file only becomes
-        # visible once it is complete.
-        reason = (
-            "is empty"
-            if file_stat.st_size == 0
-            else f"is not a node's state file: it has only {file_stat.st_size} bytes"
-        )
-        raise ForeignStateError(describe_unusable(f"{path} {reason}."))
-    return True
-
-
-def _check_may_create(path: Path, *, create: bool, may_be_lost: bool) -> None:
-    """Raise `StorageError` or `ForeignStateError` if the missing file should have existed."""
-    if not create:
-        raise StorageError(
-            f"The state file {path} does not exist, and creating it is not allowed. Check the path and its disk."
-        )
-    journal = journal_path(path)
-    if journal.exists() and not may_be_lost:
-        # SQLite would replay the journal into the new file. Its own file was lost, or only half deleted.
-        problem = f"The state file {path} is missing, but its journal, {journal.name}, exists."
-        raise ForeignStateError(describe_unusable(problem, "the journal"))
-
-
-def journal_path(path: Path) -> Path:
-    return path.with_name(f"{path.name}-journal")
-
-
-def mark_as_lost(path: Path) -> None:
-    """Leave a journal for a missing file, so that the next start does not pass for the first. Raises `StorageError`."""
-    try:
-        journal_path(path.resolve()).touch(0o600)
-        sync_directory(path.resolve())
-    except OSError as error:
-        raise StorageError(describe_write_failure(path, error)) from error
-
-
-def _create(path: Path, identity: Identity, new: Mapping[str, bytes]) -> None:
-    """Create the file atomically, readable only by its owner. May raise `OSError` or `StorageError`.
-
-    A crash leaves either no file, or a complete one that was never used.
-    """
-    handle, name = tempfile.mkstemp(prefix=f".{path.name}.", suffix=".new", dir=path.parent)
-    try:
-        initialize_database(Path(name), [*identity_rows(identity), *build_field_rows(new)])
-        os.fsync(handle)
-        # Unlike a rename, a link does not replace a file that another process created first.
-        with contextlib.suppress(FileExistsError):
-            os.link(name, path)
-    finally:
-        os.close(handle)
-        os.unlink(name)  # noqa: PTH108 - the name of the handle, and nothing of a path

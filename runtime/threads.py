@@ -70,9 +70,9 @@ class Leading:
         self._lost.wait(seconds)
         return self.leads()
 
-    async def _hold(self, runner: NodeRunner, backoff: WorkBackoff) -> None:
+    async def _hold(self, runner: NodeRunner, backoff: WorkBackoff, raise_on_disk_error: bool) -> None:
         """Hold a term in the node's thread until the caller's block ends."""
-        async for term in backoff.leadership(runner):
+        async for term in backoff.leadership(runner, raise_on_disk_error=raise_on_disk_error):
             self._term = term
             term.warns = False  # the warning belongs in the caller's thread
             async with term as self.token:
@@ -175,24 +175,26 @@ class Election:
         return asyncio.run_coroutine_threadsafe(invoke(), loop).result()
 
     @contextlib.contextmanager
-    def leadership(self, timeout: float | None = None) -> Iterator[Leading]:
+    def leadership(self, timeout: float | None = None, *, raise_on_disk_error: bool = False) -> Iterator[Leading]:
         """Wait until this host leads, and give up leadership when the block ends, unless `Leading.keep()` was called.
 
         Raises:
             TimeoutError: The host did not become leader within `timeout` seconds.
-            NodeFailedError: The node has stopped permanently.
+            NodeFailedError: The node has stopped permanently, or its disk has failed and `raise_on_disk_error` is set.
         """
-        with self._lead(timeout) as leading:
+        with self._lead(timeout, raise_on_disk_error) as leading:
             yield leading
         if (node := self._runner.node) is not None and leading._term is not None and leading._term.resigned_immediately:
             # The stack level skips this generator and contextlib.
             node.warn_immediate_return("leading.keep()", "election.call(Node.resign)", stacklevel=3)
 
     @contextlib.contextmanager
-    def _lead(self, timeout: float | None) -> Iterator[Leading]:
+    def _lead(self, timeout: float | None, raise_on_disk_error: bool = False) -> Iterator[Leading]:
         loop = self._require_running()
         leading = Leading(self)
-        holding = asyncio.run_coroutine_threadsafe(leading._hold(self._runner, self._backoff), loop)
+        holding = asyncio.run_coroutine_threadsafe(
+            leading._hold(self._runner, self._backoff, raise_on_disk_error), loop
+        )
         holding.add_done_callback(lambda _: leading._settled.set())
         self._threads_in_blocks.append(thread := threading.get_ident())
         try:

@@ -97,7 +97,9 @@ class Admission:
 
     @property
     def _is_empty(self) -> bool:
-        return self._founding is None and not self._registry.promises.is_stored
+        # A node that has found its own file missing knows that there were tokens, which only the clock surely exceeds.
+        has_run = self._store.found_by == self._settings.me and self._settings.config.tokens_above != "clock"
+        return self._founding is None and not self._registry.promises.is_stored and not has_run
 
     @property
     def _is_waiting(self) -> bool:

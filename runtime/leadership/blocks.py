@@ -48,6 +48,10 @@ class RunningBlocks:
         self._none_running.set()
         _BY_LOOP.setdefault(self._loop, WeakSet()).add(self)
 
+    def attach(self, replica: Replica) -> None:
+        """Follow the replica of a node that was reopened."""
+        self._replica = replica
+
     def __len__(self) -> int:
         return len(self._blocks)
 

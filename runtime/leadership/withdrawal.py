@@ -38,6 +38,12 @@ class Withdrawal:
         self._watched_tasks: set[asyncio.Task[Any]] = set()
         self._last_exception: BaseException | None = None
 
+    def attach(self, replica: Replica) -> None:
+        """Follow the replica of a node that was reopened, and that has yet to meet its peers."""
+        self._replica = replica
+        self._reasons.pop(Cause.NO_GRANTS, None)
+        self._apply()
+
     @property
     def reason(self) -> str | None:
         """A sentence that says why the node has withdrawn, or None if it has not."""

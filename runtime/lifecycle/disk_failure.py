@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.leadership.handover import Handover
 from oneleader.runtime.lifecycle.node_disk import NodeDisk
 from oneleader.runtime.persistence.disk_watch import TEST_INTERVAL_SECONDS, watch_disk
+from oneleader.runtime.persistence.errors import StateLostError
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.step_down import CannotStepDownError
 from oneleader.runtime.storage import StorageError
 
 log = logging.getLogger("oneleader")
+
+WRITE_BACK_RETRY_SECONDS = 1.0
 
 
 async def supervise_disk(settings: Settings, replica: Replica, disk: NodeDisk, hangs: Callable[[bool], None]) -> None:
@@ -30,6 +35,19 @@ async def supervise_disk(settings: Settings, replica: Replica, disk: NodeDisk, h
         )
     except StorageError as error:
         replica.stop(error)
+
+
+async def wait_until_preserved(disk: NodeDisk, stop: asyncio.Future[Any]) -> None:
+    """Wait for as long as only this process has the state of its failed node, or until `stop` is done."""
+    while not stop.done():
+        try:
+            await disk.preserve()
+        except StateLostError:
+            await asyncio.wait((stop,), timeout=WRITE_BACK_RETRY_SECONDS)
+        except StorageError:  # The file is still there.
+            return
+        else:
+            return
 
 
 def handle_disk_hang(settings: Settings, replica: Replica, handover: Handover, *, hangs: bool) -> None:

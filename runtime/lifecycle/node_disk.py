@@ -14,10 +14,10 @@ from typing import Any, Final, TypeVar
 from oneleader.runtime.base.daemon_thread import start_in_thread
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.lifecycle.state_file import open_state
-from oneleader.runtime.observability.slow_writes import WriteMonitor
+from oneleader.runtime.observability.slow_writes import NOT_RESPONDING, WriteMonitor
 from oneleader.runtime.persistence.write_queue import WriteQueue
 from oneleader.runtime.process import Process
-from oneleader.runtime.storage import CLOSE_TIMEOUT_SECONDS, Storage
+from oneleader.runtime.storage import CLOSE_TIMEOUT_SECONDS, Storage, StorageError
 
 Result = TypeVar("Result")
 
@@ -32,6 +32,7 @@ class NodeDisk:
         self.storage, self.monitor = storage, monitor
         self._loop = asyncio.get_running_loop()
         self._has_advanced = asyncio.Event()
+        self._preserving: Future[None] | None = None
         self._start_times: list[float] = []
         """When each write or test that is in progress began."""
         self.writes = WriteQueue(fields, self._loop, self._start_write, merges=merges)
@@ -57,6 +58,16 @@ class NodeDisk:
                 while self.writes.is_writing and not self.writes.is_closed:
                     self._has_advanced.clear()
                     await self._has_advanced.wait()
+
+    async def preserve(self, *, is_taken: bool = False) -> None:
+        """Call `Storage.preserve`, or `Storage.disown` if the path `is_taken`. A hang raises `StorageError`."""
+        if self._preserving is None or self._preserving.done():
+            self._preserving = _start_disk_thread(self.storage.disown if is_taken else self.storage.preserve)
+        try:
+            async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
+                await asyncio.wrap_future(self._preserving)
+        except TimeoutError:
+            raise StorageError(NOT_RESPONDING) from None
 
     def _advance(self) -> None:
         self._has_advanced.set()

@@ -73,6 +73,7 @@ def open_state(settings: Settings, process: Process[Any, Any], path: Path, *, lo
             inherited=predecessor,
             previous_spec=previous_spec,
             validate=partial(_decode_fields, process),
+            measure_age=rollback_detection.measure_age,
         )
     except (msgspec.DecodeError, KeyError) as error:
         problem = f"a stored value does not match the spec ({error})"

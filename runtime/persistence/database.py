@@ -64,6 +64,8 @@ class FieldWriter:
         self._connection, self._identity = connection, identity
         self._layout: CopyLayout | None = None
         self._next_number = SLOTS
+        self._copies = bytearray()
+        """What the blob has to contain."""
 
     def write(self, fields: Mapping[str, bytes]) -> None:
         """Replace all fields atomically. This takes one sync, except the first time and if they need more room."""
@@ -78,8 +80,19 @@ class FieldWriter:
             for offset in self._layout.list_offsets(self._next_number):
                 blob.seek(offset)
                 blob.write(copy)
+                self._copies[offset : offset + len(copy)] = copy
         self._connection.execute("COMMIT")
         self._next_number += 1
+
+    def is_intact(self, path: Path) -> bool:
+        """Return whether the file still has what was last written. May raise `StorageError`."""
+        try:
+            with translate_read_errors(path):
+                self._connection.execute("PRAGMA shrink_memory")  # SQLite would otherwise answer from its cache.
+                read_state(path, self._connection)
+                return self._connection.execute("SELECT data FROM copies").fetchall() == [(self._copies,)]
+        except ForeignStateError:
+            return False
 
     def convert_to_rows(self, fields: Mapping[str, bytes]) -> None:
         """Give the file the format of a closed one."""
@@ -90,9 +103,10 @@ class FieldWriter:
     def _create_copies(self, encoded: bytes) -> None:
         # The disk may have filled up, so opening a file must not take more room than its last run did.
         layout = choose_layout(encoded, growth=1 if self._layout is None else 2)
+        self._copies = bytearray(layout.build_all(encoded))
         with self._rewrite(OPEN_FORMAT, self._identity):
             self._connection.execute(COPIES_TABLE)
-            self._connection.execute("INSERT INTO copies VALUES (?, ?)", (COPIES_ROW_ID, layout.build_all(encoded)))
+            self._connection.execute("INSERT INTO copies VALUES (?, ?)", (COPIES_ROW_ID, self._copies))
         # This rewrites every page, including any that a killed process left only in the page cache. It also takes the
         # journal to its greatest size, which reserves the space for closing the file and for opening it again.
         self._connection.execute("VACUUM")

@@ -55,11 +55,13 @@ async def watch_disk(
     `hangs(False)` once when it recovers. `measure` runs each sync or write, in the test's thread.
 
     Raises:
-        StorageError: A test failed, or the file is gone.
+        StorageError: A test failed, or the file is gone and cannot be written back.
     """
     loop = asyncio.get_running_loop()
-    store.check_path()
-    disk = path.stat().st_dev
+    try:
+        disk = path.stat().st_dev
+    except OSError:  # The first test deals with that.
+        disk = -1
     rounds_since_write = 0
 
     def test(operation: Callable[[], None] | None) -> StorageError | None:

@@ -20,6 +20,10 @@ class StorageInUseError(StorageError):
     """Another process, or another `Storage` in this process, has the file open."""
 
 
+class StateLostError(StorageError):
+    """The state is missing from its path and cannot be written back, so only this process has it."""
+
+
 class ForeignStateError(Exception):
     """The file is damaged or does not belong to this process. It was left untouched."""
 

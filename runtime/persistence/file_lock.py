@@ -36,6 +36,13 @@ class FileLock:
         """Whether this is a copy in a forked child."""
         return os.getpid() != self._pid
 
+    def is_on(self, path: Path) -> bool:
+        """Return whether the locked file is the one at `path`."""
+        try:
+            return os.path.samestat(os.fstat(self._descriptor), path.stat())
+        except OSError:
+            return False
+
     def read_start(self, length: int) -> bytes:
         """Return the first bytes of the file."""
         return os.pread(self._descriptor, length, 0)
@@ -82,6 +89,9 @@ def lock_database(path: Path) -> FileLock | None:
                 raise BlockingIOError(error.errno, error.strerror, str(path)) from None
             return None
         _held.add(lock := FileLock(descriptor))
+    if not lock.is_on(path):  # Its owner has released it after writing the state back to a new file.
+        lock.release()
+        raise BlockingIOError(errno.EAGAIN, os.strerror(errno.EAGAIN), str(path))
     return lock
 
 

@@ -98,6 +98,11 @@ class Ages:
         for note in self.greetings():
             self._tell(note)
 
+    @property
+    def found_by(self) -> Name | None:
+        """The node that found the state to be out of date, which may be this one, or None if it is up to date."""
+        return self._record.found_by
+
     def set_outdated(self, found_by: Name | None) -> None:
         """Record that the state is out of date, or with None, that it no longer is. May raise `StorageError`.
 
@@ -169,6 +174,11 @@ class Ages:
             self._rejoin(found_by)
         else:
             self._stop(_describe_outdated(found_by, self._me, self._path))
+
+
+def measure_age(fields: Mapping[str, bytes]) -> int:
+    """Return the age of the state with these stored fields."""
+    return KEPT.decode(fields[ROW]).age if ROW in fields else 0
 
 
 def mark_outdated(me: Name) -> dict[str, bytes]:

@@ -2,6 +2,7 @@
 
 The lock on the state file decides which process runs the node. The operating system releases it when a process dies.
 An application outlives its node, so a node whose disk fails releases the lock, and its process stands by too.
+Its `Node` and its HTTP server report the failure until the node runs again, in this process or in another one.
 """
 
 from __future__ import annotations
@@ -16,15 +17,16 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
-from oneleader.runtime.at_work import run_node
+from oneleader.runtime.at_work import run_node, serve_http
 from oneleader.runtime.cluster.address_reload import read_members
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.lifecycle.state_file import can_rejoin
 from oneleader.runtime.node import Node, NodeFailedError
-from oneleader.runtime.persistence.errors import SYSTEM_CAUSES
+from oneleader.runtime.persistence.disk_watch import TEST_INTERVAL_SECONDS
+from oneleader.runtime.persistence.errors import SYSTEM_CAUSES, StateLostError
+from oneleader.runtime.persistence.files import mark_as_lost, state_exists
 from oneleader.runtime.process import Process
-from oneleader.runtime.storage import StorageError, StorageInUseError, mark_as_lost
+from oneleader.runtime.storage import TAKEN_SECONDS, ForeignStateError, StorageError, StorageInUseError
 from oneleader.runtime.term import Term
 
 log = logging.getLogger("oneleader")
@@ -33,6 +35,8 @@ RETRY_SECONDS = 0.1
 """The mean time between attempts to lock the state file. It varies, because simultaneous attempts can both fail."""
 DISK_RETRY_SECONDS = 1.0
 """The time between attempts to open a state file whose disk has failed."""
+WRITE_BACK_WAIT_SECONDS = 2 * TEST_INTERVAL_SECONDS
+"""How long a standby waits for the process that runs the node to write a lost state file back."""
 
 _pids_by_state_file: dict[str, int] = {}
 """The process that runs each node. A forked child inherits SQLite's record of the lock, and never releases it."""
@@ -46,12 +50,19 @@ class NodeRunner:
 
     def __init__(self, settings: Settings, process: Process[Any, Any], *, stands_by: bool) -> None:
         self.node: Node | None = None
-        """The running node, or None while another process runs it."""
+        """The node, even while its disk has failed, or None while another process runs it."""
+        self._handle: Node | None = None
+        """The one `Node` of this runner, once it has run."""
+        self._http: contextlib.AsyncExitStack | None = None
         self._settings = settings
         self._process = process
         self._stands_by = stands_by
-        self._attempted, self._settled, self._stop = asyncio.Event(), asyncio.Event(), asyncio.Event()
+        self._attempted, self._changed, self._stop = asyncio.Event(), asyncio.Event(), asyncio.Event()
+        self._is_running = self._has_ended = False
         self._error: Exception | None = None
+        """The disk error that the runner is waiting out, or the error that has ended it."""
+        self._lost_at: float | None = None
+        """Since when the state file has been missing or empty."""
 
     @contextlib.asynccontextmanager
     async def open(self) -> AsyncIterator[None]:
@@ -66,21 +77,32 @@ class NodeRunner:
             self._stop.set()
             await task
 
-    async def leadership(self, ends_process_after: float | None = None) -> AsyncIterator[Term]:
+    async def leadership(
+        self, ends_process_after: float | None = None, *, raise_on_disk_error: bool = False
+    ) -> AsyncIterator[Term]:
         """Wait until this process runs the node, and then yield the terms of `Node.leadership`."""
         while True:
-            await self._settled.wait()
-            if (node := self.node) is None:
-                reason = "is not running" if self._error is None else f"could not be taken over: {self._error}"
+            changed = self._changed
+            if self._is_running and (node := self.node) is not None:
+                try:
+                    async for term in node.leadership(ends_process_after):
+                        yield term
+                except NodeFailedError:
+                    is_waiting = not self._is_running or self._should_reopen(node)
+                    if raise_on_disk_error or not is_waiting:
+                        raise
+            elif self._has_ended or (raise_on_disk_error and self._error is not None):
+                event = "could not be taken over" if self.node is None else "has stopped"
+                reason = "is not running" if self._error is None else f"{event}: {self._error}"
                 raise NodeFailedError(f"{self._settings.me} {reason}") from self._error
-            try:
-                async for term in node.leadership(ends_process_after):
-                    yield term
-            except NodeFailedError:
-                if not self._should_reopen(node):
-                    raise
-                if self.node is node:
-                    self._settled.clear()
+            await changed.wait()
+
+    def _report(self, error: Exception | None = None, *, is_running: bool = False) -> None:
+        """Record the runner's condition, and wake everything that waits for it."""
+        self._error, self._is_running = error, is_running
+        self._attempted.set()
+        self._changed.set()
+        self._changed = asyncio.Event()
 
     def _should_reopen(self, node: Node) -> bool:
         return self._stands_by and isinstance(node.replica.failure, StorageError) and not self._stop.is_set()
@@ -93,37 +115,77 @@ class NodeRunner:
                     f"process {pid} opened {path} before a fork, so this process can never take its node over. Start "
                     "elections only after the fork"
                 )
-            async with contextlib.AsyncExitStack() as stack:
-                try:
-                    self.node = await stack.enter_async_context(run_node(self._settings, self._process))
-                except StorageInUseError:
-                    if not self._stands_by:
-                        raise
-                    self._attempted.set()
-                    log.info(
-                        "process %d is standing by, because %s is in use", os.getpid(), self._settings.config.state
-                    )
-                    self.node = await self._take_over(stack)
-                while (node := self.node) is not None:
+            async with contextlib.AsyncExitStack() as lasting, contextlib.AsyncExitStack() as stack:
+                lasting.push_async_callback(self._close_http)
+                node = await self._start(stack)
+                while node is not None:
                     _pids_by_state_file[path] = os.getpid()
                     stack.callback(_pids_by_state_file.pop, path)
-                    self._attempted.set()
-                    self._settled.set()
+                    stack.callback(asyncio.create_task(self._open_http_when_free(node)).cancel)
+                    self._report(is_running=True)
                     await self._wait_for_failure(node)
                     if not self._should_reopen(node):
                         break
-                    self._settled.clear()
-                    self.node = None
+                    self._report(node.replica.failure)
                     await stack.aclose()
                     log.warning("process %d has released %s, and will open it again", os.getpid(), path)
                     await self._pause(DISK_RETRY_SECONDS)
-                    self.node = await self._take_over(stack, node)
-                self._settled.set()
+                    node = await self._take_over(stack)
                 await self._stop.wait()
+                await self._close_http()  # The next process needs the port as soon as the file is free.
+                if node is None:
+                    await self._preserve_before_exit()
         finally:
-            self.node = None
-            self._attempted.set()
-            self._settled.set()
+            self.node, self._has_ended = None, True
+            self._report(self._error)
+
+    async def _start(self, stack: contextlib.AsyncExitStack) -> Node | None:
+        try:
+            node = await self._open_node(stack)
+        except StorageInUseError:
+            if not self._stands_by:
+                raise
+            self._report()
+            log.info("process %d is standing by, because %s is in use", os.getpid(), self._settings.config.state)
+            return await self._take_over(stack)
+        await self._open_http(node)
+        return node
+
+    async def _open_node(self, stack: contextlib.AsyncExitStack) -> Node:
+        running = run_node(self._settings, self._process, reopens=self._handle, serves_http=False)
+        self.node = self._handle = await stack.enter_async_context(running)
+        return self.node
+
+    async def _open_http(self, node: Node) -> None:
+        if self._http is None:
+            await serve_http(node, stack := contextlib.AsyncExitStack())
+            self._http = stack
+
+    async def _open_http_when_free(self, node: Node) -> None:
+        """Wait for the port, which a process whose disk has failed keeps until it sees that this one runs the node."""
+        has_warned = False
+        while self._http is None and not self._stop.is_set():
+            try:
+                await self._open_http(node)
+            except OSError as error:
+                if not has_warned:
+                    log.warning("%s; process %d keeps trying", error, os.getpid())
+                    has_warned = True
+                await self._pause(RETRY_SECONDS)
+
+    async def _close_http(self) -> None:
+        if (stack := self._http) is not None:
+            self._http = None
+            await stack.aclose()
+
+    async def _preserve_before_exit(self) -> None:
+        if self.node is not None:
+            try:
+                await self.node.disk.preserve()
+            except StateLostError as error:
+                log.critical("the state of %s is lost: %s", self._settings.me, error.__cause__)
+            except StorageError:  # The file is still there.
+                pass
 
     async def _wait_for_failure(self, node: Node) -> None:
         """Wait until the node has failed or the runner is stopped."""
@@ -140,44 +202,77 @@ class NodeRunner:
             async with asyncio.timeout(seconds):
                 await self._stop.wait()
 
-    async def _take_over(self, stack: contextlib.AsyncExitStack, failed: Node | None = None) -> Node | None:
-        """Open the node on `stack` once its state file is free and writable, in place of the one that has `failed`.
+    async def _find_state(self) -> bool:
+        """Return whether there is a state file to open. A new one would forget the node's votes and tokens.
+
+        Raises:
+            FileNotFoundError: No process has written the file back in time.
+            StorageError: This process has the state, but cannot write it back.
+        """
+        if self.node is not None:
+            await self.node.disk.preserve()
+        state, now = Path(self._settings.config.state), asyncio.get_running_loop().time()
+        with contextlib.suppress(ForeignStateError):
+            if state_exists(state, may_be_lost=True):
+                self._lost_at = None
+                return True
+        if self._lost_at is None:
+            self._lost_at = now
+        elif now - self._lost_at > WRITE_BACK_WAIT_SECONDS:
+            with contextlib.suppress(StorageError):  # The directory may be gone too.
+                await asyncio.to_thread(mark_as_lost, state)
+            raise FileNotFoundError(f"the state file {state} was deleted or emptied while a process was using it")
+        return False
+
+    async def _stand_by(self) -> None:
+        """Leave the node, its state and its HTTP port to the process that has taken them over."""
+        await self._close_http()
+        with contextlib.suppress(StorageError):  # The next attempt tries again to save the state.
+            if self.node is not None:
+                await self.node.disk.preserve(is_taken=True)
+            self.node = None
+            self._report()
+
+    async def _take_over(self, stack: contextlib.AsyncExitStack) -> Node | None:
+        """Open the node on `stack` once its state file is free and writable.
 
         Return None if the runner is stopped first, or if waiting cannot help.
         """
-        me = self._settings.me
-        state = Path(self._settings.config.state)
-        may_be_lost = failed is not None and can_rejoin(self._settings, self._process)
+        me, loop = self._settings.me, asyncio.get_running_loop()
+        free_at = loop.time()
         has_warned = False
         while True:
             await self._pause(RETRY_SECONDS * random.SystemRandom().uniform(0.5, 1.5))
             if self._stop.is_set():
                 return None
             try:
-                if not state.exists():  # A new file would forget the node's votes and tokens.
-                    if not may_be_lost:
-                        raise FileNotFoundError(f"the state file {state} was deleted while a process was using it")
-                    await asyncio.to_thread(mark_as_lost, state)
-                node = await stack.enter_async_context(run_node(self._settings, self._process))
+                if not await self._find_state():
+                    continue
+                node = await self._open_node(stack)
             except StorageInUseError:
-                may_be_lost = False
+                if self._error is not None and loop.time() - free_at > TAKEN_SECONDS:
+                    await self._stand_by()
+                    free_at = loop.time()
             except Exception as error:
                 # The previous process may still be exiting, or its children may have its socket.
                 is_port_taken = isinstance(error, OSError) and error.errno == errno.EADDRINUSE
                 is_disk_error = isinstance(error, StorageError) or getattr(error, "errno", None) in SYSTEM_CAUSES
                 if not is_port_taken and not is_disk_error:
                     log.critical("process %d cannot take over %s: %s", os.getpid(), me, error)
-                    self._error = error
+                    self._has_ended = True
+                    self._report(error)
                     return None
                 if not has_warned:
                     log.warning("process %d cannot take over %s yet: %s", os.getpid(), me, error)
                     has_warned = True
                 if is_disk_error:
+                    self._report(error)
                     await self._pause(DISK_RETRY_SECONDS)
+                free_at = loop.time()
             else:
                 log.info("process %d has taken over %s", os.getpid(), me)
-                if failed is not None:
-                    node.adopt_callbacks(failed)
+                with contextlib.suppress(OSError):  # `_open_http_when_free` reports this.
+                    await self._open_http(node)
                 _refresh_addresses(node)
                 return node
 

@@ -30,10 +30,12 @@ class WorkBackoff:
         self._failures = 0
         self._failed_at = self._resume_at = -math.inf
 
-    async def leadership(self, runner: NodeRunner, ends_process_after: float | None = None) -> AsyncIterator[Term]:
+    async def leadership(
+        self, runner: NodeRunner, ends_process_after: float | None = None, *, raise_on_disk_error: bool = False
+    ) -> AsyncIterator[Term]:
         """Yield the terms of `runner`, but wait for none of them during a pause."""
         await self._pause(runner)
-        async for term in runner.leadership(ends_process_after):
+        async for term in runner.leadership(ends_process_after, raise_on_disk_error=raise_on_disk_error):
             self._has_led = True
             yield term
             await self._pause(runner)

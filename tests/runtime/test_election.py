@@ -111,16 +111,33 @@ def test_standby_reports_a_failed_takeover(tmp_path):
             pass
 
 
-def test_standby_does_not_replace_a_deleted_state_file(tmp_path):
+def test_standby_does_not_replace_a_deleted_state_file(tmp_path, monkeypatch):
+    monkeypatch.setattr("oneleader.runtime.supervision.standby.WRITE_BACK_WAIT_SECONDS", 0.0)
     config = configure(tmp_path)
     with Election(config) as first, Election(config) as standby:
         with first.leadership(SECONDS) as leading:
             leading.keep()
+        storage = first.call(lambda node: node.disk.storage)
+        storage._write_back = storage._preserve = lambda: None  # The first process dies before it notices the loss.
         tmp_path.joinpath("web-0.state-journal").unlink()
         tmp_path.joinpath("web-0.state").unlink()
         first.close()
         with pytest.raises(NodeFailedError, match="deleted"), standby.leadership(SECONDS) as successor:
             pytest.fail(f"token {successor.token} follows token {leading.token}")
+
+
+def test_standby_takes_over_the_state_that_was_written_back(tmp_path):
+    config = configure(tmp_path)
+    with Election(config) as first, Election(config) as standby:
+        with first.leadership(SECONDS) as leading:
+            leading.keep()
+        tmp_path.joinpath("web-0.state").unlink()
+        with pytest.raises(TimeoutError), standby.leadership(0.3):
+            pass
+        first.close()
+        with standby.leadership(SECONDS) as successor:
+            successor.keep()
+        assert successor.token > leading.token
 
 
 def test_http_is_served_or_reported(tmp_path, caplog):

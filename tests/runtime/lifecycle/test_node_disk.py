@@ -311,18 +311,27 @@ def test_nodes_whose_directory_is_emptied_do_not_start_afresh(tmp_path, monkeypa
     monkeypatch.setattr(standby, "DISK_RETRY_SECONDS", 0.01)
 
     async def main():
-        async with open_cluster(tmp_path, 2) as cluster:
-            elections = await asyncio.gather(*map(cluster.start, cluster.names))
-            await cluster.wait_for_leader()
+        async with open_cluster(tmp_path, 2, bootstrap="all") as cluster:
+            await cluster.start_all()
+            _, token = await cluster.wait_for_leader()
+            for node in cluster.nodes.values():
+                node.replica.stop(StorageError("no space"))
             for path in tmp_path.glob("*.state*"):
                 path.unlink()
-            for node in cluster.nodes.values():
-                with pytest.raises(StorageError) as deleted:
-                    node.disk.storage.check_path()
-                # This is the mark for a restart. A runner must restore it, as after the directory was replaced.
-                (tmp_path / f"{node.settings.me}.state-journal").unlink()
-                node.replica.stop(deleted.value)
-            await eventually_async(lambda: all(item.node not in (None, *cluster.nodes.values()) for item in elections))
-            assert all(item.node.rejoiner.is_rejoining for item in elections)
+            assert (await cluster.wait_for_leader())[1] > token
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("journals", [1, 3])
+def test_node_that_finds_only_its_journal_does_not_bootstrap(tmp_path, journals):
+    async def main():
+        async with open_cluster(tmp_path, bootstrap="all") as cluster:
+            for name in cluster.names[:journals]:
+                (tmp_path / f"{name}.state-journal").touch()
+            await cluster.start_all()
+            statuses = [node.describe_rejoining for node in cluster.nodes.values()]
+            await eventually_async(lambda: all(status().round == 2 for status in statuses))
+            assert not any("founded with" in node.disk.writes.load() for node in cluster.nodes.values())
 
     asyncio.run(main())

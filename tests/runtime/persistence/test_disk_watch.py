@@ -102,14 +102,16 @@ def test_deleted_state_file_is_noticed(tmp_path: Path, is_replaced: bool) -> Non
     identity = Identity(PROCESS.protocol, PROCESS.spec, "test", {"node": 3}, Name("node", 0))
     path = tmp_path / "state"
 
-    def delete() -> bool:
+    async def main() -> None:
         path.unlink()
         if is_replaced:
             path.touch()
-        return False
+        watch = asyncio.create_task(watch_disk(storage, path, lambda: False, lambda _: None, 0.001))
+        await eventually_async(lambda: path.exists() and path.stat().st_size)
+        assert watch.cancel()
 
-    with Storage.open(path, identity) as storage, pytest.raises(StorageError, match="deleted"):
-        asyncio.run(watch_disk(storage, path, delete, lambda _: None, 0.001))
+    with Storage.open(path, identity) as storage:
+        asyncio.run(main())
 
 
 @pytest.mark.parametrize(
