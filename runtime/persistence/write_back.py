@@ -53,7 +53,7 @@ def write_back(held: HeldState, own_lock: FileLock | None, *, is_latest: bool) -
     """
     path = held.path
     with contextlib.ExitStack() as stack:
-        is_own = False
+        is_own, lock = False, None
         try:
             if exists := path.exists():
                 is_own = own_lock is not None and own_lock.is_on(path)

@@ -1,7 +1,6 @@
 """The `members` and `move-leader` commands of a generated package.
 
-They talk to the local node through a Unix socket next to the state file. Anyone who can write to that socket may make
-requests.
+They talk to the local node through a Unix socket (see `runtime.services.control_socket`).
 """
 
 from __future__ import annotations
@@ -10,23 +9,28 @@ import argparse
 import asyncio
 import contextlib
 import logging
-import socket
+import os
 import sys
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 
 import msgspec
 
+from oneleader.runtime.base.daemon_thread import run_in_daemon_thread
 from oneleader.runtime.cluster.membership import MembershipChangeError, MembershipManager
 from oneleader.runtime.cluster.removals import RemovedError
 from oneleader.runtime.leadership.leader_move import MoveFailedError, MoveRefusedError
 from oneleader.runtime.node import Node
 from oneleader.runtime.process import Name
+from oneleader.runtime.services.control_socket import ControlEndpoint, connect_to_node, is_trusted
+from oneleader.runtime.services.control_socket import socket_of as socket_of
 from oneleader.runtime.step_down import can_choose_successor
+from oneleader.runtime.storage import StorageError
 
 log = logging.getLogger("oneleader")
 
 DONE, FAILED, REFUSED, INTERRUPTED = 0, 1, 2, 130
+PUBLISH_INTERVAL_SECONDS = 2.0
 
 
 class MembersRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -46,11 +50,6 @@ class MembersReply(msgspec.Struct, frozen=True):
     status: int | None = None
 
 
-def socket_of(state: Path) -> Path:
-    """Return the path of the control socket for the state file `state`."""
-    return state.with_name(f"{state.name}.members")
-
-
 @contextlib.asynccontextmanager
 async def serve_members_command(node: Node, state: Path) -> AsyncIterator[None]:
     """Serve both commands during an `async with` block, if the node supports either."""
@@ -62,6 +61,9 @@ async def serve_members_command(node: Node, state: Path) -> AsyncIterator[None]:
     handlers: set[asyncio.Task[None]] = set()
 
     def on_connect(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        if not is_trusted(writer.get_extra_info("socket"), os.geteuid()):
+            writer.close()
+            return
         handlers.add(task := asyncio.create_task(serve_client(reader, writer)))
         task.add_done_callback(handlers.discard)
 
@@ -70,7 +72,7 @@ async def serve_members_command(node: Node, state: Path) -> AsyncIterator[None]:
             writer.write(msgspec.json.encode(MembersReply(text, status)) + b"\n")
 
         disconnected = asyncio.ensure_future(
-            _read_until_disconnect(reader, request_line := asyncio.get_running_loop().create_future())
+            _read_until_disconnect(reader, endpoint, request_line := asyncio.get_running_loop().create_future())
         )
         handling = asyncio.ensure_future(_handle_request(node, request_line, reply))
         try:
@@ -81,41 +83,40 @@ async def serve_members_command(node: Node, state: Path) -> AsyncIterator[None]:
             await asyncio.gather(disconnected, handling, return_exceptions=True)
             writer.close()
 
-    path = socket_of(state)
-    try:
-        server = await asyncio.start_unix_server(on_connect, sock=_bind_privately(path))
-    except OSError as problem:
-        level, commands = (logging.INFO, "") if node.electorate is None else (logging.WARNING, "`members` and ")
-        log.log(
-            level, "%s`move-leader` will not work on this host: %s: %s", commands, path, problem.strerror or problem
-        )
-        yield
-        return
-    async with server:
+    async with contextlib.AsyncExitStack() as stack:
+        try:
+            endpoint = ControlEndpoint(state, stack.enter_context(contextlib.ExitStack()))
+            for listener in endpoint.listeners:
+                await stack.enter_async_context(await asyncio.start_unix_server(on_connect, sock=listener))
+            stack.callback(asyncio.create_task(_keep_published(node, endpoint)).cancel)
+            endpoint.publish()
+        except OSError as problem:
+            level, commands = (logging.INFO, "") if node.electorate is None else (logging.WARNING, "`members` and ")
+            log.log(level, "%s`move-leader` will not work on this host: %s", commands, problem)
         try:
             yield
         finally:
-            with contextlib.suppress(OSError):  # the disk may have failed
-                path.unlink()
             closed.set_result(None)  # disconnect waiting clients, so that they do not delay shutdown
             await asyncio.gather(*handlers)
 
 
-def _bind_privately(path: Path) -> socket.socket:
-    """Bind a socket that only this user can use. The umask is left alone, because other threads share it."""
-    path.unlink(missing_ok=True)  # left by a killed node; the state is locked, so no other node is using it
-    with contextlib.ExitStack() as on_failure:
-        listener = on_failure.enter_context(socket.socket(socket.AF_UNIX))
-        listener.bind(str(path))
-        path.chmod(0o600)  # Nobody can connect before the socket listens.
-        on_failure.pop_all()
-    return listener
+async def _keep_published(node: Node, endpoint: ControlEndpoint) -> None:
+    """Write the control file again whenever it is lost, for as long as the node owns its state file."""
+    while True:
+        await asyncio.sleep(PUBLISH_INTERVAL_SECONDS)
+        if isinstance(node.replica.failure, StorageError):
+            return
+        with contextlib.suppress(OSError, RuntimeError):  # The directory is missing, or no thread can be started.
+            await run_in_daemon_thread(endpoint.publish, "oneleader control file")
 
 
-async def _read_until_disconnect(reader: asyncio.StreamReader, request_line: asyncio.Future[bytes]) -> None:
-    """Pass the first line to `request_line`, and return when the client disconnects."""
-    request_line.set_result(await reader.readline())
-    await reader.read()
+async def _read_until_disconnect(
+    reader: asyncio.StreamReader, endpoint: ControlEndpoint, request_line: asyncio.Future[bytes]
+) -> None:
+    """Pass the line after the secret to `request_line`, and return when the client disconnects or lacks the secret."""
+    if endpoint.is_secret(await reader.readline()):
+        request_line.set_result(await reader.readline())
+        await reader.read()
 
 
 async def _handle_request(
@@ -230,13 +231,12 @@ def _add_node_arguments(parser: argparse.ArgumentParser) -> None:
 
 def ask(state: Path, request: MembersRequest) -> int:
     """Send a request to the node that owns `state`, print its reply, and return the exit status."""
-    path = socket_of(state)
-    with socket.socket(socket.AF_UNIX) as connection:
-        try:
-            connection.connect(str(path))
-        except OSError as problem:
-            print(f"cannot reach a running node at {path}: {problem.strerror or problem}", file=sys.stderr)
-            return REFUSED
+    try:
+        connection = connect_to_node(state)
+    except OSError as problem:
+        print(f"cannot reach a running node at {state}: {problem.strerror or problem}", file=sys.stderr)
+        return REFUSED
+    with connection:
         try:
             connection.sendall(msgspec.json.encode(request) + b"\n")
             for line in connection.makefile("rb"):

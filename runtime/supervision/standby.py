@@ -88,7 +88,7 @@ class NodeRunner:
                     async for term in node.leadership(ends_process_after):
                         yield term
                 except NodeFailedError:
-                    is_waiting = not self._is_running or self._should_reopen(node)
+                    is_waiting = changed.is_set() or self._should_reopen(node)
                     if raise_on_disk_error or not is_waiting:
                         raise
             elif self._has_ended or (raise_on_disk_error and self._error is not None):

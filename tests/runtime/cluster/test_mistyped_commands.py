@@ -93,7 +93,7 @@ def test_move_to_a_node_that_declines_fails(follow, monkeypatch):
 
     async def procedure(hosts):
         leader, target, _ = await hosts.found()
-        assert stat.S_IMODE((hosts.directory / f"{leader}.state.members").stat().st_mode) == 0o600
+        assert stat.S_IMODE((hosts.directory / f"{leader}.state.control").stat().st_mode) == 0o600
         hosts.nodes[target].replica.withdrawn = True
         assert await hosts.run("move-leader", leader, target) == 1
         assert await hosts.settle() != target

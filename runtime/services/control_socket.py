@@ -1,0 +1,164 @@
+"""Connect the commands of a generated package to the node on their host.
+
+A socket in the data directory would break tools that copy it, and its path may be too long. The node therefore listens
+elsewhere, and describes that place in an ordinary file, `STATE.control`, which only its user and root can read. A
+client proves that it could read the file by sending the secret in it.
+
+On Linux, the socket has an abstract name, which needs no directory that a sandbox shares with the host. Such a name is
+not visible from another network namespace, so a second socket, whose file is deleted, can be reached through `/proc`.
+Other systems use a socket in a private temporary directory.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import os
+import secrets
+import shutil
+import socket
+import struct
+import sys
+import tempfile
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+IS_LINUX = sys.platform == "linux"
+TEMPORARY_DIRECTORIES: Final = ("/tmp", "/dev/shm")
+CREDENTIALS: Final = struct.Struct("iII")
+"""The process, user and group of a peer."""
+
+
+class Contact(msgspec.Struct, frozen=True):
+    """The contents of a control file."""
+
+    address: str
+    secret: str
+    deleted_socket: tuple[int, int, int] | None = None
+    """The node's descriptor of the second socket's file, and that file's device and inode."""
+    directory: int = 0
+    """The inode of the data directory, so that a copy of it does not lead to this node."""
+
+
+def socket_of(state: Path) -> Path:
+    """Return the path at which the nodes of releases before 0.6.0 listen."""
+    return state.with_name(f"{state.name}.members")
+
+
+def locate_control_file(state: Path) -> Path:
+    return state.with_name(f"{state.name}.control")
+
+
+class ControlEndpoint:
+    """The bound sockets of the node that owns `state`, which last until `stack` is closed. May raise `OSError`."""
+
+    def __init__(self, state: Path, stack: contextlib.ExitStack) -> None:
+        self.listeners: list[socket.socket] = []
+        self._path, self._stack = locate_control_file(state.absolute()), stack
+        self._is_closed = threading.Event()
+        with contextlib.suppress(OSError):  # The state is locked, so only a killed node can have left a socket.
+            if socket_of(state).is_socket():
+                socket_of(state).unlink()
+        if IS_LINUX:
+            self._bind(address := f"\0oneleader-{secrets.token_hex(16)}")
+        else:
+            address = str(self._bind_privately(TEMPORARY_DIRECTORIES[0], stack))
+        self._contact = Contact(address, secrets.token_hex(16), self._bind_deleted() if IS_LINUX else None)
+        stack.callback(self._withdraw)
+
+    def publish(self) -> None:
+        """Write the control file unless it is intact. May raise `OSError`."""
+        if not IS_LINUX:  # A clean-up job deletes temporary files that look unused.
+            os.utime(self._contact.address)
+        if not self._is_published() and not self._is_closed.is_set():
+            self._path.unlink(missing_ok=True)
+            with os.fdopen(os.open(self._path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+                file.write(self._encode())
+
+    def is_secret(self, line: bytes) -> bool:
+        """Return whether a client's first line has the secret."""
+        return secrets.compare_digest(line.strip(), self._contact.secret.encode())
+
+    def _encode(self) -> bytes:
+        return msgspec.json.encode(msgspec.structs.replace(self._contact, directory=self._path.parent.stat().st_ino))
+
+    def _is_published(self) -> bool:
+        try:
+            return self._path.read_bytes() == self._encode()
+        except OSError:
+            return False
+
+    def _withdraw(self) -> None:
+        self._is_closed.set()
+        if self._is_published():
+            with contextlib.suppress(OSError):  # The disk may have failed.
+                self._path.unlink()
+
+    def _bind(self, address: str) -> None:
+        listener = self._stack.enter_context(socket.socket(socket.AF_UNIX))
+        listener.bind(address)
+        self.listeners.append(listener)
+
+    def _bind_privately(self, parent: str, cleanup: contextlib.ExitStack) -> Path:
+        path = Path(tempfile.mkdtemp(prefix="oneleader-", dir=parent), "control")
+        cleanup.callback(shutil.rmtree, path.parent, ignore_errors=True)
+        self._bind(str(path))
+        path.chmod(0o600)
+        return path
+
+    def _bind_deleted(self) -> tuple[int, int, int] | None:
+        for parent in TEMPORARY_DIRECTORIES:
+            with contextlib.suppress(OSError), contextlib.ExitStack() as cleanup:
+                descriptor = os.open(self._bind_privately(parent, cleanup), os.O_PATH)
+                self._stack.callback(os.close, descriptor)
+                found = os.fstat(descriptor)
+                return descriptor, found.st_dev, found.st_ino
+        return None
+
+
+def is_trusted(connection: socket.socket, user: int) -> bool:
+    """Return whether the peer is `user` or root. Outside Linux, the socket's permissions have ensured that."""
+    if not IS_LINUX:
+        return True
+    _, peer, _ = CREDENTIALS.unpack(connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, CREDENTIALS.size))
+    return peer in (0, user)
+
+
+def connect_to_node(state: Path) -> socket.socket:
+    """Return a connection on which the node that owns `state` expects a request, or raise `OSError`."""
+    path = locate_control_file(state)
+    with contextlib.suppress(FileNotFoundError, msgspec.DecodeError):
+        contact, owner = msgspec.json.decode(path.read_bytes(), type=Contact), path.stat().st_uid
+        for address in _iter_addresses(contact) if contact.directory == path.parent.stat().st_ino else ():
+            with contextlib.suppress(OSError), _connect(address) as connection:
+                # Anyone can take the address of a node that was killed.
+                if is_trusted(connection, owner) and (IS_LINUX or Path(address).lstat().st_uid == owner):
+                    connection.sendall(f"{contact.secret}\n".encode())
+                    return connection.dup()
+    if not socket_of(state).exists():
+        raise OSError(errno.ENOENT, "no node answers. If it runs in a container, run this command there too")
+    with _connect(str(socket_of(state))) as connection:
+        return connection.dup()
+
+
+def _iter_addresses(contact: Contact) -> Iterator[str]:
+    yield contact.address
+    if contact.deleted_socket is not None:
+        descriptor, device, inode = contact.deleted_socket
+        for process in Path("/proc").glob("[0-9]*"):  # A node in a container does not know its ID on the host.
+            link = process / "fd" / str(descriptor)
+            with contextlib.suppress(OSError):
+                is_candidate = link.readlink().name.startswith("control")  # Other files may be on a disk that hangs.
+                if is_candidate and ((found := link.stat()).st_dev, found.st_ino) == (device, inode):
+                    yield str(link)
+
+
+@contextlib.contextmanager
+def _connect(address: str) -> Iterator[socket.socket]:
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.connect(address)
+        yield connection

@@ -1,0 +1,75 @@
+"""How `members` and `move-leader` reach their node."""
+
+import json
+import os
+import shutil
+import socket
+
+import pytest
+
+from oneleader import Election
+from oneleader.runtime.services import control_socket, members
+from oneleader.runtime.services.control_socket import locate_control_file, socket_of
+from oneleader.runtime.services.members import MembersRequest, ask
+from tests.support.ports import free_ports
+from tests.support.waiting import eventually
+
+linux_only = pytest.mark.skipif(not control_socket.IS_LINUX, reason="needs abstract sockets")
+
+
+def create_election(state):
+    return Election({"cluster": "c", "state": state, "members": {"node1": f"127.0.0.1:{free_ports(1)[0]}"}})
+
+
+@pytest.fixture
+def answers(capsys):
+    """Return a function that tells whether a node has answered a request, which `production` refuses."""
+    return lambda state: ask(state, MembersRequest()) == 2 and "fixed members" in capsys.readouterr().err
+
+
+def edit_contact(state, **changes):
+    path = locate_control_file(state)
+    path.write_text(json.dumps(json.loads(path.read_text()) | changes))
+
+
+@pytest.mark.parametrize("is_linux", [pytest.param(True, marks=linux_only), False])
+def test_long_directory_can_be_copied_and_emptied(tmp_path, monkeypatch, answers, is_linux):
+    monkeypatch.setattr(control_socket, "IS_LINUX", is_linux)
+    monkeypatch.setattr(members, "PUBLISH_INTERVAL_SECONDS", 0.01)
+    state = tmp_path / ("d" * 200) / ("s" * 200)
+    state.parent.mkdir()
+    with create_election(state):
+        assert answers(state)
+        assert not answers(shutil.copytree(state.parent, tmp_path / "copy") / state.name)
+        locate_control_file(state).unlink()
+        eventually(lambda: answers(state), "a new control file")
+    assert not answers(state)
+
+
+def test_socket_of_a_killed_earlier_release_is_deleted(tmp_path_factory):
+    state = tmp_path_factory.mktemp("old") / "state"
+    with socket.socket(socket.AF_UNIX) as old:
+        old.bind(str(socket_of(state)))
+    with create_election(state):
+        assert all(path.is_file() for path in state.parent.iterdir())
+
+
+def test_client_needs_the_secret(tmp_path, monkeypatch, answers):
+    monkeypatch.setattr(members, "PUBLISH_INTERVAL_SECONDS", 1000.0)
+    with create_election(state := tmp_path / "state"):
+        edit_contact(state, secret="")
+        assert not answers(state)
+
+
+@linux_only
+def test_other_user_is_refused(tmp_path, monkeypatch, answers):
+    with create_election(state := tmp_path / "state"):
+        monkeypatch.setattr(members, "is_trusted", lambda _, user: user != os.geteuid())
+        assert not answers(state)
+
+
+@linux_only
+def test_node_is_reached_without_its_abstract_name(tmp_path, answers):
+    with create_election(state := tmp_path / "state"):
+        edit_contact(state, address=str(tmp_path / "in another namespace"))
+        assert answers(state)
