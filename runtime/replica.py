@@ -73,6 +73,8 @@ class Replica:
         """Whether the process stays out of leadership. It still votes."""
         self.is_suspended = False
         """Whether the process takes no steps until `resume` is called."""
+        self.is_excluded = False
+        """Whether `failure` lasts only until `readmit` is called."""
         self._step_count = 0
         self.store_count = 0
         """The number of steps that have changed durable state."""
@@ -269,6 +271,22 @@ class Replica:
         self.is_suspended = False
         self._start_from(msgspec.structs.replace(self.state, **durable))
 
+    def exclude(self, reason: Exception) -> None:
+        """Stop as `stop` does, but only until `readmit` is called."""
+        if self.failure is None:
+            log.critical("this %s has stopped: %s", self.process.kind, reason)
+            self._stop_timers()
+            self.failure, self.is_excluded = reason, True
+            self._set_token(None)
+
+    def readmit(self) -> None:
+        """Restart an excluded process from its durable state."""
+        if self.is_excluded:
+            self.failure, self.is_excluded = None, False
+            if self.lease is not None:
+                self.lease.start()
+            self.restart()
+
     def _stop_timers(self) -> None:
         for timer in self.process.timers:
             self._timers.stop(timer)
@@ -306,6 +324,7 @@ class Replica:
         """Stop permanently, so that no further step is taken. The store and the lease layer stay open."""
         self._timers.close()
         self._actions.close()
+        self.is_excluded = False
         if self.failure is None:
             self.failure = ClosedError()
         self._token = None
@@ -471,8 +490,9 @@ class Replica:
 
     def stop(self, problem: Exception) -> None:
         """Stop permanently because of `problem`."""
-        if self.failure is not None:
+        if self.failure is not None and not (self.is_excluded and isinstance(problem, StorageError)):
             return
+        self.is_excluded = False
         log.critical("this %s has stopped permanently: %s", self.process.kind, problem)
         self._timers.close()
         self._actions.close()

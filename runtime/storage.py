@@ -47,6 +47,8 @@ from oneleader.runtime.persistence.write_back import HeldState, save_beside, wri
 log = logging.getLogger("oneleader")
 
 CLOSE_TIMEOUT_SECONDS: Final = 5.0
+DELETED: Final = b"\xc1deleted"
+"""The value that deletes a field from a state file. No MessagePack value starts with this byte."""
 TAKEN_SECONDS: Final = 2.0
 """A process that locks a file for this long has taken it. A standby that only tries to start releases it sooner."""
 LOCK_RETRY_SECONDS: Final = 0.02
@@ -197,7 +199,8 @@ class Storage:
             with self._record_failure():
                 if not self._is_in_place(trusts_stamp=True):
                     self._write_back()
-                self._write({**self._held.fields, **changed})
+                fields = {**self._held.fields, **changed}
+                self._write({name: value for name, value in fields.items() if value != DELETED})
 
     def _write(self, fields: Mapping[str, bytes]) -> None:
         self._writer.write(fields)

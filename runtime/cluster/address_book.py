@@ -93,10 +93,11 @@ class AddressKeeper:
         """Return the names of the nodes that may have joined without this node's knowledge.
 
         Address updates are accepted from them, because all the peers that this node knows may have left in the
-        meantime.
+        meantime. A removed node cannot know who has returned either.
         """
         me = self._settings.me
-        return frozenset(Name(me.kind, number) for number in range(MAX_MEMBER_NUMBER)) - {me, *self.known}
+        known = () if self._removals.is_removed else self.known
+        return frozenset(Name(me.kind, number) for number in range(MAX_MEMBER_NUMBER)) - {me, *known}
 
     def greeting(self) -> bytes:
         """Return the note to send first on a new connection."""

@@ -18,7 +18,7 @@ FOREIGN_PAUSE_SECONDS = 60.0
 
 
 async def watch_departed(settings: Settings, transport: TcpTransport, book: AddressKeeper, removals: Removals) -> None:
-    """Run until this node is itself removed."""
+    """Run until cancelled, but do nothing while this node is itself removed."""
     calls: dict[tuple[Name, Address], asyncio.Task[None]] = {}
 
     async def call(founder: Name, where: Address) -> None:
@@ -27,13 +27,14 @@ async def watch_departed(settings: Settings, transport: TcpTransport, book: Addr
             await asyncio.sleep(FOREIGN_PAUSE_SECONDS)
 
     try:
-        while not removals.is_removed:
-            for target in _iter_founder_addresses(settings, book, removals):
+        while True:
+            for target in () if removals.is_removed else _iter_founder_addresses(settings, book, removals):
                 if target not in calls or calls[target].done():
                     calls[target] = asyncio.create_task(call(*target))
-            removed = removals.departures.removed
+            removed = removals.list_refused()
             await asyncio.sleep(CALL_INTERVAL_SECONDS)
-            for name in book.find_names(removed):  # The command that removed it may have been interrupted.
+            # The command that removed a node may have been interrupted.
+            for name in book.find_names(removed.keys() & removals.list_refused()):
                 if name in settings.peers:
                     book.set_address(name, None)
     finally:

@@ -26,6 +26,7 @@ from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.transport.addresses import Address, AddressError, parse_address
+from oneleader.runtime.transport.stats import Reason
 from oneleader.runtime.transport.tcp import TcpTransport
 
 ADD, REMOVE = "add", "remove"
@@ -38,6 +39,7 @@ STATUS_REPORT_SECONDS = 3.0
 WRITE_POLL_SECONDS = 0.005
 FAREWELL_SECONDS = 1.0
 """Seconds for which a removed member still receives messages."""
+USE_NEW_NAME = "start the node with a new name and a new state file"
 
 log = logging.getLogger("oneleader")
 
@@ -77,6 +79,12 @@ def _format_members(members: Iterable[Name]) -> str:
 
 def _describe_plan(change: str, members: set[Name]) -> str:
     return f"{change}: the members will be {_format_members(members)}"
+
+
+def _describe_other_state(member: Name) -> MembershipChangeError:
+    return MembershipChangeError(
+        f"{member} does not have the state file that it last wrote as a member: put that file back, or {USE_NEW_NAME}"
+    )
 
 
 class _ReportTimer:
@@ -137,6 +145,8 @@ class MembershipManager:
     ) -> None:
         """Add a member, and wait until it is running, has caught up and has joined.
 
+        A node that was removed needs the state file that it had.
+
         Args:
             name: The new member, such as `node4`.
             address: Its `host:port`. Required if it is not known yet.
@@ -163,7 +173,7 @@ class MembershipManager:
         if member in self.members() and old_address not in (None, where):
             notify(f"moving {member} from {old_address} to {where}")
         notify(_describe_plan(f"adding {member}", {*self.members(), member}))
-        await self.place(member, where, notify, replaced)
+        await self.place(member, where, notify, replaced, may_return=True)
         if replaced is not None:
             self._removals.record(Departures(replacements=frozenset({(replaced.number, member.number)})))
         await self._wait_until_written()
@@ -177,28 +187,41 @@ class MembershipManager:
         await self._request_change(member, stays=True, told=notify)
 
     async def place(
-        self, member: Name, where: Address, notify: Callable[[str], None], replaced: Name | None = None
+        self,
+        member: Name,
+        where: Address,
+        notify: Callable[[str], None],
+        replaced: Name | None = None,
+        *,
+        may_return: bool = False,
     ) -> None:
         """Wait until `member` answers at `where`, and then give that address to all nodes.
 
         Raises:
-            MembershipChangeError: A member other than `replaced` has the address, or this node has failed.
+            MembershipChangeError: A member other than `replaced` has the address, the node there has another state
+                file, it was removed and `may_return` is false, or this node has failed.
         """
         timer = _ReportTimer()
-        while not (self._settings.addresses.get(member) == where and self._is_running_or_member(member)):
+        while self._is_removed(member) or not (
+            self._settings.addresses.get(member) == where and self._is_running_or_member(member)
+        ):
             self._check_not_failed()
             if (failure := await self._transport.call(member, where, is_welcome=True)) is None:
                 break
+            if failure.refusal is not None and failure.refusal.reason is Reason.STATE and member not in self.members():
+                raise _describe_other_state(member)
             if timer.is_due():
                 notify(f"{member} must be running before it can join: {failure.trouble}")
             await asyncio.sleep(RETRY_SECONDS)
-        self.parse_new_name(str(member))
+        if not may_return:
+            self._check_not_removed(member)
         if (owner := self._check_address(member, where, replaced)) != member:
             self.book.set_address(owner, None)
+        self._removals.advance_generation(member.number, returns=True)
         self.book.set_address(member, where)
 
-    async def remove(self, name: str, notify: Callable[[str], None] = lambda _: None) -> None:
-        """Remove a member, which does not have to be running. Its name can never be used again.
+    async def remove(self, name: str, notify: Callable[[str], None] = lambda _: None) -> bool:
+        """Remove a member, which does not have to be running.
 
         For a node that never became a member, this only forgets the address.
 
@@ -206,15 +229,17 @@ class MembershipManager:
             name: The member to remove.
             notify: Called with progress messages.
 
+        Returns:
+            False if the cluster has never had such a node, so that nothing has changed.
+
         Raises:
-            MembershipChangeError: The name is unknown, too few members would remain, or this node has failed.
+            MembershipChangeError: The name is invalid, too few members would remain, or this node has failed.
         """
         member = self._parse_name(name)
         self._check_not_failed()
         remaining = set(self.members()) - {member}
         is_member = member in self.members()
-        if not is_member and member not in {*self.book.known, *self._settings.addresses, *self._settings.founder_names}:
-            raise self._describe_non_member(member)
+        is_known = is_member or self._is_known(member)
         if is_member and len(remaining) < MIN_MEMBERS:
             raise MembershipChangeError(
                 f"removing {member} would leave too few members to hold an election: add a member first"
@@ -226,12 +251,15 @@ class MembershipManager:
             )
         )
         await self._request_change(member, stays=False, told=notify)
+        if not is_known and not self._is_known(member):
+            return False
         if self._removals.is_removed and member == self._settings.me:
-            return
+            return True
         if self._is_reachable(member):  # A node of a release before 0.5.0 learns of its removal only while connected.
             await asyncio.sleep(FAREWELL_SECONDS)
         self.book.set_address(member, None)
         await self._wait_until_written()
+        return True
 
     async def find_unreachable(self) -> set[Name]:
         """Return the other members that this node cannot connect to, or that hang."""
@@ -242,22 +270,39 @@ class MembershipManager:
     # Checks
 
     def parse_new_name(self, text: str) -> Name:
-        """Return the node called `text`, or raise `MembershipChangeError` if it can never be a member."""
+        """Return the node called `text`, or raise `MembershipChangeError` if it cannot be added."""
         member = self._parse_name(text)
-        if member.number in self._removals.departures.removed:
+        if not self._is_removed(member):
+            return member
+        if not self._removals.knows_state_of(member):
             raise MembershipChangeError(
-                f"{member} was removed, and its name cannot be used again: start the node with a new name and a new "
-                "state file"
+                f"{member} was removed before it took part, so its state file cannot be recognized: {USE_NEW_NAME}"
+            )
+        if old_peers := self._removals.old_peers.intersection(self.members()):
+            raise MembershipChangeError(
+                f"{member} was removed, which is final in release 0.5.0: first upgrade {_format_members(old_peers)}"
             )
         return member
+
+    def _is_removed(self, name: Name) -> bool:
+        return name.number in self._removals.departures.removed
+
+    def _is_known(self, name: Name) -> bool:
+        return name in {*self.book.known, *self._settings.addresses, *self._settings.founder_names}
+
+    def _check_not_removed(self, member: Name) -> None:
+        if self._is_removed(member):
+            raise MembershipChangeError(f"{member} was removed in the meantime")
 
     def _check_replacement(self, old: Name, new: Name) -> None:
         """Raise `MembershipChangeError` unless this replacement can begin, or has begun."""
         if (old.number, new.number) in self._removals.departures.replacements:
             return
-        if old not in self.members():
+        members = self.members()
+        if old not in members and not (new in members and self._is_known(old)):
             raise self._describe_non_member(old)
-        if new in self.members():
+        # After a separate `add`, the cluster has a member to spare. Otherwise a mistyped name would shrink it.
+        if old in members and new in members and len(members) <= len(self._settings.founders):
             raise MembershipChangeError(
                 f"{new} is already a member, so it cannot replace {old}: name a new node, or use `remove {old}`"
             )
@@ -340,7 +385,7 @@ class MembershipManager:
         timer = _ReportTimer()
         while not granted.is_set():
             if stays:
-                self.parse_new_name(str(member))
+                self._check_not_removed(member)
             elif self._removals.is_removed and member == self._settings.me:
                 return
             self._check_not_failed()
@@ -348,6 +393,9 @@ class MembershipManager:
             self._grant(wish)
             self._tell(msgspec.msgpack.encode(wish))
             if timer.is_due():
+                # Until now, this may have been known only of the node's previous run.
+                if stays and self._removals.is_rolled_back(member) and member not in self.members():
+                    raise _describe_other_state(member)
                 told(self._describe_wait(member, stays=stays))
             try:
                 async with asyncio.timeout(RETRY_SECONDS):
@@ -408,6 +456,8 @@ class MembershipManager:
             if replica.ask(ADD if wish.stays else REMOVE, wish.number):
                 self._changed_at = requested_at + 1e-6  # A coarse clock gives an earlier heartbeat the same time.
         elif replica.heard_since(self._changed_at):
+            if not wish.stays:  # Only the leader does this, because its confirmation may arrive after a return.
+                self._removals.advance_generation(wish.number, returns=False)
             granted = ChangeConfirmation(wish.number, wish.stays)
             self._tell(msgspec.msgpack.encode(granted))
             self._handle_confirmation(granted)

@@ -1,4 +1,4 @@
-"""Keep a node that was removed from a cluster from ever founding or joining one under its name.
+"""Keep a node that was removed from a cluster from founding or joining one, until it is added again.
 
 A founder with an empty disk cannot tell by itself that its cluster exists. If all founders have been replaced, they
 would found a second one. Therefore:
@@ -7,6 +7,9 @@ would found a second one. Therefore:
 - They keep calling the last address of each removed founder, whose configuration may list no current member. A new
   founder puts off its first campaign until such a call would have arrived.
 - A node that has been told stores that, and takes no further step.
+
+A removed node that has kept its state has forgotten no promise, so it may return. Its *generation* orders the news
+about it: it is 0 until the first return, odd after each return, and even after each later removal.
 """
 
 from __future__ import annotations
@@ -23,7 +26,7 @@ from oneleader.runtime.process import Name
 from oneleader.runtime.rejoin.peer_registry import PeerRegistry, StateReplacedError
 from oneleader.runtime.rejoin.rollback_detection import Ages
 from oneleader.runtime.replica import Replica
-from oneleader.runtime.storage import StorageError
+from oneleader.runtime.storage import DELETED, StorageError
 from oneleader.runtime.transport.handshake import Refusal, is_from_namesake
 from oneleader.runtime.transport.stats import Reason
 
@@ -37,20 +40,33 @@ FOUNDER_WAIT_SECONDS = 2 * CALL_INTERVAL_SECONDS
 
 
 class Departures(msgspec.Struct, frozen=True, array_like=True, tag="departures"):
-    """What the nodes store and gossip about those that leave, by number. The sets only grow."""
+    """What the nodes store and gossip about those that leave, by number. Only `removed` can shrink."""
 
     requested: frozenset[int] = frozenset()
     """The nodes whose removal was requested while they were members."""
     removed: frozenset[int] = frozenset()
-    """Those of them whose removal a quorum has acknowledged."""
+    """Those of them whose removal a quorum has acknowledged, and that have not returned."""
     replacements: frozenset[tuple[int, int]] = frozenset()
     """The old and the new node of each replacement that was begun."""
     founder_addresses: frozenset[tuple[int, str]] = frozenset()
     """The last addresses of the founders that have left."""
+    generations: frozenset[tuple[int, int]] = frozenset()
+    """The generations above 0 that each node has had. Release 0.5.0 neither sends nor reads them."""
+
+    def find_generation(self, number: int) -> int:
+        return max((generation for node, generation in self.generations if node == number), default=0)
+
+    def merge(self, news: Departures) -> Departures:
+        """Return what follows from both. The latest generation of a node decides whether it is removed."""
+        pairs = zip(msgspec.structs.astuple(self), msgspec.structs.astuple(news), strict=True)
+        merged = Departures(*(old | new for old, new in pairs))
+        departed = merged.removed | {number for number, _ in merged.generations}
+        removed = frozenset(number for number in departed if merged.find_generation(number) % 2 == 0)
+        return msgspec.structs.replace(merged, removed=removed)
 
 
 class Exclusion(msgspec.Struct, frozen=True, array_like=True):
-    """Why a state file must never be used in an election."""
+    """Why a state file must not be used in an election."""
 
     message: str
     is_removed: bool
@@ -66,14 +82,14 @@ class RemovedError(StateReplacedError):
 
 def find_exclusion(fields: Mapping[str, bytes]) -> StateReplacedError | None:
     """Return the error that keeps the node with these stored fields out of elections, if there is one."""
-    if EXCLUSION_ROW not in fields:
+    if fields.get(EXCLUSION_ROW, DELETED) == DELETED:
         return None
     stored = EXCLUSION.decode(fields[EXCLUSION_ROW])
     return (RemovedError if stored.is_removed else StateReplacedError)(stored.message)
 
 
 class Removals:
-    """One node's knowledge of removals. `tell` sends a note to all peers, and `leave` stops calling them."""
+    """One node's knowledge of removals. `tell` sends a note to all peers, and `dial` starts or stops calling them."""
 
     def __init__(
         self,
@@ -82,10 +98,12 @@ class Removals:
         registry: PeerRegistry,
         store: Ages,
         tell: Callable[[bytes], None],
-        leave: Callable[[], None],
+        dial: Callable[[bool], None],
     ) -> None:
         self._settings, self._replica, self._registry, self._store = settings, replica, registry, store
-        self._tell, self._leave = tell, leave
+        self._tell, self._dial = tell, dial
+        self.old_peers: set[Name] = set()
+        """The peers that run release 0.5.0, for which a removal is final."""
         fields = store.load()
         self.departures = DEPARTURES.decode(fields[ROW]) if ROW in fields else Departures()
         self._exclusion = find_exclusion(fields)
@@ -94,6 +112,25 @@ class Removals:
     def is_removed(self) -> bool:
         """Whether this node knows that it was removed."""
         return isinstance(self._exclusion, RemovedError)
+
+    def list_refused(self) -> dict[int, int]:
+        """Return the generation of each node to tell of its removal. A removed node's own knowledge is out of date."""
+        numbers = () if self.is_removed else self.departures.removed
+        return {number: self.departures.find_generation(number) for number in numbers}
+
+    def knows_state_of(self, node: Name) -> bool:
+        """Return whether a handshake can tell the state file that `node` had from any other."""
+        return node in self._registry.known
+
+    def is_rolled_back(self, node: Name) -> bool:
+        """Return whether `node` is running with an older copy of its state."""
+        return self._store.is_older(node)
+
+    def advance_generation(self, number: int, *, returns: bool) -> None:
+        """Record the return of a removed node, or the removal of one that had returned. Ignore any other node."""
+        generation = self.departures.find_generation(number)
+        if number in self.departures.removed if returns else generation % 2:
+            self.record(Departures(generations=frozenset({(number, generation + 1)})))
 
     def begin(self) -> None:
         """Act on what an earlier run has stored. Call this before the node's first step."""
@@ -104,24 +141,29 @@ class Removals:
         """Return the note to send first on a new connection."""
         return msgspec.msgpack.encode(self.departures)
 
-    def handle_note(self, text: bytes) -> None:
+    def handle_note(self, sender: Name, text: bytes) -> None:
         """Handle a note from a peer, ignoring notes of other types."""
         try:
             news = DEPARTURES.decode(text)
         except (msgspec.MsgspecError, ValueError):
             return
+        _tag, *entries = msgspec.msgpack.decode(text)
+        self.old_peers.discard(sender)
+        if len(entries) < len(Departures.__struct_fields__):
+            self.old_peers.add(sender)
         self.record(news)
 
     def record(self, news: Departures) -> None:
         """Merge `news` into the departures, store them, and pass them on."""
-        pairs = zip(msgspec.structs.astuple(self.departures), msgspec.structs.astuple(news), strict=True)
-        merged = Departures(*(old | new for old, new in pairs))
-        if merged == self.departures:
+        before, number = self.departures, self._settings.me.number
+        self.departures = merged = before.merge(news)
+        if merged == before:
             return
-        self.departures = merged
-        if self._settings.me.number in merged.removed:
-            self._accept_removal()
         try:
+            if number in merged.removed:
+                self._accept_removal()
+            elif merged.find_generation(number) > before.find_generation(number):
+                self._accept_return()
             self._store.store({ROW: self.greeting()})
         except StorageError as problem:
             self._replica.stop(problem)
@@ -132,6 +174,8 @@ class Removals:
         me = self._settings.me
         if not refusal.by_peer or refusal.claimed is None or refusal.claimed.kind != me.kind:
             return
+        if refusal.generation < self.departures.find_generation(me.number):  # The peer has missed a return.
+            return
         # Releases before 0.5.0 only delete the address. A member calls a founder a stranger for no other reason.
         is_forgotten = refusal.reason is Reason.STRANGER and not is_from_namesake(refusal, me)
         if refusal.is_removed or (is_forgotten and me.number in self._settings.founders and self._registry.is_empty):
@@ -141,10 +185,20 @@ class Removals:
         me, config = self._settings.me, self._settings.config
         self.exclude(
             RemovedError(
-                f"{me} was removed from the cluster {config.cluster}, and never takes part under this name again. Stop "
-                "it. To use its host again, start a node with a new name and a new state file, and run `members add`."
+                f"{me} was removed from the cluster {config.cluster}. Stop it, or run `members add` on a member's "
+                "host. Without the state file that it had as a member, it can join only under a new name."
             )
         )
+
+    def _accept_return(self) -> None:
+        """Take part again, unless a peer has found the state to be an older copy. May raise `StorageError`."""
+        if self._replica.is_excluded and self._store.found_by in (None, self._settings.me):
+            log.warning("%s is being added to the cluster again", self._settings.me)
+            self._store.set_outdated(None)
+            self._store.store({EXCLUSION_ROW: DELETED})
+            self._exclusion = None
+            self._dial(True)
+            self._replica.readmit()
 
     def exclude(self, reason: StateReplacedError) -> None:
         """Stop the node, also in all later runs, because the peers that know the reason may be gone by then."""
@@ -153,13 +207,16 @@ class Removals:
         self._exclusion = reason
         with contextlib.suppress(StorageError):  # The peers will report it again after a restart.
             self._store.store({EXCLUSION_ROW: msgspec.msgpack.encode(Exclusion(str(reason), self.is_removed))})
-            self._store.set_outdated(Name(*self._settings.me))  # This keeps the node out after a rollback too.
+            # This keeps the node out after a rollback too.
+            self._store.set_outdated(self._store.found_by or Name(*self._settings.me))
         self._stop(reason)
 
     def _stop(self, reason: StateReplacedError) -> None:
         if self.is_removed:
-            self._leave()
+            self._dial(False)
             if isinstance(self._replica.failure, StateReplacedError):  # Its advice to replace the node is outdated.
                 log.critical("%s", reason)
                 self._replica.failure = reason
-        self._replica.stop(reason)
+            self._replica.exclude(reason)
+        else:
+            self._replica.stop(reason)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from random import Random
@@ -58,7 +58,7 @@ def create_tcp_transport(
     strangers: Callable[[], frozenset[Name]],
     established: Callable[[Name, bool], None],
     refused: Callable[[Name | None, Refusal], None],
-    removed: Callable[[], frozenset[Name]] = frozenset,
+    removed: Callable[[], Mapping[Name, int]] = dict,
 ) -> TcpTransport:
     """Create the TCP transport that connects the node to the other members. May raise `TlsFilesError`."""
     config, me = settings.config, settings.me

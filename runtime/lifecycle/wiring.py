@@ -141,8 +141,8 @@ class Wiring:
         self.removals: Removals | None = None
         if isinstance(self.transport, TcpTransport):
             if lets_members_change(process):
-                leave = self.transport.stop_dialling
-                self.removals = Removals(settings, self.replica, self.registry, self.ages, self._send_note, leave)
+                dial = self.transport.allow_dialling
+                self.removals = Removals(settings, self.replica, self.registry, self.ages, self._send_note, dial)
             surroundings = Surroundings(self.transport, world.loop, random, time.time_ns)
             self.admission = Admission(settings, self.replica, self.registry, self.ages, surroundings, self._withdraw)
             self.rejoiner = self.admission.rejoiner
@@ -230,7 +230,9 @@ class Wiring:
             self.admission.handle_note(sender, text)
         self._consistency.handle_note(sender, text)
         self.node.announcer.leaders.handle_note(sender, text)
-        for part in (self.removals, self.node.electorate, self.node.mover):
+        if self.removals is not None:
+            self.removals.handle_note(sender, text)
+        for part in (self.node.electorate, self.node.mover):
             if part is not None:
                 part.handle_note(text)
 
@@ -332,10 +334,11 @@ class Wiring:
     def _find_strangers(self) -> frozenset[Name]:
         return frozenset() if self.node.electorate is None else self.node.electorate.book.list_strangers()
 
-    def _find_removed(self) -> frozenset[Name]:
+    def _find_removed(self) -> dict[Name, int]:
         if self.removals is None or self.node.electorate is None:
-            return frozenset()
-        return frozenset(self.node.electorate.book.find_names(self.removals.departures.removed))
+            return {}
+        refused = self.removals.list_refused()
+        return {name: refused[name.number] for name in self.node.electorate.book.find_names(refused)}
 
     def _send_note(self, note: bytes) -> None:
         if isinstance(self.transport, TcpTransport):

@@ -80,9 +80,10 @@ class LeaderAnnouncer:
 
     def _tick(self) -> None:
         """Repeat the announcement, check the certificate daily, and warn if there is no leader. Runs every second."""
+        if self._replica.failure is None or self._replica.is_excluded:
+            self._loop.call_later(ANNOUNCE_INTERVAL_SECONDS, self._tick)
         if self._replica.failure is not None:
             return
-        self._loop.call_later(ANNOUNCE_INTERVAL_SECONDS, self._tick)
         self.leaders.expire_silent_leader()
         if (
             isinstance(self._transport, TcpTransport)

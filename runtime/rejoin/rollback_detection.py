@@ -142,11 +142,9 @@ class Ages:
             case Age():
                 self._check_peer_age(peer, note)
             case RollbackNote(of, birth, age):
-                if (
-                    (of, birth) == (self._me, self._birth())
-                    and self._age_at_open < age
-                    and self._record.found_by is None
-                ):
+                # A removed node marks its own state, but must still learn that it cannot return with it.
+                is_news = self.found_by is None or (self.found_by == self._me and self._rejoin is None)
+                if (of, birth) == (self._me, self._birth()) and self._age_at_open < age and is_news:
                     with suppress(StorageError):  # the peer will report it again after a restart
                         self._persist({}, self._record.age, peer)
                     self._stay_out(peer)

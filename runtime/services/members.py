@@ -141,8 +141,10 @@ async def _handle_request(
             await electorate.add(request.add, request.address, report, instead_of=request.remove)
             report(f"{request.add} is now a member")
         if request.remove is not None:
-            await electorate.remove(request.remove, report)
-            report(f"{request.remove} was removed: stop it if it is still running")
+            if await electorate.remove(request.remove, report):
+                report(f"{request.remove} was removed: stop it if it is still running")
+            else:
+                report(f"warning: nothing was removed, because this cluster has never had a {request.remove}")
         is_query = request.add is None and request.remove is None
         reply(_format_members(node, electorate, await electorate.find_unreachable() if is_query else set()), DONE)
     except (MembershipChangeError, MoveRefusedError, msgspec.MsgspecError) as problem:

@@ -108,7 +108,7 @@ class Guard:
         surroundings = Surroundings(self, self._member.loop, random, self._read_time)
         self.admission = Admission(settings, replica, self.registry, self._ages, surroundings, lambda: None)
         if settings.founders:
-            self.removals = Removals(settings, replica, self.registry, self._ages, self._tell, lambda: None)
+            self.removals = Removals(settings, replica, self.registry, self._ages, self._tell, lambda _: None)
         return self._receive
 
     def start(self) -> None:
@@ -193,7 +193,7 @@ class Guard:
         self.registry.handle_note(sender, text)
         self.admission.handle_note(sender, text)
         if self.removals is not None:
-            self.removals.handle_note(text)
+            self.removals.handle_note(sender, text)
 
     # Handshakes
 
@@ -221,9 +221,9 @@ class Guard:
         is_listed = not self._member.has_returned and name not in self._find_removed()
         return not self.removals.is_removed and (is_listed or name.number in self._settings.founders)
 
-    def _find_removed(self) -> frozenset[Name]:
-        numbers = () if self.removals is None else self.removals.departures.removed
-        return frozenset(Name(self._member.name.kind, number) for number in numbers)
+    def _find_removed(self) -> dict[Name, int]:
+        refused = {} if self.removals is None else self.removals.list_refused()
+        return {Name(self._member.name.kind, number): generation for number, generation in refused.items()}
 
     def _reach(self, name: Name) -> Guard | None:
         me, member = self._member.name, self._cluster.members.get(name)

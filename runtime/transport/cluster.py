@@ -37,8 +37,8 @@ class Cluster:
     strangers: Callable[[], frozenset[Name]] = frozenset
     """Returns the non-peers that may connect and send notes. Their messages are dropped until they become peers."""
     sizes: Sizes = ()
-    removed: Callable[[], frozenset[Name]] = frozenset
-    """Returns the removed nodes. The handshake notifies such a node of its removal."""
+    removed: Callable[[], Mapping[Name, int]] = dict
+    """Returns the removed nodes with their generations. The handshake notifies such a node of its removal."""
     find_stranger: Callable[[str], Name | None] = lambda _: None
     """Returns the node that a name in a stranger's certificate stands for."""
 

@@ -74,7 +74,7 @@ class Dialler:
     def __init__(self, meeting: ConnectionContext, peer: Name, address: Address, link: Link, random: Random) -> None:
         self._meeting = meeting
         self._peer = peer
-        self._address = address
+        self.address = address
         self._link = link
         self._random = random
         self._task: asyncio.Task[None] | None = None
@@ -134,15 +134,15 @@ class Dialler:
             return await self._connect(last)
         except (OSError, UnicodeError) as error:  # UnicodeError means an invalid host name
             self._meeting.stats.failed_dials += 1
-            self._link.trouble = f"cannot connect to {self._address} ({describe_os_error(error)})"
+            self._link.trouble = f"cannot connect to {self.address} ({describe_os_error(error)})"
             self._link.refusal = None
             return None
 
     async def _resolve(self) -> list[str]:
         """Look up the peer's host, within the resolver's own time limit. A shorter one could end every attempt."""
-        self._link.resolving = self._address.host
+        self._link.resolving = self.address.host
         try:
-            return await resolve(self._address)
+            return await resolve(self.address)
         finally:
             self._link.resolving = None
 
@@ -153,7 +153,7 @@ class Dialler:
         connecting = asyncio.get_running_loop().create_connection(
             lambda: connection,
             host,
-            self._address.port,
+            self.address.port,
             ssl=None if tls is None else tls.dialling,
             server_hostname=None if tls is None else "",
             ssl_handshake_timeout=None if tls is None else self._meeting.limits.handshake_seconds,
@@ -166,7 +166,7 @@ class Dialler:
         if outcome.reason is Reason.TIMEOUT and not connection.made:
             raise TimeoutError(outcome.detail)
         self._link.trouble, self._link.refusal = describe_refusal(outcome), outcome
-        self._meeting.refused(self._peer, str(self._address), outcome)
+        self._meeting.refused(self._peer, str(self.address), outcome)
         return None
 
 

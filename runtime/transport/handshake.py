@@ -97,9 +97,10 @@ class _RefuseRival(_Refuse, frozen=True, array_like=True, tag="refuse"):
 
 
 class _RefuseRemoved(_RefuseRival, frozen=True, array_like=True, tag="refuse"):
-    """A refusal that says whether its receiver was removed. Releases before 0.5.0 ignore the last entry."""
+    """A refusal that says whether its receiver was removed. Releases before 0.5.0 ignore these entries."""
 
     is_removed: bool = False
+    generation: int = 0
 
 
 _encode = msgspec.msgpack.Encoder().encode
@@ -138,8 +139,8 @@ class Terms:
     sizes: Sizes = ()
     is_empty: bool = False
     """Whether this node has not stored any promise yet."""
-    removed: frozenset[Name] = frozenset()
-    """The nodes that were removed from the cluster."""
+    removed: Mapping[Name, int] = field(default_factory=dict)
+    """The nodes that were removed from the cluster, with their generations (see `cluster.removals`)."""
 
     @property
     def own(self) -> ProtocolIdentity:
@@ -168,6 +169,8 @@ class Refusal:
     rival: Rival | None = None
     is_removed: bool = False
     """Whether the side that was rejected has been removed from the cluster."""
+    generation: int = 0
+    """The generation of that removal."""
 
 
 @dataclass(frozen=True)
@@ -293,7 +296,11 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
         return _refuse_other_spec(terms, hello, other, claimed)
     if sender in terms.removed:
         detail = f"{next(name for name in terms.removed if name == sender)} was removed from the cluster"
-        reply = _encode(_RefuseRemoved(WIRE_VERSION, Reason.STRANGER.value, detail, is_removed=True))
+        reply = _encode(
+            _RefuseRemoved(
+                WIRE_VERSION, Reason.STRANGER.value, detail, is_removed=True, generation=terms.removed[sender]
+            )
+        )
         return Turn(reply, Refusal(Reason.STRANGER, detail, is_removed=True))
     if claimed is None:
         detail = _describe_stranger(sender, terms.me)
@@ -383,7 +390,9 @@ def _build_peer_refusal(handshake: Handshake, message: _Refuse, extended: _Refus
     claimed = handshake.dialled or handshake.claimed
     detail = _shorten(message.detail).encode("unicode_escape").decode("ascii")
     refusal = Refusal(reason, detail, by_peer=True, claimed=claimed, met=handshake.met)
-    return refusal if extended is None else replace(refusal, rival=extended.rival, is_removed=extended.is_removed)
+    if extended is None:
+        return refusal
+    return replace(refusal, rival=extended.rival, is_removed=extended.is_removed, generation=extended.generation)
 
 
 def _quote(text: str) -> str:

@@ -167,16 +167,19 @@ class TcpTransport:
         if self._may_dial and not self._closed:
             self._diallers[peer].start()
 
-    def stop_dialling(self) -> None:
-        """Open no further connection to any peer."""
-        self._may_dial = False
-        for dialler in self._diallers.values():
-            dialler.cancel()
+    def allow_dialling(self, is_allowed: bool) -> None:
+        """Start or stop opening connections to the peers."""
+        self._may_dial = is_allowed
+        for peer, dialler in tuple(self._diallers.items()):
+            if is_allowed:
+                self.move(peer, dialler.address)
+            else:
+                dialler.cancel()
 
     async def call(self, node: Name, where: Address, *, is_welcome: bool) -> FailedCall | None:
         """Make one handshake with `node`, and return None if it succeeds.
 
-        With `is_welcome`, the handshake also accepts a node that is not yet a peer.
+        With `is_welcome`, the handshake also accepts a node that is not yet a peer, or that was removed.
         """
         begin = partial(self._start_handshake, node, guests=frozenset({node} if is_welcome else ()))
         return await call_once(self._meeting, node, where, begin, self._random)
@@ -398,7 +401,8 @@ class TcpTransport:
         peers = guests | self._terms.peers | self.cluster.strangers()
         birth = None if self._registry is None else self._registry.birth
         is_empty = self._registry is not None and self._registry.is_empty
-        terms = replace(self._terms, peers=peers, birth=birth, is_empty=is_empty, removed=self.cluster.removed())
+        removed = {name: generation for name, generation in self.cluster.removed().items() if name not in guests}
+        terms = replace(self._terms, peers=peers, birth=birth, is_empty=is_empty, removed=removed)
         names = None
         if self.own is not None:
             labels = (dns.removesuffix(f".{self.cluster.name.lower()}") for dns in list_dns_names(certificate))

@@ -27,7 +27,6 @@ def test_wrong_member_or_address_stores_nothing(follow, monkeypatch, names):
         joining = hosts.nodes.pop(new)
         before = take_snapshot(hosts)
         for command in (
-            ("members", "remove", unknown),
             ("members", "remove", running),
             ("members", "replace", unknown, new, addresses[new]),
             ("members", "replace", unknown, running, addresses[running]),
@@ -40,6 +39,7 @@ def test_wrong_member_or_address_stores_nothing(follow, monkeypatch, names):
             ("move-leader", dead),
         ):
             assert await hosts.run(command[0], leader, *command[1:]) == 2, command
+        assert await hosts.run("members", leader, "remove", unknown) == 0
         nowhere = hosts.create_address()
         for name, address, old in (
             (unknown, addresses[new], None),
