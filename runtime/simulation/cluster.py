@@ -124,6 +124,9 @@ class Cluster:
         is_stopped = member.is_gone and not member.has_returned
         if is_stopped or (member.replica is not None and member.replica.failure is None):
             return
+        member.disk.write_back()
+        if member.disk.is_deleted:  # A failed process that has the last copy does not exit.
+            return
         self.kill(name)
         member.disk.cut = None
         member.starts += 1
@@ -212,6 +215,11 @@ class Cluster:
         disk.fields = {}
         return True
 
+    def delete_state(self, name: Name) -> None:
+        """Delete the state file of a running process. If it dies before it writes the file back, that is a `wipe`."""
+        member = self.members[name]
+        member.disk.is_deleted = member.replica is not None
+
     def change_list(self, name: Name) -> None:
         """Kill a process, and give it an empty disk and another member list, unless a process has one already."""
         if all(member.listed is None for member in self.members.values()) and self.wipe(name):
@@ -266,6 +274,9 @@ class Cluster:
         member.replica = member.application = member.guard = None
         member.disk.busy_until = 0.0
         del self.network.receivers[name]
+        if member.disk.is_deleted:
+            member.disk.is_deleted = False
+            self.wipe(name)
         if seen:
             self.refuse_connections(name)
 

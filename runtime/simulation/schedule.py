@@ -36,6 +36,8 @@ class Fault(Enum):
     FORGET = "cut the power and forget the last store of"
     """The same as `KILL`, unless disks lie about their writes."""
     WIPE = "kill and wipe the disk of"
+    DELETE = "delete the state file of"
+    TEST_DISK = "run the periodic disk test of"
     START_LATE = "delay the first start of"
     """Only at the start of a run."""
     CHANGE_LIST = "kill, wipe the disk and change the member list of"
@@ -89,6 +91,7 @@ SLOW_SYNC_SECONDS = 0.15
 RECOVERY_EVENTS = {
     **dict.fromkeys(DEADLY, (Fault.START,)),
     Fault.CHANGE_SPEC: (Fault.START,),
+    Fault.DELETE: (Fault.TEST_DISK,),
     Fault.START_LATE: (Fault.START,),
     Fault.CHANGE_LIST: (Fault.START,),
     Fault.CHANGE_MEMBER: (),
@@ -151,6 +154,8 @@ def generate_faults(
             chosen = tuple(random.sample(list(names), 2))
         elif fault is Fault.SEPARATE:
             chosen = tuple(sorted(random.sample(list(names), random.randint(1, len(names) - 1))))
+        elif fault is Fault.DELETE:  # A clean-up job may run on every host.
+            chosen = tuple(sorted(random.sample(list(names), random.randint(1, len(names)))))
         else:
             chosen = (random.choice(list(names)),)
         events.append(FaultEvent(at, fault, chosen))
@@ -205,6 +210,12 @@ def inject_fault(cluster: Cluster, one: FaultEvent) -> None:
             cluster.members[name].disk.forget()
         case Fault.WIPE, (name,):
             cluster.wipe(name)
+        case Fault.DELETE, names:
+            for name in names:
+                cluster.delete_state(name)
+        case Fault.TEST_DISK, names:
+            for name in names:
+                cluster.members[name].loop.happens(cluster.members[name].disk.write_back)
         case Fault.CHANGE_LIST, (name,):
             cluster.change_list(name)
         case Fault.RESTORE_LIST, (name,):

@@ -121,6 +121,8 @@ class Disk:
     slowdown: float = 0.0
     sync_failure: Cut | None = None
     """If set, every write reports an error, and this says whether it reaches the disk nevertheless."""
+    is_deleted: bool = False
+    """Whether the state file is gone, so that only the process has `fields`. Its next write creates the file again."""
 
     def load(self) -> dict[str, bytes]:
         return dict(self.fields)
@@ -133,13 +135,18 @@ class Disk:
             raise PowerCut
         if self.sync_failure is Cut.BEFORE:
             raise StorageError(SYNC_FAILURE)
-        self.before = self.fields
+        self.before, self.is_deleted = self.fields, False
         self.fields = {**self.fields, **changed}
         self.busy_until = max(self.busy_until, self.now()) + self.latency() + self.slowdown
         if cut is Cut.AFTER:
             raise PowerCut
         if self.sync_failure is Cut.AFTER:
             raise StorageError(SYNC_FAILURE)
+
+    def write_back(self) -> None:
+        """Create a deleted state file again, if the disk works."""
+        if not self.is_full and self.sync_failure is None:
+            self.is_deleted = False
 
     def repair(self) -> None:
         """End slow and failing syncs."""

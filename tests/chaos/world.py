@@ -17,6 +17,7 @@ from pathlib import Path
 from random import Random
 from typing import IO
 
+from oneleader.runtime.storage import journal_path
 from tests.chaos.application import STORE_FAILED, count_writes, create_tables
 from tests.chaos.faults import Disks, Fault, Network
 from tests.chaos.syncs import Syncs
@@ -188,6 +189,31 @@ class World:
             self.configuration(peer)
         return await self.start(node)
 
+    async def delete_states(self) -> None:
+        """Delete or empty the state files of a settled cluster, and restart it from those that the nodes write back.
+
+        No other fault is injected meanwhile, because a node that is killed first has lost its disk.
+        """
+        paths = [self.state(node) for node in self.running]
+        for path in paths:
+            match self.random.choice(("file", "file and journal", "contents")):
+                case "contents":
+                    os.truncate(path, 0)
+                case lost:
+                    if lost == "file and journal":
+                        journal_path(path).unlink()
+                    path.unlink()
+        self.faults["state files deleted"] += 1
+        deadline = time.monotonic() + SETTLING_SECONDS
+        while missing := [str(path) for path in paths if not (path.exists() and path.stat().st_size)]:
+            if time.monotonic() > deadline:
+                self.problems.append(f"{', '.join(missing)} not written back after {SETTLING_SECONDS:g} s")
+                return
+            await asyncio.sleep(0.05)
+        for node in tuple(self.running):
+            await self.kill(node)
+        await self.settle()
+
     def reconfigure(self, node: int) -> None:
         """Write the configuration of a node again, unless every start does that."""
 
@@ -263,6 +289,7 @@ class World:
             await self.meanwhile()
             if self.settles_often and time.monotonic() > settled_at + SECONDS_BETWEEN_SETTLINGS:
                 await self.settle()
+                await self.delete_states()
                 settled_at = time.monotonic()
             match self.random.choices(
                 ("fault", "repair", "start"), (repair_weight, 0.3 * repair_weight, 0.9 * repair_weight)

@@ -313,7 +313,7 @@ class SimulateOptions:
             "Inject these faults: kill, power (power failure), full (full disk), wipe (empty disk), pause, cut "
             "(one-way link failure), partition, refuse (connections to a live node are refused), timers (a node "
             "restarts with other timers), late (late first starts), list (an emptied node has another member list), "
-            "slow (slow writes), sync (failing writes), "
+            "slow (slow writes), sync (failing writes), delete (the state files of running nodes are deleted), "
             "members (membership change), return (a replaced node restarts with an empty disk), move (a node gets a "
             "new address), upgrade, lie (a disk loses an acknowledged write), or none.",
             metavar="LIST",

@@ -34,6 +34,7 @@ FAULTS = {
     "slow": (Fault.SLOW_SYNCS,),
     "sync": (Fault.FAIL_SYNCS, Fault.FAIL_SYNCS_LATE),
     "wipe": (Fault.WIPE,),
+    "delete": (Fault.DELETE,),
     "lie": (Fault.FORGET,),
     "pause": (Fault.PAUSE,),
     "cut": (Fault.CUT,),
@@ -50,7 +51,7 @@ FAULTS = {
 """The faults by their names on the command line."""
 NOT_BY_DEFAULT = {"lie", "slow", "sync"}
 """No spec survives `lie`. The others are left out so that a seed gives the same run as in earlier releases."""
-OPERATIONS = {"late", "list", "return", "move"}
+OPERATIONS = {"delete", "late", "list", "return", "move"}
 RESTARTING = {"kill", "power", "full", "sync", "lie", "timers"}
 
 

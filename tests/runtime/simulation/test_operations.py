@@ -82,3 +82,14 @@ def test_simulate_injects_returns_and_moves():
     done = run_cli("simulate", "production_members", "--faults", "return,move,kill,cut", "--runs", "1", "--json")
     assert done.returncode == 0, done.stdout + done.stderr
     assert json.loads(done.stdout)["changes_of_members"]
+
+
+@pytest.mark.parametrize("is_tested", [True, False])
+def test_deleted_state_is_lost_only_if_its_node_dies_before_the_disk_test(is_tested):
+    cluster = cluster_of({"node": PROCESS}, {"node": 3}, 1, lease=LEASE, bootstrap="all")
+    names = tuple(cluster.members)
+    events = [FaultEvent(2.0, Fault.DELETE, names), *[FaultEvent(2.1, Fault.TEST_DISK, names)] * is_tested]
+    events += [FaultEvent(2.2, fault, names[:1]) for fault in (Fault.KILL, Fault.START)]
+    assert play(cluster, tuple(events), 6.0) is None
+    assert cluster.members[names[0]].guard.admission.rejoiner.completed == (not is_tested)
+    assert cluster.confirmed_leaders()
