@@ -39,10 +39,14 @@ async def supervise_disk(settings: Settings, replica: Replica, disk: NodeDisk, h
 
 async def wait_until_preserved(disk: NodeDisk, stop: asyncio.Future[Any]) -> None:
     """Wait for as long as only this process has the state of its failed node, or until `stop` is done."""
+    has_warned = False
     while not stop.done():
         try:
             await disk.preserve()
-        except StateLostError:
+        except StateLostError as error:
+            if not has_warned:
+                log.warning("the process does not exit yet: %s", error)
+                has_warned = True
             await asyncio.wait((stop,), timeout=WRITE_BACK_RETRY_SECONDS)
         except StorageError:  # The file is still there.
             return
