@@ -39,6 +39,7 @@ from oneleader.modelcheck.proof.search.inferred_clauses import FoundClauses
 from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.trusted.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, format_clauses
+from oneleader.modelcheck.proof.trusted.completeness import check_request
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisfiable_sizes
 from oneleader.modelcheck.proof.trusted.result import Proof
@@ -374,6 +375,8 @@ class _ProofSession:
         if forms != self._checked:
             self._wait_for_source_check(*(check for size, check in self._size_checks.items() if size in proved[0]))
             check_proof_against_text(proof)
+            options = self._plan.options
+            check_request(proof, options.sizes, options.network, options.faults)
             self._checked = forms
 
 
@@ -389,7 +392,8 @@ def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofL
     except MissingSolverError as problem:
         raise MissingDependencyError(str(problem)) from None
     task = session.task
-    check_proof_against_text(session.restore_original(proof))
+    check_proof_against_text(restored := session.restore_original(proof))
+    check_request(restored, plan.options.sizes, plan.options.network, plan.options.faults)
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
     is_fully_checked = task.finished_checks >= len(protocol.checks)
     warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved and is_fully_checked else ()

@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import partial, reduce
 from math import prod
 
+from oneleader.modelcheck.proof.trusted.completeness import check_obligations
 from oneleader.modelcheck.proof.trusted.encode import logic
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.expressions import add_by_cases, encode_by_cases
@@ -32,7 +33,7 @@ MAX_MESSAGE_INSTANCES = 256
 
 
 def check_proof_against_text(proof: Proof) -> SourceCheck:
-    """Check a proof's spec and its encoding, and those of the proofs that it includes. Raises SourceMismatchError."""
+    """Check a proof's spec, encoding and obligations, and those of its inner proofs. Raises SourceMismatchError."""
     counters = proof.counters
     for part in filter(None, [proof.reduced, counters.lemma if counters else None]):
         check_proof_against_text(part)
@@ -43,6 +44,7 @@ def check_proof_against_text(proof: Proof) -> SourceCheck:
         sizes = [size.size for size in part.sizes if size.proved]
         for size in sizes:
             check_size_encoding(part.setting(size), base, part.protocol, is_main=size == choose_main_size(sizes))
+    check_obligations(proof)
     return result
 
 

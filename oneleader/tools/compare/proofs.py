@@ -11,6 +11,7 @@ from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.own_clauses import prove_from_stored
 from oneleader.modelcheck.proof.search.recovery.extend import add_recovery, is_election_promising
 from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant, may_reuse, was_proved
+from oneleader.modelcheck.proof.trusted.completeness import check_obligations, check_request
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof, list_recovers
 from oneleader.modelcheck.proof.trusted.result import Proof
@@ -60,6 +61,8 @@ def prove_sizes(
         if not proof.recovery and (goals := _list_quorum_goals(protocol)):
             with suppress(OutOfTimeError):
                 proof = add_recovery(proof, options, run.within(OWN_GOAL_SECONDS), goals=goals)
+        check_obligations(proof)
+        check_request(proof, options.sizes, options.network, options.faults)
     except (UnprovableError, MissingSolverError) as problem:
         reason = (
             f"the prover does not support {problem.reason}" if isinstance(problem, UnprovableError) else str(problem)

@@ -115,7 +115,7 @@ class Search:
 
     def _iter_gaps(self, basis: Basis, sizes: Sequence[int | None], seconds: float) -> Iterator[Gap]:
         try:
-            return iter_gaps(self.pool, list(self.build(basis, sizes)), seconds)
+            return iter_gaps(self.pool, [query for query in self.build(basis, sizes) if query.gaps], seconds)
         except UnmetError as problem:
             return iter((problem.gap,))
         except UnprovableError as problem:

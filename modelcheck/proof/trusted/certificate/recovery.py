@@ -18,7 +18,7 @@ from oneleader.modelcheck.proof.trusted.certificate.query_core import answer_wit
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult, read_or_empty
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant
-from oneleader.modelcheck.proof.trusted.recovery.confirmation import check_rounds
+from oneleader.modelcheck.proof.trusted.recovery.confirmation import check_rounds, check_survivors
 from oneleader.modelcheck.proof.trusted.recovery.obligation import RecoveryObligation, list_sides
 from oneleader.modelcheck.proof.trusted.recovery.queries import write_queries
 from oneleader.modelcheck.proof.trusted.scope import format_size
@@ -44,7 +44,10 @@ def check_recovery(
             for name, text in write_queries(setting, build_invariant(setting, clauses).claims, proof):
                 if queries.setdefault(f"{RECOVERY}{size}/{name}.smt2", text) is not text:
                     wrong.append(f"{RECOVERY}{size}: {proof.goal} is claimed twice")
-            for side, strategy in zip(list_sides(setting, proof.goal), proof.strategies, strict=True):
+            sides, stem = list_sides(setting, proof.goal), f"{RECOVERY}{size}/{proof.goal}"
+            queried = [side for number, side in enumerate(sides, 1) if f"{stem}-{number}.smt2" in queries]
+            check_survivors(setting, proof, queried)
+            for side, strategy in zip(sides, proof.strategies, strict=True):
                 check_rounds(RecoveryObligation(setting, (), proof.goal, side), strategy)
         except UnprovableError as problem:
             wrong.append(f"{RECOVERY}{size}: recovery proofs do not support {problem.reason}")

@@ -19,12 +19,15 @@ from typing import NamedTuple
 from oneleader.build_id import is_this_build
 from oneleader.modelcheck.base.executor import process_pool
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.proof.trusted.accounting.outline import reject_omissions
+from oneleader.modelcheck.proof.trusted.accounting.safety import SafetyClaim, find_safety_gaps
 from oneleader.modelcheck.proof.trusted.certificate.drup import ProofError, check_refutation, read_drup, write_dimacs
 from oneleader.modelcheck.proof.trusted.certificate.layout import digest, iter_propositional_goals
 from oneleader.modelcheck.proof.trusted.certificate.manifest import ClaimedSize, ClaimGroup, Manifest
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.grounding.cnf import obligation_to_cnf
 from oneleader.modelcheck.proof.trusted.encode.obligations import Obligation, ObligationFile, Uses
+from oneleader.modelcheck.proof.trusted.encode.outlines import list_scripts
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.parallel import map_forked
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM
@@ -94,6 +97,7 @@ def check_size(
 
     Raises:
         MissingSolverError: A solver is not installed.
+        SourceMismatchError: The rebuilt obligations do not cover the claim.
         OSError: The solver's proofs cannot be written.
     """
     name = f"{group.directory}{size.size}"
@@ -125,6 +129,9 @@ def check_size(
             answers = _solve(rebuilt, solving)
     except UnprovableError as problem:
         return SizeCheckResult(size.description, (f"{name}: the spec's obligations cannot be built: {problem}",))
+    assumed = group.assumptions
+    claim = SafetyClaim(None if size.size == ANY else int(size.size), assumed.network, assumed.faults, assumed.without)
+    reject_omissions(whole, find_safety_gaps(whole, whole, claim, invariant, list_scripts(rebuilt)))
     if solving.proofs is not None:
         _write_proofs(solving.proofs / name, rebuilt, answers)
     answered = time.monotonic()

@@ -12,12 +12,13 @@ Each goal is negated, so that a solver proves it by answering `unsat`.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import replace
+from dataclasses import field, replace
 from functools import lru_cache
 from itertools import product
 from math import prod
 from typing import NamedTuple
 
+from oneleader.modelcheck.proof.trusted.accounting.outline import Outline
 from oneleader.modelcheck.proof.trusted.encode import logic
 from oneleader.modelcheck.proof.trusted.encode.alternation import has_quorum_alternation
 from oneleader.modelcheck.proof.trusted.encode.ballots import kinds_with_ballots
@@ -70,11 +71,12 @@ CACHED_FORMULAS = 1024
 
 @immutable
 class Goal:
-    """A named formula to prove or assume, with its text for display."""
+    """A named formula to prove or assume, with its text for display. `rule` is its name in the accounting."""
 
     name: str
     text: str
     formula: logic.Term
+    rule: str = ""
 
 
 @immutable
@@ -87,6 +89,12 @@ class Obligation:
     unit: Unit | None
     goals: tuple[Goal, ...]
     functions: tuple[tuple[str, tuple[str, ...], str], ...] = ()
+    trivial: tuple[Goal, ...] = ()
+    """The goals that need no solver, because they are literally `true`."""
+
+    def set_trivial_aside(self) -> Obligation:
+        trivial = tuple(goal for goal in self.goals if goal.formula is logic.TRUE)
+        return replace(self, goals=tuple(goal for goal in self.goals if goal not in trivial), trivial=trivial)
 
 
 @immutable
@@ -97,6 +105,7 @@ class ObligationFile:
     title: str
     text: str
     goals: tuple[str, ...]
+    outline: Outline | None = field(default=None, compare=False, repr=False)
 
 
 @immutable

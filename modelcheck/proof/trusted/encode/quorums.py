@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
 from oneleader.modelcheck.proof.trusted.encode.constant_quorums import build_fixed_intersection_obligation
@@ -20,7 +20,7 @@ from oneleader.modelcheck.proof.trusted.encode.set_counts import CountTranslator
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.trusted.encode.smtlib import Printer, format_sexpr, quorum_kinds
 from oneleader.modelcheck.proof.trusted.encode.values import from_columns
-from oneleader.modelcheck.proof.trusted.set_sizes import match_majority_of
+from oneleader.modelcheck.proof.trusted.set_sizes import match_majority_of, split_conditional
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.own_quorum import find_local_quorum
@@ -74,9 +74,17 @@ def _list_member_majorities(setting: Setting) -> Iterator[QuorumObligation]:
     protocol = setting.protocol
     definitions = tuple(item for item in protocol.definitions if item.name not in setting.quorum_systems)
     tests = find_nodes(replace(protocol, definitions=definitions), ir.Compare) if setting.any_number else ()
-    majorities = filter(None, (match_majority_of(protocol, test) for test in tests))
+    majorities = filter(None, (match_majority_of(protocol, test) for test in _iter_cases(protocol, tests)))
     if any(setting.size[kind_of(majority.counted.type)] is None for majority in majorities):
         yield QuorumObligation("near-majorities-intersect", NEAR_LEMMA.partition("\n")[0][2:], NEAR_LEMMA)
+
+
+def _iter_cases(protocol: ir.Protocol, tests: Iterable[ir.Compare]) -> Iterator[ir.Compare]:
+    """Yield some comparisons, and those into which the encoder splits a conditional sum."""
+    for test in tests:
+        yield test
+        if (cases := split_conditional(protocol, test)) is not None:
+            yield from _iter_cases(protocol, find_nodes(cases, ir.Compare))
 
 
 def _build_fixed_size_obligations(

@@ -8,6 +8,8 @@ from functools import partial
 from weakref import WeakKeyDictionary
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.proof.trusted.accounting.outline import reject_omissions
+from oneleader.modelcheck.proof.trusted.accounting.recovery import find_recovery_gaps
 from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate
 from oneleader.modelcheck.proof.trusted.encode.logic import Term
 from oneleader.modelcheck.proof.trusted.encode.obligations import (
@@ -19,7 +21,7 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import (
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.encoding_check.check import identify_setting
-from oneleader.modelcheck.proof.trusted.recovery.obligation import RecoveryObligation, list_sides
+from oneleader.modelcheck.proof.trusted.recovery.obligation import RecoveryObligation, Side, list_sides
 from oneleader.modelcheck.proof.trusted.recovery.queries import write_query
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, Strategy
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, Z3Pool, z3_answers, z3_values
@@ -72,7 +74,16 @@ def confirm_recovery(
         return None
     for obligation, strategy in proposals:
         check_rounds(obligation, strategy)
-    return RecoveryProof(goal, setting.sizes[0], tuple(strategy for _, strategy in proposals))
+    proof = RecoveryProof(goal, setting.sizes[0], tuple(strategy for _, strategy in proposals))
+    check_survivors(setting, proof, [item.side for item, strategy in proposals if strategy in _proved.get(item, ())])
+    return proof
+
+
+def check_survivors(setting: Setting, proof: RecoveryProof, sides: Collection[Side]) -> None:
+    """Raise SourceMismatchError unless the queries for these groups of survivors cover what a proof claims."""
+    rounds = (round_ for strategy in proof.strategies for schedule in strategy.schedules for round_ in schedule)
+    calls = [round_.name for round_ in rounds if round_.kind == "input"]
+    reject_omissions(setting.protocol, find_recovery_gaps(setting.model, proof.size, proof.goal, sides, calls))
 
 
 def check_rounds(obligation: RecoveryObligation, strategy: Strategy) -> None:

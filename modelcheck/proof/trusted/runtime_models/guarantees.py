@@ -5,9 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from enum import Enum
 
+from oneleader.modelcheck.proof.trusted.accounting.guarantees import (
+    GuaranteeClaim,
+    find_guarantee_gaps,
+    find_model_gaps,
+)
+from oneleader.modelcheck.proof.trusted.accounting.outline import reject_omissions
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.member_majorities import NEAR_LEMMA
 from oneleader.modelcheck.proof.trusted.encode.obligations import ObligationFile
+from oneleader.modelcheck.proof.trusted.encode.outlines import list_scripts
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import PLAIN, Basis
 from oneleader.modelcheck.proof.trusted.runtime_models.gaps import Query, UnmetError, describe_unsupported
 from oneleader.modelcheck.proof.trusted.runtime_models.lease import Lease, LeaseTiming
@@ -100,6 +107,7 @@ def build_spec_queries(protocol: Protocol, guarantee: Guarantee, largest: int | 
 
     Raises:
         UnmetError: The spec does not even have the required form, or no proof has this size and basis.
+        SourceMismatchError: The obligations do not cover the guarantee.
     """
     if guarantee not in list_guarantees(protocol):
         raise UnmetError("the `leader` declaration has `confirmed by`")
@@ -112,9 +120,12 @@ def build_spec_queries(protocol: Protocol, guarantee: Guarantee, largest: int | 
         require_meaningful_limit(protocol)
     sizes = (None,) if largest is None else list_fixed_sizes(protocol)
     try:
-        return list(build_queries(protocol, BUILDERS[guarantee], basis, sizes))
+        queries = list(build_queries(protocol, BUILDERS[guarantee], basis, sizes))
     except UnprovableError as problem:
         raise UnmetError(describe_unsupported(problem).text) from None
+    claim = GuaranteeClaim(guarantee is Guarantee.REJOIN, largest, basis.invariant, basis.needs_disk)
+    reject_omissions(protocol, find_guarantee_gaps(protocol, claim, list_scripts(query.file for query in queries)))
+    return [query for query in queries if query.file.goals]
 
 
 def is_compatible(lease: Basis, rejoin: Basis) -> bool:
@@ -171,8 +182,15 @@ def build_queries(
             yield from builder(protocol, basis, size)
 
 
-def build_general_obligations(protocol: Protocol, guarantee: Guarantee) -> Iterator[ObligationFile]:
-    """Yield the obligations that do not mention the spec."""
+def build_general_obligations(protocol: Protocol, guarantee: Guarantee) -> list[ObligationFile]:
+    """Return the obligations that do not mention the spec. Raises SourceMismatchError if one is missing."""
+    files = list(_iter_general_obligations(protocol, guarantee))
+    names = [file.name for file in files]
+    reject_omissions(protocol, find_model_gaps(protocol, names, is_rejoin=guarantee is Guarantee.REJOIN))
+    return files
+
+
+def _iter_general_obligations(protocol: Protocol, guarantee: Guarantee) -> Iterator[ObligationFile]:
     models: tuple[Model, ...] = (Rejoin(),)
     if guarantee is Guarantee.EXCLUSIVE:
         yield make_lemma("drift", DRIFT_LEMMA)

@@ -41,16 +41,18 @@ from oneleader.modelcheck.proof.trusted.runtime_models.roles import (
     list_stored,
 )
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import (
+    Demand,
     assume_constants,
     assume_types,
     is_new,
     list_units,
     locate,
     make_setting,
-    render_query,
+    render_demands,
 )
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_step import NodeState, conjoin, disjoin
 from oneleader.modelcheck.semantics.model import StepKind
+from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec import protocol as ir
 from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Fault, FaultKind, Protocol
@@ -225,13 +227,13 @@ class _LossProof:
         # The loss comes first, because a property that it breaks explains more than one that is merely not inductive.
         unit, restored, backup = self._encode_loss()
         goals = self._require(unit.after(restored), unit.fails, "", is_step=True)
-        yield from self._render(Obligation("loss", unit.name, (*hypotheses, *backup), unit, (), self._declare()), goals)
+        yield self._render(Obligation("loss", unit.name, (*hypotheses, *backup), unit, (), self._declare()), goals)
         start, fails = initial_view(setting)
         goals = self._require(start, fails, "initially", is_step=False)
-        yield from self._render(Obligation("loss-initial", "initially", assume_constants(setting), None, ()), goals)
+        yield self._render(Obligation("loss-initial", "initially", assume_constants(setting), None, ()), goals)
         for index, unit in enumerate(list_units(setting), 1):
             goals = self._require(unit.after_named(setting), unit.fails, locate(unit), is_step=True, unit=unit)
-            yield from self._render(Obligation(f"loss-step-{index:02}", unit.name, hypotheses, unit, ()), goals)
+            yield self._render(Obligation(f"loss-step-{index:02}", unit.name, hypotheses, unit, ()), goals)
 
     def _encode_loss(self) -> tuple[Unit, View, list[Goal]]:
         """Return the restart from a backup, the state from which it starts, and what is known about the backup.
@@ -271,19 +273,21 @@ class _LossProof:
 
     def _require(
         self, after: View, fails: logic.Term, where: str, *, is_step: bool, unit: Unit | None = None
-    ) -> Iterator[tuple[Gap, logic.Term]]:
+    ) -> Iterator[Demand]:
         """Yield the goals for the state `after`. `where` is empty for the loss itself."""
         for claim in self._claims:
             if self._is_affected(claim, unit):
-                yield self._describe_gap(claim.name, where), claim.holds(after)
+                yield claim.name, self._describe_gap(claim.name, where), claim.holds(after)
         for step_claim in self._step_claims if is_step else ():
             if unit is None or step_claim.reads & set(unit.changes):
                 is_same = encode_unchanged(self._setting, step_claim.reads, self._view, after)
-                yield self._describe_gap(step_claim.name, where), disjoin(step_claim.holds(self._view, after), is_same)
-        yield self._describe_gap("no_runtime_errors", where), logic.negation(fails)
+                holds = disjoin(step_claim.holds(self._view, after), is_same)
+                yield step_claim.name, self._describe_gap(step_claim.name, where), holds
+        yield FAILURE, self._describe_gap("no_runtime_errors", where), logic.negation(fails)
         for name, claim in self._lemmas.items():
             if self._is_affected(claim, unit):
-                yield Gap(f"`{claim.text}` holds ({where or 'after the loss'})", clause=name), claim.holds(after)
+                gap = Gap(f"`{claim.text}` holds ({where or 'after the loss'})", clause=name)
+                yield claim.name, gap, claim.holds(after)
 
     def _is_affected(self, claim: StatePredicate, unit: Unit | None) -> bool:
         reads = set[str]()
@@ -305,9 +309,6 @@ class _LossProof:
         remedy = f"add the `invariant` declarations that make `{name}` inductive"
         return Gap(f"{text} ({where})", remedy, lost[0].span.line)
 
-    def _render(self, obligation: Obligation, required: Iterator[tuple[Gap, logic.Term]]) -> Iterator[Query]:
-        if listed := [(gap, formula) for gap, formula in required if formula is not logic.TRUE]:
-            goals = tuple(Goal("requirement", gap.text, formula) for gap, formula in listed)
-            title = f"the spec's properties hold: {obligation.title}"
-            obligation = replace(obligation, title=title, goals=goals)
-            yield render_query(self._setting, obligation, (gap for gap, _ in listed), self._cache)
+    def _render(self, obligation: Obligation, demands: Iterator[Demand]) -> Query:
+        titled = replace(obligation, title=f"the spec's properties hold: {obligation.title}")
+        return render_demands(self._setting, titled, list(demands), self._cache)

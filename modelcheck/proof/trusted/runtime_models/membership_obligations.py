@@ -47,13 +47,17 @@ class MembershipStep:
         votes = self._list_votes()
         yield from require_election(step, roles.election, votes)
         yield Requirement(
-            "no configuration has a later term than its node", logic.at_most(self._new[0], step.after.token)
+            "stamp-is-reached",
+            "no configuration has a later term than its node",
+            logic.at_most(self._new[0], step.after.token),
         )
         yield Requirement(
+            "change-has-cause",
             "members come from a heartbeat, or from a leader that changes one node after a quorum replied",
             disjoin(self._is_unchanged, conjoin(logic.negation(self._is_candidate), self._has_cause())),
         )
         yield Requirement(
+            "heartbeat-has-stamp",
             f"`{roles.heartbeat.name}` carries its sender's configuration",
             step.sends_only(roles.heartbeat.name, lambda _, arguments: self._carries_configuration(arguments)),
         )
@@ -74,19 +78,25 @@ class MembershipStep:
 
             return step.sends_only(message.name, carries)
 
-        yield Requirement("a leader's configuration has its term", is_stamped_consistently(step.after, roles))
         yield Requirement(
+            "leader-is-stamped", "a leader's configuration has its term", is_stamped_consistently(step.after, roles)
+        )
+        yield Requirement(
+            "change-is-current",
             "a configuration comes from the current term's leader, or from an input that changes the members",
             disjoin(self._is_unchanged, wins, changes, conjoin(self._adopts(), logic.equal(new[0], step.after.token))),
         )
         yield Requirement(
+            "leader-sends-heartbeat",
             f"only a leader sends `{roles.heartbeat.name}`",
             conjoin(
                 step.sends_only(roles.heartbeat.name, lambda *_: step.after.is_leader), is_own_stamp(roles.heartbeat)
             ),
         )
         yield Requirement(
-            f"`{roles.acknowledgement.name}` names its sender's latest version", is_own_stamp(roles.acknowledgement)
+            "reply-is-latest",
+            f"`{roles.acknowledgement.name}` names its sender's latest version",
+            is_own_stamp(roles.acknowledgement),
         )
 
     def _has_cause(self) -> logic.Term:
@@ -146,17 +156,25 @@ class MembershipStep:
 
         continues = conjoin(self._stays_leader, self._is_unchanged)
         holders = unite(step.is_me, has_acknowledged)
-        yield Requirement(f"`{message.name}` names its sender's configuration", step.sends_only(message.name, is_true))
         yield Requirement(
+            "reply-has-stamp",
+            f"`{message.name}` names its sender's configuration",
+            step.sends_only(message.name, is_true),
+        )
+        yield Requirement(
+            "replies-are-current",
             "a leader counts only the acknowledgements of its current configuration",
             logic.implication(after.is_leader, step.is_subset(after.nodes(roles.holders), holders)),
         )
+        is_earned = logic.TRUE
         if roles.is_committed is not None:
             is_justified = disjoin(conjoin(continues, before.has_role(roles.is_committed)), after.is_quorum(holders))
-            yield Requirement(
-                "a leader allows the next change only after a quorum has acknowledged its configuration",
-                logic.implication(conjoin(after.is_leader, after.has_role(roles.is_committed)), is_justified),
-            )
+            is_earned = logic.implication(conjoin(after.is_leader, after.has_role(roles.is_committed)), is_justified)
+        yield Requirement(
+            "commit-has-quorum",
+            "a leader allows the next change only after a quorum has acknowledged its configuration",
+            is_earned,
+        )
 
     def _list_votes(self) -> tuple[Contains, Contains]:
         """Return the node's vote before and after the step. A node that stores none votes only as it enters a term."""
@@ -197,10 +215,14 @@ class MembershipStep:
             return disjoin(step.is_me(node), conjoin(self._keeps_term, old_vote(node)), self._grants_request(node))
 
         yield Requirement(
-            f"`{request.name}` names a candidate's configuration", step.sends_only(request.name, is_own_request)
+            "request-has-stamp",
+            f"`{request.name}` names a candidate's configuration",
+            step.sends_only(request.name, is_own_request),
         )
         yield Requirement(
-            "no node votes for an older configuration than its own", step.is_subset(new_vote, may_vote_for)
+            "vote-respects-stamp",
+            "no node votes for an older configuration than its own",
+            step.is_subset(new_vote, may_vote_for),
         )
 
 
@@ -210,6 +232,7 @@ def require_founding(first: NodeState, second: NodeState, roles: MembershipRoles
     members, others = first.evaluate(roles.members), second.evaluate(roles.members)
     stamp = read_stamp(first, roles)
     yield Requirement(
+        "founders-agree",
         "all nodes start with the same configuration",
         conjoin(
             _is_same(stamp, read_stamp(second, roles)),
@@ -221,7 +244,9 @@ def require_founding(first: NodeState, second: NodeState, roles: MembershipRoles
     names = election.ballot, roles.request.name, roles.heartbeat.name, roles.acknowledgement.name
     is_active = disjoin(first.is_leader, first.has_role(election.is_candidate), has_vote, *map(first.has_sent, names))
     yield Requirement(
-        "every node starts as a follower that has neither voted nor sent a message", logic.negation(is_active)
+        "nodes-start-idle",
+        "every node starts as a follower that has neither voted nor sent a message",
+        logic.negation(is_active),
     )
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import cache
 
 from oneleader.modelcheck.proof.trusted.encode import logic
@@ -44,15 +45,20 @@ def build_theorem_files() -> tuple[ObligationFile, ...]:
 def apply_theorem(setting: Setting, obligations: Sequence[Obligation]) -> Iterator[Obligation]:
     """Replace the obligation that the invariant implies `one_leader_per_token`. Raises UnprovableError."""
     for obligation in obligations:
-        if obligation.name == IMPLIED_PREFIX + ONE_LEADER_PER_TOKEN:
-            try:
-                yield from _iter_refinement(
-                    setting, find_membership_roles(setting.protocol), obligations[0], obligation
-                )
-            except UnmetError as problem:
-                raise UnprovableError(f"a membership change, unless {problem}") from None
-        else:
+        if obligation.name != IMPLIED_PREFIX + ONE_LEADER_PER_TOKEN:
             yield obligation
+            continue
+        try:
+            roles = find_membership_roles(setting.protocol)
+            founding, *steps = map(
+                Obligation.set_trivial_aside, _iter_refinement(setting, roles, obligations[0], obligation)
+            )
+        except UnmetError as problem:
+            raise UnprovableError(f"a membership change, unless {problem}") from None
+        if founding.goals:
+            yield founding
+        # The obligation on the initial state has no file if it is trivial, so the others record that.
+        yield from (replace(step, trivial=(*step.trivial, *founding.trivial)) for step in steps if step.goals)
 
 
 def _iter_refinement(
@@ -67,11 +73,11 @@ def _iter_refinement(
     goals = _make_goals(require_founding(first, second, roles))
     title = "the initial state is that of the model of membership change"
     functions = (*initial.functions, *declarations)
-    if goals:
-        yield Obligation(f"{REFINEMENT_PREFIX}initial", title, initial.hypotheses, None, goals, functions)
+    yield Obligation(f"{REFINEMENT_PREFIX}initial", title, initial.hypotheses, None, goals, functions)
     for number, unit in enumerate(encode_steps(setting, base_view(setting)), start=1):
         step = MembershipStep(SpecStep(setting, unit, roles.members), roles)
-        if _involves_node(unit, kind) and (goals := _make_goals(step.require_change())):
+        if _involves_node(unit, kind):
+            goals = _make_goals(step.require_change())
             title = f"the model of membership change allows: {unit.name}"
             # A tick has no actor, and may change every node.
             functions = () if actor in unit.constants else (declarations[0],)
@@ -85,7 +91,6 @@ def _involves_node(unit: Unit, kind: str) -> bool:
 def _make_goals(requirements: Obligations) -> tuple[Goal, ...]:
     """Name each goal after its text, because a proof that fails at only some sizes reports the names of its goals."""
     return tuple(
-        Goal("_".join(re.findall(r"\w+", text.replace("'", ""))), text, formula)
-        for text, formula, *_ in requirements
-        if formula is not logic.TRUE
+        Goal("_".join(re.findall(r"\w+", text.replace("'", ""))), text, formula, rule)
+        for rule, text, formula, *_ in requirements
     )

@@ -28,11 +28,12 @@ from oneleader.modelcheck.proof.trusted.runtime_models.spec_step import (
 
 
 class Requirement(NamedTuple):
-    """An obligation, with the clause and the remedy that users see if it fails.
+    """An obligation, with its name in the accounting, and the clause and the remedy that users see if it fails.
 
     `subjects` are the variables and messages whose statements can break it, and `stored` those that must be durable.
     """
 
+    rule: str
     text: str
     formula: logic.Term
     remedy: str = ""
@@ -65,6 +66,7 @@ def _require_token_is_term(step: SpecStep) -> Requirement:
     """Require that a leader's token is its term. The models use a token only while its node leads."""
     after, token = step.after, find_token_variable(step.protocol)
     return Requirement(
+        "token-is-term",
         f"a leader's token is its `{step.term}`",
         logic.implication(after.is_leader, logic.equal(after.token, after.term)),
         f"set the token to `{step.term}` when a node becomes the leader, and step down before either changes",
@@ -85,6 +87,7 @@ def require_token_order(step: SpecStep, *, has_refusals: bool = False) -> Obliga
     before, after, term = step.before, step.after, step.term or "the token"
     acknowledgement = _name_acknowledgement(step)
     yield Requirement(
+        "token-grows",
         "the token never decreases, even across a restart",
         logic.at_most(before.term, after.term),
         f"assign only higher values to `{term}`",
@@ -101,12 +104,14 @@ def require_token_order(step: SpecStep, *, has_refusals: bool = False) -> Obliga
 
         keeps_token = logic.implication(before.is_leader, logic.equal(before.term, after.term))
         yield Requirement(
+            f"{message}-carries-token",
             f"`{message}` carries its sender's token",
             step.sends_only(message, carries_token),
             f"send `{message}` with the current value of `{term}`",
             (message,),
         )
         yield Requirement(
+            f"{message}-keeps-token",
             f"a leader keeps its token in a step that sends `{message}`",
             step.sends_only(message, lambda *_: keeps_token),  # noqa: B023
             f"exclude a leader in the handler's guard, or let it step down in an earlier step before `{term}` changes",
@@ -117,6 +122,7 @@ def require_token_order(step: SpecStep, *, has_refusals: bool = False) -> Obliga
                 keeps_role = logic.equal(before.is_leader, after.is_leader)
                 is_justified = disjoin(is_justified, conjoin(step.receives(message, is_old), keeps_role))
             yield Requirement(
+                "token-is-taken",
                 f"a node that acknowledges `{message}` takes its token",
                 step.sends_only(acknowledgement, lambda *_: is_justified),  # noqa: B023
                 f"raise `{term}` to the token of `{message}` before sending `{acknowledgement}`, and do not follow a "
@@ -157,6 +163,7 @@ def require_election(step: SpecStep, roles: ElectionRoles, votes: tuple[Contains
     voters = after.nodes(roles.voters)
     term, vote = roles.term, roles.vote or "the vote"
     yield Requirement(
+        "term-grows",
         "the term never decreases",
         logic.at_most(before.term, after.term),
         f"assign only higher values to `{term}`",
@@ -164,12 +171,14 @@ def require_election(step: SpecStep, roles: ElectionRoles, votes: tuple[Contains
     )
     yield _require_token_is_term(step)
     yield Requirement(
+        "vote-is-kept",
         "a node keeps its vote for the rest of the term",
         logic.implication(conjoin(keeps_term, has_voted), step.is_same_set(old_vote, new_vote)),
         f"change `{vote}` only while it is `none`, or together with a higher `{term}`",
         (vote,),
     )
     yield Requirement(
+        "vote-is-stored",
         f"`{roles.ballot}` is sent only for the stored term and vote",
         step.sends_only(roles.ballot, is_recorded),
         f"store the message's term in `{term}` and its receiver in `{vote}` in the same step, or mark the reply as a "
@@ -177,6 +186,7 @@ def require_election(step: SpecStep, roles: ElectionRoles, votes: tuple[Contains
         (roles.ballot,),
     )
     yield Requirement(
+        "votes-are-current",
         "a candidate starts in a new term with its own vote, and counts only the votes for that term",
         logic.implication(
             after.has_role(roles.is_candidate),
@@ -191,6 +201,7 @@ def require_election(step: SpecStep, roles: ElectionRoles, votes: tuple[Contains
     wins = disjoin(conjoin(continues, before.is_quorum(counted)), conjoin(campaigns, before.is_quorum(step.is_me)))
     had_won, has_won = (disjoin(state.is_leader, *map(state.has_role, roles.is_elected)) for state in (before, after))
     yield Requirement(
+        "leader-has-quorum",
         "a node leads only in a term in which a quorum voted for it",
         logic.implication(has_won, disjoin(conjoin(had_won, keeps_term), wins)),
         f"let only a candidate with `quorum({roles.voters})` become the leader, and step down when `{term}` changes",

@@ -29,6 +29,7 @@ from oneleader.modelcheck.proof.trusted.encode.counted_quorums import (
     build_majority_obligation,
 )
 from oneleader.modelcheck.proof.trusted.encode.obligations import Goal, Obligation, ObligationFile, render_obligation
+from oneleader.modelcheck.proof.trusted.encode.outlines import Outliner
 from oneleader.modelcheck.proof.trusted.encode.quorums import build_axiom_obligations, build_quorum_obligations
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, View, base_view
 from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
@@ -67,6 +68,9 @@ from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Fault, FaultKind, Protocol
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import find_reads, walk_with_callees
+
+Demand = tuple[str, Gap, logic.Term]
+"""A goal: its name in the accounting, the gap that it leaves unless it is proved, and its formula."""
 
 USE_MAJORITIES = "require more nodes in `quorum`, or remove its definition so that it means a majority"
 
@@ -132,9 +136,25 @@ def name_query(setting: Setting, name: str) -> str:
 
 
 def render_query(setting: Setting, obligation: Obligation, gaps: Iterable[Gap], cache: dict[object, str]) -> Query:
-    text = render_obligation(setting, obligation, {}, cache)
+    text = render_obligation(setting, obligation, {}, cache) if obligation.goals else ""
     goals = tuple(goal.text for goal in obligation.goals)
-    return Query(ObligationFile(name_query(setting, obligation.name), obligation.title, text, goals), tuple(gaps))
+    outline = _make_outliner(setting).outline(obligation)
+    file = ObligationFile(name_query(setting, obligation.name), obligation.title, text, goals, outline)
+    return Query(file, tuple(gaps))
+
+
+def render_demands(
+    setting: Setting, obligation: Obligation, demands: Sequence[Demand], cache: dict[object, str]
+) -> Query:
+    """Render an obligation with these goals. If all are trivial, the query is empty and serves only the accounting."""
+    goals = tuple(Goal("requirement", gap.text, formula, rule) for rule, gap, formula in demands)
+    gaps = (gap for _, gap, formula in demands if formula is not logic.TRUE)
+    return render_query(setting, replace(obligation, goals=goals).set_trivial_aside(), gaps, cache)
+
+
+@lru_cache(maxsize=1)
+def _make_outliner(setting: Setting) -> Outliner:
+    return Outliner(setting, list_units(setting))
 
 
 def _get_kind(setting: Setting) -> str:
@@ -165,16 +185,13 @@ def _build_step_queries(
         # A step that breaks the invariant is blamed only for that.
         is_preserved = conjoin(*map(step.after.satisfies, clauses.values()))
         required = [
-            (_describe_gap(step, item), logic.implication(is_preserved, item.formula)) for item in require(step)
+            (item.rule, _describe_gap(step, item), logic.implication(is_preserved, item.formula))
+            for item in require(step)
         ]
         required += _require_invariant(step, basis, clauses)
-        required = [(gap, formula) for gap, formula in required if formula is not logic.TRUE]
-        if required:
-            hypotheses = (*assume(step), *facts, *_assume_invariant(step, basis, clauses))
-            goals = tuple(Goal("requirement", gap.text, formula) for gap, formula in required)
-            title = f"the spec meets the requirements in: {unit.name}"
-            obligation = Obligation(f"step-{index:02}", title, hypotheses, unit, goals)
-            yield render_query(setting, obligation, (gap for gap, _ in required), cache)
+        hypotheses = (*assume(step), *facts, *_assume_invariant(step, basis, clauses))
+        title = f"the spec meets the requirements in: {unit.name}"
+        yield render_demands(setting, Obligation(f"step-{index:02}", title, hypotheses, unit, ()), required, cache)
 
 
 def assume_constants(setting: Setting) -> tuple[Goal, ...]:
@@ -220,20 +237,20 @@ def is_new(setting: Setting, view: View) -> logic.Term:
     return encode_unchanged(setting, frozenset(reset), view, state.after(reset).view)
 
 
-def _require_invariant(
-    step: SpecStep, basis: Basis, clauses: Mapping[str, ir.Expression]
-) -> Iterator[tuple[Gap, logic.Term]]:
+def _require_invariant(step: SpecStep, basis: Basis, clauses: Mapping[str, ir.Expression]) -> Iterator[Demand]:
     is_start = step.unit.step is StepKind.RESTART
     for name, clause in clauses.items():
         holds = step.after.satisfies(clause)
         if is_start:
             when = "when a node starts" if basis.needs_disk else "when a node starts, even after a lost disk"
             gap = Gap(f"`{name}` holds {when}", "assign the variables in `on start` so that it holds", clause=name)
-            yield replace(gap, line=_find_line(step, ())), holds
-        elif holds is not step.before.satisfies(clause):
+            yield name, replace(gap, line=_find_line(step, ())), holds
+        elif holds is (held := step.before.satisfies(clause)):
+            yield name, Gap(f"`{name}` is unaffected", clause=name), logic.equal(held, holds)
+        else:
             line = _find_line(step, [place for _, place in find_reads(step.protocol, clause)])
             remedy = "change the variables together, so that it still holds"
-            yield Gap(f"`{name}` stays true ({locate(step.unit)})", remedy, line, name), holds
+            yield name, Gap(f"`{name}` stays true ({locate(step.unit)})", remedy, line, name), holds
 
 
 def _describe_gap(step: SpecStep, requirement: Requirement) -> Gap:
@@ -301,19 +318,25 @@ def _build_fixed_quorum_query(setting: Setting, line: int, *, needs_majority: bo
     share = setting.some(kind, lambda p: conjoin(one(p), other(p)))
     is_superset = setting.every(kind, lambda p: logic.implication(one(p), other(p)))
     required = {
-        f"any two quorums of {len(everyone)} {kind}s have a {kind} in common": logic.implication(
+        ("intersect", f"any two quorums of {len(everyone)} {kind}s have a {kind} in common"): logic.implication(
             node.is_quorum(other), share
         ),
-        "every superset of a quorum is a quorum": logic.implication(is_superset, node.is_quorum(other)),
+        ("grow", "every superset of a quorum is a quorum"): logic.implication(is_superset, node.is_quorum(other)),
     }
     if needs_majority:
         majorities = combinations(everyone, len(everyone) // 2 + 1)
-        required["every quorum is a majority"] = disjoin(*(conjoin(*map(one, nodes)) for nodes in majorities))
-    goals = tuple(Goal("requirement", text, logic.implication(is_quorum, holds)) for text, holds in required.items())
+        required["are-majorities", "every quorum is a majority"] = disjoin(
+            *(conjoin(*map(one, nodes)) for nodes in majorities)
+        )
+    goals = tuple(
+        Goal("requirement", text, logic.implication(is_quorum, holds), f"quorums-of-{kind}-{law}")
+        for (law, text), holds in required.items()
+    )
     remedies = USE_MAJORITIES, USE_MAJORITIES, "add `confirmed by` to the `leader` declaration"
     title = "the quorums are those of the model"
     obligation = Obligation("quorums", title, assume_constants(setting), None, goals, _declare(kind, "chosen", "other"))
-    return render_query(setting, obligation, (Gap(*pair, line) for pair in zip(required, remedies, strict=False)), {})
+    gaps = (Gap(goal.text, remedy, line) for goal, remedy in zip(goals, remedies, strict=False))
+    return render_query(setting, obligation, gaps, {})
 
 
 def _choose(name: str) -> Contains:

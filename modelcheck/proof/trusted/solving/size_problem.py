@@ -17,9 +17,11 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import (
     build_obligations,
     render_obligation,
 )
+from oneleader.modelcheck.proof.trusted.encode.outlines import Outliner
 from oneleader.modelcheck.proof.trusted.encode.quorums import build_quorum_obligations
 from oneleader.modelcheck.proof.trusted.encode.satisfiable import reject_vacuous
-from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import (
     MEMBERSHIP_THEOREM,
     apply_theorem,
@@ -153,7 +155,13 @@ class SizeProblem:
         )
 
     def file(self, one: Obligation, uses: Uses) -> ObligationFile:
-        return ObligationFile(one.name, one.title, self.text(one, uses), tuple(goal.name for goal in one.goals))
+        goals = tuple(goal.name for goal in one.goals)
+        return ObligationFile(one.name, one.title, self.text(one, uses), goals, self._outliner.outline(one))
+
+    @cached_property
+    def _outliner(self) -> Outliner:
+        quantified = replace(self.setting, quantified=True)
+        return Outliner(quantified, encode_steps(quantified, base_view(quantified)))
 
     def files(self, uses: Mapping[str, Uses]) -> tuple[ObligationFile, ...]:
         return (
