@@ -14,6 +14,7 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.proved import ProvedTolerance
+from oneleader.modelcheck.fault_tolerance.replay import ReplayedTolerance
 from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
 from oneleader.modelcheck.fault_tolerance.scenarios import Survives
 from oneleader.modelcheck.fault_tolerance.stored import StoredTolerance
@@ -114,7 +115,8 @@ def run_comparison(
             collect_trials(size)  # a trial is checkpointed only when its result is collected
         proofs = _prove(request, options)
         engine = ProvedTolerance(proofs.recovery, search.plain, StoredTolerance(search, sampled, run))
-        sizes = _analyze_sizes(request, proofs, engine, search, options)
+        replayed = ReplayedTolerance(engine, row, assumptions.given, run)
+        sizes = _analyze_sizes(request, proofs, replayed, search, options)
         any_number_goal = next(
             (proof.goal for proof in proofs.recovery if proof.size is None and proof.goal in ELECTION_GOALS), None
         )

@@ -7,6 +7,7 @@ from dataclasses import replace
 from itertools import product
 from typing import Literal
 
+from oneleader.modelcheck.fault_tolerance.listing import check_all_listed, check_crash_count
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     SURVIVED,
     Answer,
@@ -115,10 +116,13 @@ def evaluate_tolerance(
         return survives(protocol, sizes, scenario)
 
     splits = [scenario for scenario in iter_partition_scenarios(protocol, sizes) if len(scenario.sides) > 1]
-    return Tolerance(
+    tolerance = Tolerance(
         tuple(evaluate(case) for case in iter_crash_scenarios(protocol, sizes)),
         tuple(evaluate(case) for case in splits),
     )
+    check_all_listed(protocol, sizes, (*tolerance.crashes, *tolerance.partitions))
+    check_crash_count(protocol, sizes, tolerance.crashes, tolerance.largest)
+    return tolerance
 
 
 def _count_tolerated_crashes(results: tuple[ScenarioResult, ...]) -> int | None:

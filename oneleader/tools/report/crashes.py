@@ -7,7 +7,9 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
+from oneleader.modelcheck.fault_tolerance.listing import check_crash_count
 from oneleader.modelcheck.fault_tolerance.proved import ProvedTolerance
+from oneleader.modelcheck.fault_tolerance.replay import ReplayedTolerance
 from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
 from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult, iter_crash_scenarios
 from oneleader.modelcheck.fault_tolerance.stored import StoredTolerance
@@ -61,7 +63,7 @@ def _evaluate_cluster(
     results: list[ScenarioResult] = []
     with search, SampledTolerance(search.plain, search, run) as sampled:
         stored = StoredTolerance(search, sampled, run)
-        survives = ProvedTolerance(proofs, search.plain, stored)
+        survives = ReplayedTolerance(ProvedTolerance(proofs, search.plain, stored), search.row, cluster.given, run)
         for scenario in sorted(iter_crash_scenarios(protocol, sizes), key=lambda scenario: len(scenario.down)):
             if any(
                 len(result.scenario.down) < len(scenario.down) and result.answer not in SURVIVED for result in results
@@ -70,4 +72,6 @@ def _evaluate_cluster(
             results.append(survives(protocol, sizes, scenario))
             if results[-1].is_interrupted:
                 raise KeyboardInterrupt
-    return Tolerance(tuple(results), ()), is_too_large or stored.is_too_large(sizes)
+    tolerance = Tolerance(tuple(results), ())
+    check_crash_count(protocol, sizes, results, tolerance.largest)
+    return tolerance, is_too_large or stored.is_too_large(sizes)

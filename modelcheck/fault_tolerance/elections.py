@@ -1,0 +1,159 @@
+"""Look for an election after a failure, with nothing but the reference semantics.
+
+This module shares no code with the engines whose answers `replay` checks with it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import replace
+from enum import Enum, auto
+from itertools import islice
+from random import Random
+
+from oneleader.modelcheck.semantics import reference
+from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, StepKind, Successor
+from oneleader.modelcheck.semantics.properties import iter_leaders
+from oneleader.modelcheck.semantics.reference import CandidateStep
+
+FAULTY_STEPS = (StepKind.LOSE, StepKind.DELIVER_AND_KEEP)
+TURNS_PER_PROCESS = 2
+
+
+class Outcome(Enum):
+    ELECTED = auto()
+    IMPOSSIBLE = auto()
+    NOT_WITHIN_BOUNDS = auto()
+    OUT_OF_STEPS = auto()
+
+
+class Survivors:
+    """The processes of one side, after all others have crashed in `state`. They call none of the `withheld` inputs.
+
+    Attributes:
+        start: The state right after the failure.
+        steps: The number of steps that have been evaluated.
+    """
+
+    def __init__(self, model: Model, state: State, side: frozenset[Name], withheld: frozenset[str]) -> None:
+        self._model, self._side, self._withheld = replace(model, faults=()), side, withheld
+        self._greatest_token = max((token for _, token in state.led), default=-1)
+        self._rng = Random(0)
+        processes = tuple(
+            tuple(
+                process if name in side else reference.crash_process(model, kind, process, disk=False, up=False)
+                for name, process in zip(names, group, strict=True)
+            )
+            for kind, names, group in zip(model.protocol.kinds, model.names, state.processes, strict=True)
+        )
+        self.start = self._isolate(state._replace(processes=processes, sides=()))
+        self.steps = 0
+
+    @property
+    def has_leader(self) -> bool:
+        """Whether one of them leads with the greatest token so far."""
+        return any(token == self._greatest_token for _, token in iter_leaders(self._model, self.start))
+
+    def try_runs(self, max_steps: int) -> bool:
+        """Return whether a random run elects a leader. The runs ignore the bounds, and become longer."""
+        turns, haste = TURNS_PER_PROCESS * len(self._side) * (10 if self._model.protocol.timed else 1), 1.0
+        while self.steps < max_steps:
+            self.steps += 1
+            for state in islice(self._iter_random_run(turns, haste), 10 * turns * len(self._side)):
+                if self._has_new_leader(state):
+                    return True
+                if self.steps >= max_steps:
+                    break
+            turns, haste = turns + 1 + turns // 8, self._rng.choice((1.0, 1.0, 1.0, 0.9, 0.5))
+        return False
+
+    def search(self, max_steps: int) -> Outcome:
+        """Search the states within the bounds. Those in which a process has a new local state come first."""
+        seen, local_states = {self.start}, set[object]()
+        novel, others, outcome = [self.start], list[State](), Outcome.IMPOSSIBLE
+        while novel or others:
+            if self.steps >= max_steps:
+                return Outcome.OUT_OF_STEPS
+            state = (novel or others).pop()
+            for successor, after in self._evaluate(list(reference.iter_candidate_steps(self._model, state))):
+                if self._has_new_leader(after):
+                    return Outcome.ELECTED
+                if successor.beyond is not None:
+                    outcome = Outcome.NOT_WITHIN_BOUNDS
+                elif after not in seen:
+                    seen.add(after)
+                    own = {(name, reference.process_state(self._model, after, name)) for name in self._side}
+                    (others if own <= local_states else novel).append(after)
+                    local_states |= own
+        return outcome
+
+    def _iter_random_run(self, turns: int, haste: float) -> Iterator[State]:
+        """Yield the states of a run with up to `turns` steps other than deliveries.
+
+        A message goes first with the probability `haste`. Each run has its own favorite events and processes, because a
+        timer that fires too often can restart every election.
+        """
+        rng, state, ignored = self._rng, self.start, set[Packet]()
+        weights = defaultdict[object, int](lambda: rng.choice((1, 1, 100)))
+        actors: dict[Name | None, int] = {rng.choice(sorted(self._side)): rng.choice((1, len(self._side)))}
+
+        def rank(offer: CandidateStep) -> float:
+            return rng.random() / weights[offer.step.name] / actors.get(offer.step.process, 1)
+
+        while turns:
+            sources = (reference.iter_deliveries, reference.iter_candidate_steps)[rng.random() > haste :]
+            options = (
+                item for source in sources for item in self._evaluate(sorted(source(self._model, state), key=rank))
+            )
+            for successor, after in options:
+                packet, packets = successor.step.packet, after.packets
+                if packet is None and after != state:
+                    # A monotonic message set keeps every message, so those that came too early may arrive again.
+                    early = {item for item in ignored if item.receiver == successor.step.process}
+                    turns, packets, ignored = turns - 1, packets | early, ignored - early
+                elif packet in packets and packet not in successor.sent and rng.random() <= haste:
+                    packets -= {packet}
+                    ignored |= set() if successor.taken else {packet}
+                if (after := after._replace(packets=packets)) != state:
+                    break
+            else:
+                return
+            yield (state := after)
+
+    def _evaluate(self, offers: list[CandidateStep]) -> Iterator[tuple[Successor, State]]:
+        for step, take in offers:
+            is_withheld = step.kind is StepKind.INPUT and step.name in self._withheld
+            is_own = step.kind is StepKind.TICK or step.process in self._side
+            if is_own and not is_withheld and step.kind not in FAULTY_STEPS:
+                self.steps += 1
+                if (successor := take()).state is not None:
+                    yield successor, self._isolate(successor.state)
+
+    def _has_new_leader(self, state: State) -> bool:
+        return any(token > self._greatest_token for _, token in state.led)
+
+    def _isolate(self, state: State) -> State:
+        side = self._side
+        packets = frozenset(item for item in state.packets if item.sender in side and item.receiver in side)
+        links = frozenset(item for item in state.links if item.sender in side and item.receiver in side)
+        return state._replace(packets=packets, links=links)
+
+
+def iter_reachable_states(model: Model, start: State, walks: int) -> Iterator[State]:
+    """Yield three states of each random walk within the bounds: the first with a leader, any one, and the last."""
+    rng = Random(0)
+    for _ in range(walks):
+        run, weights = [start], {kind: rng.choice((1, 4)) for kind in StepKind}
+        weights[StepKind.DELIVER] = rng.choice((2, 30, 30))
+        for _ in range(rng.choice((1, 4, 10)) * sum(model.sizes)):
+            offers = list(reference.iter_candidate_steps(model, run[-1]))
+            offers.sort(key=lambda offer: rng.random() / weights[offer.step.kind])
+            results = (offer.taken() for offer in offers)
+            state = next(
+                (item.state for item in results if not item.beyond and item.state not in (None, run[-1])), None
+            )
+            if state is None:
+                break
+            run.append(state)
+        yield from (next((state for state in run if state.led), run[-1]), rng.choice(run), run[-1])
