@@ -10,7 +10,7 @@ from oneleader.modelcheck.proof.trusted.scope import Assumptions
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.spec.environment import covers_partitions
 from oneleader.spec.protocol import Fault, FaultKind, MessageQuantification, Network, PropertyKind, Protocol
-from oneleader.spec.traversal import walk_with_callees
+from oneleader.spec.traversal import walk_nodes
 
 WEAKEST_NETWORK = Network(loss=True, duplication=True, reordering=True)
 """The network whose behaviours include those of every other."""
@@ -49,7 +49,7 @@ def holds_on_any_network(protocol: Protocol, assumptions: Assumptions) -> bool:
     network allows. The argument does not cover properties about messages in flight or bounds on message delay.
     """
     claims = tuple(claim for claim in protocol.properties if claim.kind is not PropertyKind.REACHABLE)  # Never proved.
-    mentions_messages = any(isinstance(part, MessageQuantification) for part in walk_with_callees(protocol, claims))
+    mentions_messages = any(isinstance(part, MessageQuantification) for part in walk_nodes(claims))
     groups = group_by_excluded_faults(protocol, assumptions.faults)
     # Later groups of properties inherit the network of the first. That costs nothing if they are about time, because
     # only the search on this network compares clocks.

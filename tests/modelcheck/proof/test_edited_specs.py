@@ -20,7 +20,7 @@ SPECS = list_builtin_specs()
 def edit(name):
     """Add a true condition to the first guard, and an unused variable."""
     text = re.sub(r"(?m)^((?:on|action|input) [^:\n]*? if )", r"\1self == self and ", SPECS[name].read_text(), count=1)
-    text, count = re.subn(r"(?m)^((?:ordered )?process .*\n)(?= )", r"\1    spare: bool = false\n", text, count=1)
+    text, count = re.subn(r"(?m)^(process .*\n)(?= )", r"\1    spare: bool = false\n", text, count=1)
     assert count
     return text
 

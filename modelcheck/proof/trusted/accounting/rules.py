@@ -22,11 +22,13 @@ def list_lease_rules(spec: ir.Protocol, step: StepOutline) -> Iterator[str]:
     """Yield the rules on the order of tokens. Some apply to each message that a node may acknowledge."""
     assert spec.leader is not None and spec.leader.confirmed_by is not None
     yield from ("token-grows", "token-is-term")
+    events = (handler.event for handler in spec.handlers if handler.point == step.point)
+    received = [event.message for event in events if isinstance(event, ir.OnMessage)]
     for handler in spec.handlers:
         sent = (node.message for node in walk_with_callees(spec, handler) if isinstance(node, ir.Send | ir.Broadcast))
         if isinstance(handler.event, ir.OnMessage) and spec.leader.confirmed_by.message in sent:
             yield from (f"{handler.event.message}-{rule}" for rule in ("carries-token", "keeps-token"))
-            if handler.point == step.point:
+            if handler.event.message in received:
                 yield "token-is-taken"
 
 
