@@ -42,11 +42,13 @@ from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, form
 from oneleader.modelcheck.proof.trusted.completeness import check_request
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisfiable_sizes
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import describe_skips
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrite_checks import (
     check_proof_against_text,
     check_size_encoding,
     choose_main_size,
+    find_skips,
 )
 from oneleader.modelcheck.proof.trusted.runtime_models.confirmation import check_guarantee_encoding
 from oneleader.modelcheck.proof.trusted.scope import ANY, MAX_SIZE, expand_size, make_proof_setting, resolve_assumptions
@@ -162,7 +164,8 @@ class ProofResult(Result):
 
     def summarize(self, *, verbose: bool = False, width: int = COLUMNS) -> list[str]:
         """Return the lines of the complete report without the chart."""
-        compared = [*check_proof_against_text(self.proof).describe(), ""] if verbose else []
+        skipped = describe_skips(find_skips(self.proof)) if verbose else ()
+        compared = [*check_proof_against_text(self.proof).describe(), *skipped, ""] if verbose else []
         lines = describe_proof(
             self.proof,
             self.failure,

@@ -14,6 +14,7 @@ from oneleader.modelcheck.proof.explain.wording import (
 )
 from oneleader.modelcheck.proof.trusted.answers import HOLDS, NOT_CONFIRMED, WRONG
 from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict, CertifiedClaims, recheck_answer
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import describe_skips
 from oneleader.modelcheck.render.labels import (
     describe_property,
     name_property,
@@ -52,7 +53,7 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
     method = [
         f"{result.solver} checked {obligations} that were rebuilt from the spec ({seconds:.1f} s).",
         f"Oneleader's own checker verified {sat_proofs} step by step (DRUP format).",
-        *(() if result.wrong else result.method),
+        *(() if result.wrong else (*result.method, *describe_skips(result.skips))),
     ]
     is_unchecked = result.wrong and not counted.obligations and not counted.refutations
     yield from format_section("Method", [NOTHING_CHECKED] if is_unchecked else map(sanitize_line, method))

@@ -14,10 +14,13 @@ from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.expressions import add_by_cases, encode_by_cases
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, finite_values
 from oneleader.modelcheck.proof.trusted.encoding_check.check import BRIEF, THOROUGH, check_encoding
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
+from oneleader.modelcheck.proof.trusted.recovery.confirmation import check_schedules
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrites.counter_sets import Rewriting, rewrite_counters
 from oneleader.modelcheck.proof.trusted.rewrites.lockstep import compare_counter_rewriting
 from oneleader.modelcheck.proof.trusted.rewrites.majorities import rewrite_majorities
+from oneleader.modelcheck.proof.trusted.runtime_models.confirmation import check_guarantee_encoding
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.set_sizes import expand_small_count, match_majority_of, split_conditional
 from oneleader.modelcheck.source_check.background import check_source
@@ -39,13 +42,30 @@ def check_proof_against_text(proof: Proof) -> SourceCheck:
         check_proof_against_text(part)
     rewriting = counters.rewriting if counters else None
     result = check_rewrites(proof.original, proof.protocol, rewriting)
-    base = rebuild_base(proof.original, rewriting)
+    _check_proved_sizes(proof)
+    check_obligations(proof)
+    return result
+
+
+def find_skips(proof: Proof) -> set[Skip]:
+    """Return what the encoding check has skipped in any part of a proof."""
+    inner = filter(None, [proof.reduced, proof.counters.lemma if proof.counters else None])
+    return _check_proved_sizes(proof).union(
+        *map(find_skips, inner),
+        *(check_schedules(proof.setting(recovery.size), recovery) for recovery in proof.recovery),
+        *(check_guarantee_encoding(proof.original, result.largest) for result in proof.guarantees if not result.unmet),
+    )
+
+
+def _check_proved_sizes(proof: Proof) -> set[Skip]:
+    base, skips = rebuild_base(proof.original, proof.counters.rewriting if proof.counters else None), set[Skip]()
     for part in proof.parts:
         sizes = [size.size for size in part.sizes if size.proved]
         for size in sizes:
-            check_size_encoding(part.setting(size), base, part.protocol, is_main=size == choose_main_size(sizes))
-    check_obligations(proof)
-    return result
+            skips |= check_size_encoding(
+                part.setting(size), base, part.protocol, is_main=size == choose_main_size(sizes)
+            )
+    return skips
 
 
 def rebuild_base(original: Protocol, rewriting: Rewriting | None) -> Protocol:
@@ -58,7 +78,7 @@ def choose_main_size(sizes: Sequence[int | None]) -> int | None:
     return None if None in sizes else sizes[0]
 
 
-def check_size_encoding(setting: Setting, base: Protocol, extended: Protocol, *, is_main: bool) -> None:
+def check_size_encoding(setting: Setting, base: Protocol, extended: Protocol, *, is_main: bool) -> set[Skip]:
     """Run the encoding check on a proved size of `extended`, without the invariants that it adds to `base`.
 
     An invariant needs no particular meaning, so this check can start before one has been found.
@@ -71,13 +91,14 @@ def check_size_encoding(setting: Setting, base: Protocol, extended: Protocol, *,
         properties=tuple(claim for claim in protocol.properties if claim.name in names),
         definitions=tuple(item for item in protocol.definitions if item.name not in added),
     )
-    check_encoding(replace(setting, protocol=written, quantified=True), THOROUGH if is_main else BRIEF)
+    skips = check_encoding(replace(setting, protocol=written, quantified=True), THOROUGH if is_main else BRIEF)
     if not setting.any_number:
         # A hard goal is retried with its quantifiers expanded. Those formulas are small only for few processes.
         small = replace(setting, protocol=written, sizes=tuple(min(size or 2, 2) for size in setting.sizes))
         with suppress(UnprovableError):
             if all(_count_instances(small, message) <= MAX_MESSAGE_INSTANCES for message in protocol.messages):
-                check_encoding(small)
+                skips |= check_encoding(small)
+    return skips
 
 
 def _count_instances(setting: Setting, message: ir.Message) -> int:

@@ -6,6 +6,7 @@ from the spec, and they prove every clause of a basis.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 from oneleader.build_id import is_this_build
@@ -43,7 +44,7 @@ def check_guarantees(folder: Path, manifest: Manifest, spec: Protocol, solving: 
         rebuilt |= {f"{directory}/{script.name}.smt2": script.text for script in scripts}
         results.append(check_scripts(directory, scripts, solving))
         if not results[-1].wrong and not results[-1].open:
-            check_guarantee_encoding(spec, claimed.largest_size)
+            results[-1] = replace(results[-1], skips=frozenset(check_guarantee_encoding(spec, claimed.largest_size)))
     bases = {claimed.name: claimed.basis for claimed in manifest.guarantees}
     if len(bases) == len(Guarantee) and not is_compatible(bases[Guarantee.EXCLUSIVE], bases[Guarantee.REJOIN]):
         mismatch = f"{GUARANTEES}: the proof of one leader at a time does not cover nodes that rejoin"

@@ -43,6 +43,7 @@ from oneleader.modelcheck.proof.trusted.certificate.recovery import check_recove
 from oneleader.modelcheck.proof.trusted.certificate.reduced import verify_reduced_claims
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult, check_size
 from oneleader.modelcheck.proof.trusted.clauses import omit_properties
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
 from oneleader.modelcheck.proof.trusted.networks import covers_unlisted_partitions
 from oneleader.modelcheck.proof.trusted.rewrite_checks import check_rewrites, check_size_encoding, rebuild_base
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import GuaranteeResult
@@ -123,6 +124,8 @@ class CertificateVerdict:
     """Whether the network covers partitions for every claim, although they are not among the faults."""
     spec: Protocol | None = field(compare=False, repr=False)
     """The spec in the certificate, or None if it could not be loaded."""
+    skips: frozenset[Skip] = frozenset()
+    """The subjects for which the encoding check has skipped states."""
 
     @property
     def holds(self) -> bool:
@@ -197,7 +200,8 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
                 base = rebuild_base(specs.original, read_rewriting(claimed, specs.original))
                 setting = group.setting(specs.with_invariant, size.size)
                 is_main = size.size == (ANY if ANY in group.claims.proved else group.claims.proved[0])
-                check_size_encoding(setting, base, specs.with_invariant, is_main=is_main)
+                skips = check_size_encoding(setting, base, specs.with_invariant, is_main=is_main)
+                checked[-1] = replace(checked[-1], skips=frozenset(skips))
             notify(checked[-1])
         has_recovery = claimed.manifest.recovery or any(path.startswith(RECOVERY) for path in claimed.manifest.files)
         if has_recovery and is_about(specs.original, spec):
@@ -226,6 +230,7 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     }
     return CertificateVerdict(
         recovery=recovery,
+        skips=frozenset(skip for result in checked for skip in result.skips),
         guarantees=tuple(GuaranteeResult(entry.name, "", entry.largest_size) for entry in claimed.manifest.guarantees),
         trusted=(TRUSTS_MEMBERSHIP,) if _uses_membership_model(claimed, specs.original) else (),
         is_for_other_spec=len(wrong) == 1 and specs.original is not None and not is_about(specs.original, spec),
@@ -314,6 +319,7 @@ def _check_inner(description: str, folder: Path, under: str, spec: Protocol, sol
         confirmed=sum(size.confirmed for size in sizes),
         matches_stored=verdict.matches_stored,
         matches_titles=verdict.matches_titles,
+        skips=verdict.skips,
         **asdict(verdict.counted),
     )
 

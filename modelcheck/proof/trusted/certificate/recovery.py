@@ -18,8 +18,9 @@ from oneleader.modelcheck.proof.trusted.certificate.query_core import answer_wit
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult, read_or_empty
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant
-from oneleader.modelcheck.proof.trusted.recovery.confirmation import check_rounds, check_survivors
-from oneleader.modelcheck.proof.trusted.recovery.obligation import RecoveryObligation, list_sides
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
+from oneleader.modelcheck.proof.trusted.recovery.confirmation import check_schedules, check_survivors
+from oneleader.modelcheck.proof.trusted.recovery.obligation import list_sides
 from oneleader.modelcheck.proof.trusted.recovery.queries import write_queries
 from oneleader.modelcheck.proof.trusted.scope import format_size
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT
@@ -33,6 +34,7 @@ def check_recovery(
     manifest, group = claimed.manifest, claimed.groups[0]
     queries: dict[str, str] = {}
     wrong = []
+    skips = frozenset[Skip]()
     clauses = set(manifest.invariant).difference(manifest.unused_in_recovery)
     for proof in manifest.recovery:
         size = format_size(proof.size)
@@ -47,8 +49,7 @@ def check_recovery(
             sides, stem = list_sides(setting, proof.goal), f"{RECOVERY}{size}/{proof.goal}"
             queried = [side for number, side in enumerate(sides, 1) if f"{stem}-{number}.smt2" in queries]
             check_survivors(setting, proof, queried)
-            for side, strategy in zip(sides, proof.strategies, strict=True):
-                check_rounds(RecoveryObligation(setting, (), proof.goal, side), strategy)
+            skips |= check_schedules(setting, proof)
         except UnprovableError as problem:
             wrong.append(f"{RECOVERY}{size}: recovery proofs do not support {problem.reason}")
     differences = list(
@@ -68,6 +69,7 @@ def check_recovery(
         confirmed=list(answers.values()).count(UNSAT),
         goals=len(queries),
         matches_stored=not differences,
+        skips=skips,
     )
 
 

@@ -29,6 +29,7 @@ from oneleader.modelcheck.proof.trusted.encode.grounding.cnf import obligation_t
 from oneleader.modelcheck.proof.trusted.encode.obligations import Obligation, ObligationFile, Uses
 from oneleader.modelcheck.proof.trusted.encode.outlines import list_scripts
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
 from oneleader.modelcheck.proof.trusted.parallel import map_forked
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.trusted.scope import ANY
@@ -75,6 +76,7 @@ class SizeCheckResult:
         confirmed: The number of obligations whose goals were all proved.
         matches_stored: Whether the stored obligations and refutations are the ones that this build generates.
         matches_titles: Whether the manifest describes the obligations in this build's words.
+        skips: The subjects for which the encoding check has skipped states.
     """
 
     description: str
@@ -88,6 +90,7 @@ class SizeCheckResult:
     refutation_seconds: float = 0.0
     matches_stored: bool = True
     matches_titles: bool = True
+    skips: frozenset[Skip] = frozenset()
 
 
 def check_size(

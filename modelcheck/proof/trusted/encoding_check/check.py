@@ -6,30 +6,31 @@ from dataclasses import fields
 
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
-from oneleader.modelcheck.source_check.background import fingerprint, run_check_once
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip, compare_once
+from oneleader.modelcheck.source_check.background import fingerprint
 
 THOROUGH, BRIEF = 3, 1
 """The number of states for each outcome of a condition. A proof's settings have similar formulas, so only one of them
 is compared thoroughly."""
 
 
-def check_encoding(setting: Setting, repeats: int = BRIEF) -> None:
+def check_encoding(setting: Setting, repeats: int = BRIEF) -> set[Skip]:
     """Compare the formulas of a setting with the reference semantics, unless this build has done that before.
 
     For any number of processes, the encoding of quorums is exact only if the obligations about them are true. Call this
-    once they are proved.
+    once they are proved. It returns the subjects for which it has skipped states.
 
     Raises:
         SourceMismatchError: A formula means something else.
         UnprovableError: The encoder does not support the spec.
     """
 
-    def compare() -> None:
+    def compare() -> set[Skip]:
         from oneleader.modelcheck.proof.trusted.encoding_check.compare import compare_with_reference
 
-        compare_with_reference(setting, repeats)
+        return compare_with_reference(setting, repeats)
 
-    run_check_once(f"encoding {identify_setting(setting)} {repeats}", compare)
+    return compare_once(f"encoding {identify_setting(setting)} {repeats}", compare)
 
 
 def identify_setting(setting: Setting) -> str:

@@ -15,10 +15,11 @@ from oneleader.modelcheck.proof.trusted.encoding_check.evaluation import (
     iter_solutions,
 )
 from oneleader.modelcheck.proof.trusted.encoding_check.formulas import Environment
-from oneleader.modelcheck.proof.trusted.encoding_check.interpretation import Interpretation, TooMuchWorkError
+from oneleader.modelcheck.proof.trusted.encoding_check.interpretation import Interpretation
 from oneleader.modelcheck.proof.trusted.encoding_check.mismatch import report_difference
 from oneleader.modelcheck.proof.trusted.encoding_check.random_states import draw_value
 from oneleader.modelcheck.proof.trusted.encoding_check.scripts import ARGUMENT, Scripts
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
 from oneleader.modelcheck.semantics import properties
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.initial_states import read_given_values
@@ -139,7 +140,7 @@ def compare_well_formedness(scripts: Scripts, cluster: Interpretation, state: St
 def compare_axioms(scripts: Scripts, cluster: Interpretation, state: State) -> None:
     """Require the axioms to hold in a real cluster. Those about quorums do only if their obligations are true."""
     for axiom in scripts.preamble.assertions:
-        with suppress(TooMuchWorkError):
+        with cluster.allow_skip(Skip.AXIOMS):
             if not evaluate_formula(axiom, cluster.interpret(state)):
                 sorts = ", ".join(dict.fromkeys(sort for _, sort in axiom.variables)) or "constants"
                 raise report_difference(cluster, 0, "this cluster", f"an axiom about {sorts} that excludes it", state)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import cache
 from itertools import islice
@@ -13,9 +13,10 @@ from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.encoding_check import claims, counting, random_states
 from oneleader.modelcheck.proof.trusted.encoding_check.guided_states import GuidedState, iter_guided_states
-from oneleader.modelcheck.proof.trusted.encoding_check.interpretation import Interpretation, TooMuchWorkError
+from oneleader.modelcheck.proof.trusted.encoding_check.interpretation import Interpretation
 from oneleader.modelcheck.proof.trusted.encoding_check.random_states import Selection, list_packets, perturb
 from oneleader.modelcheck.proof.trusted.encoding_check.scripts import Scripts
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
 from oneleader.modelcheck.proof.trusted.encoding_check.steps import compare_initial_state, compare_steps
 from oneleader.modelcheck.semantics.initial_states import (
     Beginning,
@@ -40,12 +41,11 @@ ASSIGNMENTS = 4
 MAX_CANDIDATES = 200
 """The number of assignments of the constants for each size, and the most that are tried to find them."""
 
-_SKIPPED = (TooMuchWorkError, UnprovableError)
-"""A state is skipped if it takes too long, or if it needs a formula that cannot be printed, and so is in no proof."""
 
-
-def compare_with_reference(setting: Setting, repeats: int) -> None:
+def compare_with_reference(setting: Setting, repeats: int) -> set[Skip]:
     """Compare a setting whose obligations about quorums are proved, with `repeats` states for each condition.
+
+    Return the subjects for which a state took too long.
 
     Raises:
         SourceMismatchError: A formula means something else.
@@ -55,10 +55,13 @@ def compare_with_reference(setting: Setting, repeats: int) -> None:
     for sizes in _fill_sizes(setting, QUORUM_SIZES):  # A wrong quorum should be reported at its definition.
         comparison.compare_quorums(sizes)
     for guided in iter_guided_states(setting, repeats, comparison.rng):
-        with suppress(*_SKIPPED):
+        with comparison.allow_skip(
+            guided.sizes, Skip.STEPS if isinstance(guided.target, Selection) else Skip.PROPERTIES
+        ):
             comparison.compare_guided_state(guided)
     for sizes in comparison.list_walk_sizes():
         comparison.compare_random_states(sizes)
+    return comparison.skips
 
 
 def _fill_sizes(setting: Setting, counts: tuple[int, ...]) -> list[tuple[int, ...]]:
@@ -74,6 +77,7 @@ class _Comparison:
     def __init__(self, setting: Setting, repeats: int) -> None:
         self.rng = Random(str((setting.sizes, setting.quantified)))
         self._setting, self._repeats = setting, repeats
+        self.skips = set[Skip]()
         self._scripts = Scripts(setting)
         self._counting_queries = list(counting.iter_counting_queries(setting))
         declared = {claim.name for claim in setting.protocol.properties}
@@ -83,8 +87,15 @@ class _Comparison:
         # For any number of processes, the encoding of such a quorum relies on what the assumptions imply about it.
         self._needs_assumptions = setting.any_number and setting.constant_quorum is not None
 
+    @contextmanager
+    def allow_skip(self, sizes: tuple[int, ...], subject: Skip) -> Iterator[None]:
+        """Record a state that takes too long. Ignore a formula that cannot be printed, because it is in no proof."""
+        with suppress(UnprovableError), self._get_cluster(sizes).allow_skip(subject):
+            yield
+
     def _make_cluster(self, sizes: tuple[int, ...]) -> Interpretation:
         cluster = Interpretation(self._setting, sizes, self.rng)
+        cluster.skips = self.skips
         cluster.define(self._scripts.preamble)
         return cluster
 
@@ -131,9 +142,9 @@ class _Comparison:
         for given in self._get_assignments(sizes)[: None if reads_constants else 1]:
             state = perturb(cluster.model, random_states.make_blank_state(cluster.model), self.rng, share=1)
             state = random_states.with_constants(cluster.model, state, given)
-            with suppress(*_SKIPPED):
+            with self.allow_skip(sizes, Skip.QUORUMS):
                 claims.compare_set_tests(scripts, cluster, self._repair(cluster.model, state) or state, self._repeats)
-            with suppress(*_SKIPPED):
+            with self.allow_skip(sizes, Skip.AXIOMS):
                 claims.compare_axioms(scripts, cluster, state)
             for query in self._counting_queries:
                 counting.compare_counts(query, cluster, state)
@@ -162,7 +173,7 @@ class _Comparison:
         cluster, scripts, rng = self._get_cluster(sizes), self._scripts, self.rng
         model, models = cluster.model, list(self._iter_models(cluster))
         for initial in models:
-            with suppress(*_SKIPPED):
+            with self.allow_skip(sizes, Skip.INITIAL):
                 compare_initial_state(scripts, cluster, initial)
         run = random_states.walk(models[-1] if models else model, rng, WALK_LENGTH)
         run = run or [random_states.make_blank_state(model)]
@@ -176,9 +187,10 @@ class _Comparison:
                     continue
                 actors = [rng.choice(names) for names in model.names]
                 actors = actors if random_states.MESSAGE_STEPS.isdisjoint(kinds) else everyone
-                with suppress(*_SKIPPED):
+                with self.allow_skip(sizes, Skip.STEPS):
                     selection = random_states.draw_selection(model, kinds, actors, rng)
                     compare_steps(scripts, cluster, state, selection, with_goals=self._repeats > 1)
-                    if count < self._repeats:
+                if count < self._repeats:
+                    with self.allow_skip(sizes, Skip.PROPERTIES):
                         claims.compare_well_formedness(scripts, cluster, state)
                         claims.compare_claims(scripts, cluster, scripts.claims, state)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache
 from itertools import combinations, islice
@@ -24,6 +25,7 @@ from oneleader.modelcheck.proof.trusted.encoding_check.evaluation import (
 )
 from oneleader.modelcheck.proof.trusted.encoding_check.formulas import Environment, Script
 from oneleader.modelcheck.proof.trusted.encoding_check.random_states import draw_value, list_packets, with_packets
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
 from oneleader.modelcheck.semantics.initial_states import Beginning, make_consecutive_values, read_given_values
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State
 from oneleader.modelcheck.semantics.properties import meets_definition
@@ -63,6 +65,15 @@ class Interpretation:
             self._fixed |= _interpret_processes(kind, size)
         for system in setting.quorum_systems.values():
             self._fixed[f"member/{system.called}"] = _is_in
+        self.skips = set[Skip]()
+
+    @contextmanager
+    def allow_skip(self, subject: Skip) -> Iterator[None]:
+        """Abandon a comparison that takes too long, and record that."""
+        try:
+            yield
+        except TooMuchWorkError:
+            self.skips.add(subject)
 
     def define(self, preamble: Script) -> None:
         """Add the definitions of a preamble, such as the enumerated quorums."""

@@ -21,11 +21,11 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import (
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.encoding_check.check import identify_setting
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip, compare_once
 from oneleader.modelcheck.proof.trusted.recovery.obligation import RecoveryObligation, Side, list_sides
 from oneleader.modelcheck.proof.trusted.recovery.queries import write_query
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, Strategy
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, Z3Pool, z3_answers, z3_values
-from oneleader.modelcheck.source_check.background import run_check_once
 
 QUERY_SECONDS = 5.0
 
@@ -86,15 +86,23 @@ def check_survivors(setting: Setting, proof: RecoveryProof, sides: Collection[Si
     reject_omissions(setting.protocol, find_recovery_gaps(setting.model, proof.size, proof.goal, sides, calls))
 
 
-def check_rounds(obligation: RecoveryObligation, strategy: Strategy) -> None:
+def check_schedules(setting: Setting, proof: RecoveryProof) -> set[Skip]:
+    """Call `check_rounds` for each group of survivors, and return what it has skipped."""
+    skips = set[Skip]()
+    for side, strategy in zip(list_sides(setting, proof.goal), proof.strategies, strict=True):
+        skips |= check_rounds(RecoveryObligation(setting, (), proof.goal, side), strategy)
+    return skips
+
+
+def check_rounds(obligation: RecoveryObligation, strategy: Strategy) -> set[Skip]:
     """Call `compare_rounds`, unless this build has done that before. Raises SourceMismatchError."""
 
-    def compare() -> None:
+    def compare() -> set[Skip]:
         from oneleader.modelcheck.proof.trusted.recovery.rounds_check import compare_rounds
 
-        compare_rounds(obligation, strategy)
+        return compare_rounds(obligation, strategy)
 
-    run_check_once(
+    return compare_once(
         f"rounds {identify_setting(obligation.setting)} {obligation.goal} {obligation.side} {strategy}", compare
     )
 

@@ -6,7 +6,6 @@ This is the encoding check for recovery. It evaluates the formulas before they a
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
 from random import Random
@@ -21,9 +20,9 @@ from oneleader.modelcheck.proof.trusted.encoding_check.formulas import Environme
 from oneleader.modelcheck.proof.trusted.encoding_check.interpretation import (
     Interpretation,
     MalformedStateError,
-    TooMuchWorkError,
 )
 from oneleader.modelcheck.proof.trusted.encoding_check.mismatch import describe_change, report_difference
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
 from oneleader.modelcheck.proof.trusted.recovery.concrete_rounds import ConcreteRounds, Mail
 from oneleader.modelcheck.proof.trusted.recovery.obligation import GREATEST_TOKEN, RecoveryObligation
 from oneleader.modelcheck.proof.trusted.recovery.schedule import Schedule, Strategy
@@ -40,7 +39,7 @@ GENERAL_SIZE = 5
 """The size at which the formulas for any number of nodes are evaluated. A coordinator then needs several replies."""
 
 
-def compare_rounds(obligation: RecoveryObligation, strategy: Strategy) -> None:
+def compare_rounds(obligation: RecoveryObligation, strategy: Strategy) -> set[Skip]:
     """Raise SourceMismatchError if a schedule has another result, or reaches the goal only in the formulas."""
     comparison = _Comparison(obligation)
     model, rng = comparison.cluster.model, comparison.cluster.rng
@@ -48,8 +47,9 @@ def compare_rounds(obligation: RecoveryObligation, strategy: Strategy) -> None:
     for schedule in strategy.schedules if run else ():
         coordinator = rng.choice(obligation.list_coordinators(strategy) or range(GENERAL_SIZE))
         for share in SHARES:
-            with suppress(TooMuchWorkError):
+            with comparison.cluster.allow_skip(Skip.SCHEDULES):
                 comparison.compare(random_states.perturb(model, rng.choice(run), rng, share), schedule, coordinator)
+    return comparison.cluster.skips
 
 
 class _Comparison:

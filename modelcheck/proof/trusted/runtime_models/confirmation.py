@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.proof.trusted.encoding_check.check import check_encoding
+from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
 from oneleader.modelcheck.proof.trusted.runtime_models.gaps import Gap, Query, UnmetError
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import (
     Guarantee,
@@ -53,12 +54,16 @@ def _confirm(pool: Z3Pool, protocol: Protocol, result: GuaranteeResult) -> Guara
     return result
 
 
-def check_guarantee_encoding(protocol: Protocol, largest: int | None) -> None:
+def check_guarantee_encoding(protocol: Protocol, largest: int | None) -> set[Skip]:
     """Run the encoding check on the steps that a proved guarantee is about. Raises SourceMismatchError."""
     protocol = _drop_clock_readers(protocol)
     steps = replace(protocol, properties=())  # Expanding a property for a larger size can take a minute.
+    skips = set[Skip]()
     for size in (None,) if largest is None else list_fixed_sizes(protocol):
-        check_encoding(replace(make_setting(protocol, size), protocol=protocol if size in (None, 2) else steps))
+        skips |= check_encoding(
+            replace(make_setting(protocol, size), protocol=protocol if size in (None, 2) else steps)
+        )
+    return skips
 
 
 def _drop_clock_readers(protocol: Protocol) -> Protocol:

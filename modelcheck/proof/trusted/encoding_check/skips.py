@@ -1,0 +1,34 @@
+"""Remember which formulas the encoding check could not evaluate in every state."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from enum import Enum
+
+from oneleader.modelcheck.source_check.background import has_passed, run_check_once
+
+
+class Skip(Enum):
+    INITIAL = "the initial state"
+    STEPS = "the steps"
+    PROPERTIES = "the properties"
+    QUORUMS = "the quorums"
+    AXIOMS = "the axioms"
+    SCHEDULES = "the schedules of recovery"
+
+
+def compare_once(key: str, compare: Callable[[], Collection[Skip]]) -> set[Skip]:
+    """Run a comparison unless it has passed before, and return what it skipped, now or then."""
+
+    def check() -> None:
+        for skip in compare():  # Keys are all that reaches the cache and the parent process.
+            run_check_once(f"{key} {skip}", lambda: None)
+
+    run_check_once(key, check)
+    return {skip for skip in Skip if has_passed(f"{key} {skip}")}
+
+
+def describe_skips(skips: Collection[Skip]) -> tuple[str, ...]:
+    """Return a sentence about the skipped formulas, if there are any."""
+    subjects = ", ".join(skip.value for skip in Skip if skip in skips)
+    return (f"The encoding check skipped some states that were too large, for: {subjects}.",) if skips else ()
