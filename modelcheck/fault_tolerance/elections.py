@@ -65,7 +65,7 @@ class Survivors:
                     return True
                 if self.steps >= max_steps:
                     break
-            turns, haste = turns + 1 + turns // 8, self._rng.choice((1.0, 1.0, 1.0, 0.9, 0.5))
+            turns, haste = min(turns + 1 + turns // 8, max_steps), self._rng.choice((1.0, 1.0, 1.0, 0.9, 0.5))
         return False
 
     def search(self, max_steps: int) -> Outcome:

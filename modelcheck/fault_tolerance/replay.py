@@ -30,7 +30,8 @@ QUICK_STEPS, SAMPLE_STEPS, INITIAL_STEPS = 300, 6_000, 60_000
 """The budgets for one side in one state: at first, and then for a random state or the initial one."""
 SCENARIO_STEPS, SIZE_STEPS = 1_200, 10_000
 """The numbers of steps after which a scenario, or a whole size, gets no further random states."""
-WALKS = 16
+WALKS = 96
+"""The number of random runs, which is divided by the number of processes."""
 PROVED_STATES = 3
 """The number of states for an answer that has a proof, whose schedules the encoding check has already compared."""
 HEADROOM = 2
@@ -79,7 +80,7 @@ class _Replay:
         events = (handler.event for handler in model.protocol.handlers)
         self._inputs = frozenset(event.name for event in events if isinstance(event, OnInput))
         self._states = [get_initial_state(model)]
-        self._walks = iter_reachable_states(model, self._states[0], WALKS)
+        self._walks = iter_reachable_states(model, self._states[0], WALKS // sum(model.sizes))
         self._sampled_steps = 0
         self._electing = defaultdict[tuple[int, frozenset[str]], list[Side]](list)
         self._elects_quickly = cache(self._elects_quickly_uncached)
