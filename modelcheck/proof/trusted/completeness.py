@@ -50,6 +50,9 @@ def _find_gaps(proof: Proof) -> Iterator[str]:
     for recovery in proof.recovery:
         if recovery.size not in _list_proved(proof) or proof.ignored_counters:
             yield f"the invariant and the counters on which `{recovery.goal}` depends"
+    bases = [result.basis for result in proof.guarantees if not result.unmet]
+    if bases[1:] and any(basis.needs_disk or basis.term != bases[0].term for basis in bases):
+        yield "one leader at a time for nodes that rejoin"
 
 
 def _find_request_gaps(

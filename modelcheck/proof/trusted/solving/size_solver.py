@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from concurrent.futures import Future
+from dataclasses import replace
 
 from oneleader.modelcheck.proof.trusted.encode.obligations import (
     AT_GOAL_SUFFIX,
@@ -243,7 +244,7 @@ def solve_obligations(
     results = []
     for file, goals, future in pending:
         if future is None:
-            results.append(known[file.text])
+            results.append(replace(known[file.text], file=file))  # The same text may have another name and outline.
             continue
         responses, seconds = queue.wait(future)
         new = dict(zip(goals, (answer for answer, _ in pad_answers(responses, len(goals))), strict=True))

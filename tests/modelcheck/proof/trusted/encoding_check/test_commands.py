@@ -51,9 +51,8 @@ def assert_no_verdict(*arguments):
 
 
 def test_quorum_with_own_and_other_constants_is_encoded_correctly():
-    for size in (6, None):
-        check_encoding(make_untimed_setting(api.load(ZONES), size))
-    assert len(background._passed_keys) == 2
+    skips = [skip for size in (6, None) for skip in check_encoding(make_untimed_setting(api.load(ZONES), size))]
+    assert len(background._passed_keys) == 2 + len(skips)
 
 
 def test_prove_gives_no_verdict_and_no_certificate(misread_constants, tmp_path):
@@ -106,7 +105,7 @@ def test_result_is_stored_for_each_setting(monkeypatch, tmp_path):
     monkeypatch.setenv("ONELEADER_REUSE", "1")
     monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
     compared = []
-    monkeypatch.setattr(compare, "compare_with_reference", lambda setting, _: compared.append(setting))
+    monkeypatch.setattr(compare, "compare_with_reference", lambda setting, _: compared.append(setting) or set())
     for _ in range(2):
         background._passed_keys.clear()
         for size, faults in ((3, None), (4, None), (3, ())):

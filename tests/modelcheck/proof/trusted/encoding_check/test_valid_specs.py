@@ -59,7 +59,9 @@ def test_faults_are_compared_if_the_assumptions_exclude_small_clusters(monkeypat
 def test_message_with_many_fields_is_not_expanded(monkeypatch, fields, is_expanded):
     flags = ", ".join(f"flag{index}: bool" for index in range(fields))
     setting, checked = make_setting("network: reliable", f"message flags({flags})", size=3), []
-    monkeypatch.setattr(rewrite_checks, "check_encoding", lambda setting, *_: checked.append(setting.quantified))
+    monkeypatch.setattr(
+        rewrite_checks, "check_encoding", lambda setting, *_: checked.append(setting.quantified) or set()
+    )
     rewrite_checks.check_size_encoding(setting, setting.protocol, setting.protocol, is_main=True)
     assert checked == [True] + [False] * is_expanded
 
