@@ -436,6 +436,10 @@ class Node:
     look = check_leadership
     ignored = overdue_block_count
 
+    def adopt_callbacks(self, previous: Node) -> None:
+        """Take over the `on_change` callbacks of a node that this one replaces."""
+        self._notifier.callbacks.extend(previous._notifier.callbacks)
+
     def _start_cleanup(self) -> None:
         self.blocks.start_cleanup(self.token(), min(self._loop.time(), self._leads_until))
 
