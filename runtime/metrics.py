@@ -50,6 +50,8 @@ class NodeCollector(Collector):
 def _collect_leadership(node: Node) -> Iterator[Metric]:
     replica = node.replica
     elections = replica.counts.elections
+    help_text = "Always 1. The label has the setting `cluster`, by which alerts group the nodes."
+    yield _gauges("cluster_info", help_text, "oneleader_cluster", {node.settings.config.cluster: 1})
     yield _gauge("leader", "1 if this node is the leader, otherwise 0.", node.token() is not None)
     yield _gauge(
         "token",

@@ -14,8 +14,8 @@ from oneleader.runtime.transport.tcp import TcpTransport
 from tests.codegen.deployment_support import RAFT, documents
 from tests.runtime.http_support import alone
 
-METRIC = re.compile(r"oneleader_[a-z_]+")
-GROUPED = re.compile(r"by \(([a-z, ]+)\)")
+METRIC = re.compile(r"oneleader_[a-z_]+(?=\{)")
+GROUPED = re.compile(r"by \(([a-z_, ]+)\)")
 ALERTS, DASHBOARD = RAFT["prometheus-alerts.yaml"], RAFT["grafana-dashboard.json"]
 
 
@@ -56,7 +56,7 @@ def test_queries_use_only_exported_metrics_and_labels(told: dict[str, set[str]])
 
 def test_queries_filter_by_job() -> None:
     for query in queries():
-        assert re.findall(r"(?:oneleader_[a-z_]+|\bup)\b(?!\{job=\"raft-election\"\})", query) == []
+        assert re.findall(r"(?:oneleader_(?!cluster\b)[a-z_]+|\bup)\b(?!\{job=\"raft-election\"\})", query) == []
 
 
 def test_alerts_have_unique_names_and_annotations() -> None:
@@ -68,7 +68,7 @@ def test_alerts_have_unique_names_and_annotations() -> None:
 
 def test_alerts_cover_a_falling_token_and_a_guarantee_that_is_not_in_force() -> None:
     rules = {rule["alert"]: rule["expr"] for group in documents(ALERTS)[0]["groups"] for rule in group["rules"]}
-    assert METRIC.findall(rules["TokenFell"]) == ["oneleader_token"] * 2
+    assert set(METRIC.findall(rules["TokenFell"])) == {"oneleader_token", "oneleader_cluster_info"}
     assert METRIC.findall(rules["GuaranteeNotInForce"]) == ["oneleader_exclusive"]
 
 
@@ -91,26 +91,67 @@ INCIDENTS = (
 """The series of each node of a cluster that differ from healthy ones, and the alerts that they raise."""
 
 
+LAYOUTS = {
+    "one job": ("oneleader_cluster", 'instance="{name}{number}"', 'oneleader_cluster="{name}"'),
+    "several Kubernetes clusters": (
+        "oneleader_cluster",
+        'namespace="shop",cluster="zone{number}",instance="{name}"',
+        'oneleader_cluster="{name}"',
+    ),
+    "namespaces": ("namespace", 'namespace="{name}",instance="{number}"', 'oneleader_cluster="same"'),
+    "earlier release": ("namespace", 'namespace="{name}",cluster="zone{number}",instance="{number}"', None),
+    "labelled targets": (
+        "oneleader_cluster",
+        'oneleader_cluster="{name}",instance="{name}{number}"',
+        'exported_oneleader_cluster="same"',
+    ),
+}
+"""The label that names a cluster in an alert, the labels of a target, and the label of `oneleader_cluster_info`."""
+
+
+def list_series(layout, cluster, metrics):
+    _, target, info = LAYOUTS[layout]
+    reported = ["1x20" if up == "1x20" else "1 stale" for up in metrics["up"]]
+    metrics = {f"oneleader_cluster_info {info},": reported, **metrics} if info else metrics
+    for key, nodes in metrics.items():
+        name, _, more = key.partition(" ")
+        for number, values in enumerate(nodes):
+            labels = f'{more}job="raft-election",{target}'.format(name=cluster, number=number)
+            yield {"series": f"{name}{{{labels}}}", "values": values}
+
+
+def describe_test(layout, changes, alerts):
+    label = LAYOUTS[layout][0]
+    expected = {
+        'group by (alertname) (ALERTS{alertstate="firing"})': [f'{{alertname="{alert}"}}' for alert in alerts],
+        f'group by ({label}) (ALERTS{{alertstate="firing",alertname!~"NodeFailed|SlowStores"}})': (
+            [f'{{{label}="us"}}'] if set(alerts) - {"NodeFailed", "SlowStores"} else []
+        ),
+    }
+    return {
+        "interval": "1m",
+        "input_series": [*list_series(layout, "eu", HEALTHY), *list_series(layout, "us", HEALTHY | changes)],
+        "promql_expr_test": [
+            {"expr": query, "eval_time": "18m", "exp_samples": [{"labels": labels, "value": 1} for labels in samples]}
+            for query, samples in expected.items()
+        ],
+    }
+
+
+def run_promtool(tests, directory):
+    (directory / "alerts.yaml").write_text(ALERTS)
+    (directory / "tests.yaml").write_text(json.dumps({"rule_files": ["alerts.yaml"], "tests": tests}))
+    subprocess.run(["promtool", "test", "rules", "tests.yaml"], cwd=directory, check=True)
+
+
 @pytest.mark.external("promtool")
-@pytest.mark.parametrize("label", ["namespace", "cluster"])
-def test_alerts_tell_two_clusters_of_one_job_apart(label: str, tmp_path: Path) -> None:
-    def list_series(cluster, metrics):
-        for key, nodes in metrics.items():
-            name, _, more = key.partition(" ")
-            for number, values in enumerate(nodes):
-                labels = f'{more}job="raft-election",{label}="{cluster}",instance="{number}",zone="{number}"'
-                yield {"series": f"{name}{{{labels}}}", "values": values}
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_alerts_tell_two_clusters_of_one_job_apart(layout: str, tmp_path: Path) -> None:
+    run_promtool([describe_test(layout, *incident) for incident in INCIDENTS], tmp_path)
 
-    def describe_test(changes, alerts):
-        samples = [{"labels": f'{{alertname="{alert}",{label}="us"}}', "value": 1} for alert in alerts]
-        firing = f'group by (alertname, {label}) (ALERTS{{alertstate="firing"}})'
-        return {
-            "interval": "1m",
-            "input_series": [*list_series("eu", HEALTHY), *list_series("us", HEALTHY | changes)],
-            "promql_expr_test": [{"expr": firing, "eval_time": "18m", "exp_samples": samples}],
-        }
 
-    (tmp_path / "alerts.yaml").write_text(ALERTS)
-    tests = [describe_test(*incident) for incident in INCIDENTS]
-    (tmp_path / "tests.yaml").write_text(json.dumps({"rule_files": ["alerts.yaml"], "tests": tests}))
-    subprocess.run(["promtool", "test", "rules", "tests.yaml"], cwd=tmp_path, check=True)
+@pytest.mark.external("promtool")
+@pytest.mark.parametrize("reported", [("_x20", "1x20"), ("1x20", "_x20")], ids=["old leader", "old follower"])
+def test_rolling_upgrade_raises_no_alert(reported, tmp_path: Path) -> None:
+    changes = {'oneleader_cluster_info oneleader_cluster="{name}",': reported}
+    run_promtool([describe_test("one job", changes, ())], tmp_path)

@@ -3,14 +3,23 @@
 #     scrape_configs:
 #       - job_name: raft-election
 #         static_configs: [{targets: ["node1.example.com:8000"]}]  # and all other nodes
-# The labels `namespace` and `cluster` tell clusters apart. If several share this job and a namespace, give the targets
-# of each their own `cluster` label. All targets of one cluster must agree on both labels.
+# The label `namespace` and the nodes' setting `cluster` tell clusters apart. If several clusters agree on both, give the
+# targets of each their own `oneleader_cluster` label.
 groups:
   - name: raft-election
     rules:
+      # A node of a release before 0.6.0 reports no name, so it may be the leader of any cluster in its namespace.
       - alert: NoLeader
         expr: >-
-          sum by (namespace, cluster) (oneleader_leader{job="raft-election"} or 0 * up{job="raft-election"}) == 0
+          sum by (namespace, oneleader_cluster) (
+            last_over_time(oneleader_cluster_info{job="raft-election"}[1d]) * ignoring (oneleader_cluster, exported_oneleader_cluster) group_left ()
+            max without (oneleader_cluster) ((oneleader_leader{job="raft-election"} or 0 * up{job="raft-election"}))
+            or on (namespace) (oneleader_leader{job="raft-election"} or 0 * up{job="raft-election"})
+          ) == 0
+          unless on (namespace) (
+            oneleader_leader{job="raft-election"} == 1
+            unless ignoring (oneleader_cluster, exported_oneleader_cluster) oneleader_cluster_info{job="raft-election"}
+          )
           or absent(oneleader_leader{job="raft-election"} or up{job="raft-election"})
         for: 30s
         labels: {severity: critical}
@@ -19,7 +28,12 @@ groups:
           description: Search the nodes' logs for "has had no known leader", which is followed by the cause.
 
       - alert: TwoLeaders
-        expr: sum by (namespace, cluster) (oneleader_leader{job="raft-election"}) > 1
+        expr: >-
+          sum by (namespace, oneleader_cluster) (
+            oneleader_cluster_info{job="raft-election"} * ignoring (oneleader_cluster, exported_oneleader_cluster) group_left ()
+            max without (oneleader_cluster) (oneleader_leader{job="raft-election"})
+            or on (namespace) oneleader_leader{job="raft-election"}
+          ) > 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -28,8 +42,16 @@ groups:
 
       - alert: TokenFell
         expr: >-
-          (max by (namespace, cluster) (oneleader_token{job="raft-election"}) > 0)
-          < max by (namespace, cluster) (max_over_time(oneleader_token{job="raft-election"}[1d]))
+          (max by (namespace, oneleader_cluster) (
+            oneleader_cluster_info{job="raft-election"} * ignoring (oneleader_cluster, exported_oneleader_cluster) group_left ()
+            max without (oneleader_cluster) (oneleader_token{job="raft-election"})
+            or on (namespace) oneleader_token{job="raft-election"}
+          ) > 0)
+          < max by (namespace, oneleader_cluster) (
+            last_over_time(oneleader_cluster_info{job="raft-election"}[1d]) * ignoring (oneleader_cluster, exported_oneleader_cluster) group_left ()
+            max without (oneleader_cluster) (max_over_time(oneleader_token{job="raft-election"}[1d]))
+            or on (namespace) max_over_time(oneleader_token{job="raft-election"}[1d])
+          )
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -69,7 +91,11 @@ groups:
 
       - alert: LeaderChangesOften
         expr: >-
-          max by (namespace, cluster) (changes(oneleader_leader_changed_timestamp_seconds{job="raft-election"}[1h])) > 10
+          max by (namespace, oneleader_cluster) (
+            oneleader_cluster_info{job="raft-election"} * ignoring (oneleader_cluster, exported_oneleader_cluster) group_left ()
+            max without (oneleader_cluster) (changes(oneleader_leader_changed_timestamp_seconds{job="raft-election"}[1h]))
+            or on (namespace) changes(oneleader_leader_changed_timestamp_seconds{job="raft-election"}[1h])
+          ) > 10
         labels: {severity: warning}
         annotations:
           summary: The leader of raft-election keeps changing.
