@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from itertools import islice
 from random import Random
 
+from oneleader.modelcheck.compilation_check.bounds import check_inferred_bounds
 from oneleader.modelcheck.compilation_check.states import StateMutator
 from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import FAILURE, is_hit_in_state, is_hit_in_step, list_checked_properties
@@ -102,12 +103,15 @@ class Comparison(ABC):
         rare = [group for group in groups if len(group) < (STATES_PER_FEATURE if is_eager else 1)]
         if rare or (is_eager and corpus.credit > 0):
             before = self.work
-            targets = [after for _, after in iter_targets(self.compare(state))]
+            targets = [after for _, after in iter_targets(self.compare(state)) if self._has_valid_tokens(after)]
             corpus.credit -= self.work - before
             corpus.pool.extend(self.rng.sample(targets, min(len(targets), 1)))
             for group in rare:
                 group.append(state)
         return True
+
+    def _has_valid_tokens(self, state: State) -> bool:
+        return all(0 <= token <= self.model.caps.token for _, token in state.led)
 
     def _visit_reachable(self, corpus: _Corpus, end: float) -> None:
         count = -1
@@ -151,6 +155,7 @@ class Comparison(ABC):
             for offer in (offer for kind in kinds for offer in self.rng.sample(offers[kind], len(offers[kind]))):
                 self.work += 1
                 step = offer.taken()
+                check_inferred_bounds(self.model, state, step)
                 if step.state is not None and step.state != state and step.beyond is None:
                     state = step.state
                     break

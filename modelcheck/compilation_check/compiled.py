@@ -61,7 +61,9 @@ class CompiledComparison(Comparison):
 
     def encode(self, state: State) -> Words:
         """Pack a state. Its parts occupy disjoint bits, and most of them recur, so each is packed only once."""
-        core = State(state.processes, frozenset(), frozenset(), state.sides, state.spent, state.led)
+        # A step from an unreachable state can give a token that no run has. The compiled code does not record it.
+        led = frozenset(entry for entry in state.led if 0 <= entry[1] <= self.explorer.model.caps.token)
+        core = State(state.processes, frozenset(), frozenset(), state.sides, state.spent, led)
         if (core_bits := self._bits_of_cores.get(core)) is None:
             core_bits = self._bits_of_cores[core] = self._pack_core(core)
         bits = core_bits

@@ -86,10 +86,16 @@ class PlainComparison(CompiledComparison):
 
     def _take_new_steps(self, state: State) -> list[Successor]:
         offers = list(islice(iter_candidate_steps(self.model, state), MAX_STEPS))
+        inboxes = {  # A step of a process also decides which of the messages to it are dead.
+            name: frozenset(packet for packet in state.packets if packet.receiver == name)
+            for names in self.model.names
+            for name in names
+        }
         steps = []
         for step, take in offers:
             local = None if step.process is None else process_state(self.model, state, step.process)
-            event = step, local, state.spent, state.sides
+            inbox = None if step.process is None or step.packet is not None else inboxes[step.process]
+            event = step, local, inbox, state.spent, state.sides
             if step.kind is StepKind.TICK or event not in self._known_events:
                 self._known_events.add(event)
                 steps.append(take())

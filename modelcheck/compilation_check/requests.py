@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import replace
 from functools import lru_cache, partial
 from itertools import groupby
@@ -34,7 +34,7 @@ LIVENESS_DIVISOR = 3
 """A liveness check gets less, because a safety search has used the same handlers before."""
 REPEAT_DIVISOR = 6
 """A further model with the same reductions gets less, because it differs mainly in the layout of its states."""
-MIN_FORKED_STEPS = 200
+MIN_FORKED_STEPS = 500
 """A smaller check takes less time than starting a process."""
 TYPICAL_PROCESSES = 3
 """A model with fewer processes does not stand for the larger ones."""
@@ -88,7 +88,7 @@ def request_check(
     code = hashlib.sha256((program.macros + program.model).encode()).hexdigest()
     key = digest((code, identify_compilers(), _identify(model)))
     budget = _choose_budget(model, (explorer.reductions.names, program.has_liveness), key)
-    budget //= LIVENESS_DIVISOR if program.has_liveness else 1
+    budget //= LIVENESS_DIVISOR if program.has_liveness or model.lower is not None else 1
     require_check(f"compilation {key} {budget}", partial(check, budget), run, is_long=budget >= MIN_FORKED_STEPS)
 
 
@@ -133,10 +133,10 @@ def _identify(model: Model) -> object:
     return protocol.source.text, protocol.clocks, model.network, model.faults, model.spared, limits, claims
 
 
-def _choose_budget(model: Model, techniques: object, key: str) -> int:
+def _choose_budget(model: Model, techniques: Hashable, key: str) -> int:
     is_typical = sum(model.sizes) >= TYPICAL_PROCESSES
-    family = model.protocol.source.text, techniques, model.network, model.faults, is_typical
-    first = _get_first_key(digest(family))
+    faults = tuple(fault for fault in model.faults if fault.up_to != 0)
+    first = _get_first_key((model.protocol.source.text, techniques, model.network, faults, is_typical))
     first[:] = first or [key]
     parts = min(len(model.protocol.points) + len(model.protocol.properties), LARGE_SPEC_PARTS)
     budget = max(BUDGET_STEPS * parts // LARGE_SPEC_PARTS, BUDGET_STEPS // 2)
@@ -144,6 +144,6 @@ def _choose_budget(model: Model, techniques: object, key: str) -> int:
 
 
 @lru_cache(maxsize=1_000)
-def _get_first_key(_family: str) -> list[str]:
+def _get_first_key(_family: Hashable) -> list[str]:
     """Return the cell for the key of the first model that this process has met in a family of similar ones."""
     return []

@@ -25,6 +25,13 @@ class Fault(NamedTuple):
 
 
 FAULTS = {
+    "inferred-bound-too-low": Fault(
+        "analysis/number_bounds",
+        "{place: high for place, (_, high) in ranges",
+        "{place: high - 1 for place, (_, high) in ranges",
+        "narrow.elect",
+        "the bounded model",
+    ),
     "restart-keeps-options": Fault(
         GENERATOR + "world", "StateLoss.DISK)]", "StateLoss.DISK) and v.initial is not None]", "vote_forgotten"
     ),

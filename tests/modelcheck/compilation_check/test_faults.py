@@ -13,7 +13,14 @@ from tests.golden import assert_golden
 from tests.modelcheck.compilation_check.faults_support import FAULTS, GENERATOR, SPECS, Fault, plant
 from tests.support.commands import run_cli
 
-IN_THE_GATE = {"initial-state", "property-not-evaluated", "sum-of-constants", "wrong-label", "survivors-left-out"}
+IN_THE_GATE = {
+    "inferred-bound-too-low",
+    "initial-state",
+    "property-not-evaluated",
+    "sum-of-constants",
+    "wrong-label",
+    "survivors-left-out",
+}
 
 
 @pytest.mark.all_cases

@@ -67,3 +67,7 @@ def test_chain_of_dead_variables_has_one_representative():
 
 def test_stays_does_not_lose_a_message_from_the_leader_to_itself():
     assert run_cli("check", SPECS / "selflink.elect").returncode == 0
+
+
+def test_unreachable_state_may_lead_beyond_the_inferred_bounds():
+    assert compare_all(choose_model(api.load(SPECS / "narrow.elect")))
