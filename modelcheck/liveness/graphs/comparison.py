@@ -64,7 +64,7 @@ class GraphComparison(CompiledComparison):
     def __init__(self, explorer: Explorer, goals: Goals) -> None:
         super().__init__(explorer)
         self._compiled = CompiledModel(explorer)
-        self._elects = goals.elects
+        self._goals, self._elects = goals, goals.elects
         self._claim = next(iter(self.model.protocol.properties), None)
         self._faulty = self.model
         self._plain: Graph
@@ -108,7 +108,7 @@ class GraphComparison(CompiledComparison):
         phases = [Phase.CUT_OFF if self._elects else Phase.CALM]
         if self.model is self._faulty:
             phases.append(Phase.FAULTY)
-        if self.explorer.emitted.layout.has_crash and not self._elects:
+        if self.explorer.emitted.layout.has_crash and self._claim is not None and not self._elects:
             phases.append(rng.choice((Phase.LEFT, Phase.CUT_OFF)))
         phase = rng.choice(phases)
         is_rebasing = bool(self._compiled.epochs) and rng.random() < 0.5
@@ -151,17 +151,16 @@ class GraphComparison(CompiledComparison):
 
     def _evaluate_goals(self, state: State) -> dict[tuple[int, int], bool]:
         """Return the value of each goal for each process that it is about."""
-        model, claim = self.model, self._claim
+        model, about = self.model, self._goals.about
         self.work += sum(model.sizes)
-        if self._elects or claim is None:
+        if self._elects:
             greatest = max((token for _, token in state.led), default=-1)
             tokens = [token for _, token in iter_leaders(model, state)]
             return {(0, 0): any(t > greatest for t in tokens), (1, 0): any(t >= greatest for t in tokens)}
-        subjects = (None,) if claim.about is None else model.names[model.kind_index[claim.about]]
+        subjects = (None,) if about is None else model.names[model.kind_index[about]]
         return {
             (which, number): bool(evaluate(goal, build_property_scope(model, state, subject)))
-            for which, goal in enumerate((claim.expression, claim.then))
-            if goal is not None
+            for which, goal in enumerate(self._goals.expressions)
             for number, subject in enumerate(subjects)
         }
 
@@ -193,10 +192,10 @@ class GraphComparison(CompiledComparison):
         start = self._reduce(state)
         if OLD_MESSAGES in mode.withheld:
             start = start._replace(packets=frozenset())
-        if self._elects or claim is None:
+        if self._elects:
             seed: State | None = begin_election(model, start, gone)
         else:
-            seed = begin_stable_phase(model, claim, start, gone, mode.phase)
+            seed = start if claim is None else begin_stable_phase(model, claim, start, gone, mode.phase)
         mask = c_uint64(build_process_mask(model, gone))
         losses = _Mode(withheld=mode.withheld & {OLD_MESSAGES})
         with self._open_graph(_Mode(), state) as source, self._open_graph(losses) as graph:

@@ -24,6 +24,7 @@ from oneleader.modelcheck.liveness.graphs.samples import (
     open_samples,
 )
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids, Attempt, find_needs
+from oneleader.modelcheck.liveness.models.preparation_check import check_preparation, check_survivors
 from oneleader.modelcheck.liveness.models.recovers_model import MAX_EXTRA_CAPACITY, build_recovers_model
 from oneleader.modelcheck.liveness.models.survivors import count_max_down, list_crash_groups
 from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
@@ -53,8 +54,11 @@ def sample_recovers(model: Model, claim: Property, run: RunContext) -> RecoversR
         is_sampled=True,
     )
     try:
-        phase = list_crash_groups(model, claim)[1]
-        with open_samples(prepare(raised_by), goals_of(claim), phase, run, model.protocol) as samples:
+        groups, phase = list_crash_groups(model, claim)
+        prepared = prepare(raised_by)
+        check_preparation(model, prepared, claim)
+        check_survivors(model, claim, groups)
+        with open_samples(prepared, goals_of(claim), phase, run, model.protocol) as samples:
             result = _RecoveryTest(model, claim, samples).decide(blank)
     except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
         return None
