@@ -236,8 +236,8 @@ class Rejoiner:
         else:
             reason = (
                 f"{self._settings.me} is rejoining, and needs more answers from members that have kept their state, so "
-                f"that every quorum includes one. {details}. If too few have kept it, start over with the setting "
-                "`tokens-above`"
+                f"that every quorum includes one. {details}. If too few have kept it, start over: stop all nodes, "
+                "raise the setting `tokens-above`, and move every state file and its `-journal` file away"
             )
         return RejoinStatus(progress.round, tuple(map(str, missing)), reason)
 
