@@ -23,7 +23,12 @@ log = logging.getLogger("oneleader")
 
 @contextlib.asynccontextmanager
 async def run_node(
-    settings: Settings, process: Process[Any, Any], *, reopens: Node | None = None, serves_http: bool = True
+    settings: Settings,
+    process: Process[Any, Any],
+    *,
+    reopens: Node | None = None,
+    creates_state: bool = True,
+    serves_http: bool = True,
 ) -> AsyncIterator[Node]:
     """Run a node and its configured services for the duration of an `async with` block.
 
@@ -33,6 +38,7 @@ async def run_node(
         settings: The validated configuration.
         process: The generated process type to run.
         reopens: A closed node with the same settings, which runs again instead of a new one.
+        creates_state: False if the node has run before, so that a missing state file is an error.
         serves_http: False if the caller uses `serve_http`, so that the server can outlast the block.
 
     Yields:
@@ -41,7 +47,9 @@ async def run_node(
     config = settings.config
     async with contextlib.AsyncExitStack() as stack:
         trace = record_trace(Path(config.trace), settings, process) if config.trace else None
-        node = await stack.enter_async_context(open_node(settings, process, trace, has_services=True, reopens=reopens))
+        node = await stack.enter_async_context(
+            open_node(settings, process, trace, has_services=True, reopens=reopens, creates_state=creates_state)
+        )
         if serves_http:
             await serve_http(node, stack)
         if config.locks is not None:

@@ -453,6 +453,7 @@ async def open_node(
     *,
     has_services: bool = False,
     reopens: Node | None = None,
+    creates_state: bool = True,
 ) -> AsyncIterator[Node]:
     """Run a node for the duration of an `async with` block.
 
@@ -465,6 +466,7 @@ async def open_node(
         service: A lock service for a lease client to use instead of the one at the configured address.
         has_services: Whether the caller serves `http` and `locks`. If not, a warning says that they have no effect.
         reopens: A closed node with the same settings, which runs again instead of a new one.
+        creates_state: False if the node has run before, so that a missing state file is an error.
 
     Yields:
         The running node.
@@ -487,7 +489,9 @@ async def open_node(
 
     async with contextlib.AsyncExitStack() as stack:
         # A crash may cost a trace only one step, so each step of a traced node needs its own write.
-        disk = await stack.enter_async_context(open_disk(settings, process, merges=recording is None))
+        disk = await stack.enter_async_context(
+            open_disk(settings, process, merges=recording is None, create=creates_state)
+        )
         store = disk.writes
         for warning in (*settings.warnings, *_find_unused_settings(settings, recording is not None, has_services)):
             log.warning("%s", warning)

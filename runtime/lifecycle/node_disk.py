@@ -84,7 +84,9 @@ class NodeDisk:
 
 
 @contextlib.asynccontextmanager
-async def open_disk(settings: Settings, process: Process[Any, Any], *, merges: bool) -> AsyncIterator[NodeDisk]:
+async def open_disk(
+    settings: Settings, process: Process[Any, Any], *, merges: bool, create: bool = True
+) -> AsyncIterator[NodeDisk]:
     """Keep a node's state file open during an `async with` block. This raises the same exceptions as `open_state`.
 
     With `merges`, changes that wait for the disk share one write.
@@ -93,7 +95,7 @@ async def open_disk(settings: Settings, process: Process[Any, Any], *, merges: b
     opened = contextlib.ExitStack()
 
     def open_file() -> tuple[Storage, dict[str, bytes]]:
-        storage = opened.enter_context(open_state(settings, process, Path(path)))
+        storage = opened.enter_context(open_state(settings, process, Path(path), create=create))
         return storage, storage.load()
 
     def close_file() -> None:

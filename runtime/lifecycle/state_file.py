@@ -42,12 +42,14 @@ def can_rejoin(settings: Settings, process: Process[Any, Any]) -> bool:
     return is_proved and not process.loses_disks and peer_kinds == {process.kind}
 
 
-def open_state(settings: Settings, process: Process[Any, Any], path: Path, *, log_takeover: bool = True) -> Storage:
-    """Open the state file of the configured node at `path`, creating it if it does not exist.
+def open_state(
+    settings: Settings, process: Process[Any, Any], path: Path, *, create: bool = True, log_takeover: bool = True
+) -> Storage:
+    """Open the state file of the configured node at `path`. With `create`, a missing file is created.
 
     Raises:
         ForeignStateError: The file is damaged or is not this node's.
-        StorageError: The file is in use or cannot be written.
+        StorageError: The file is in use, cannot be written, or is missing and must not be created.
         UnsupportedSQLiteError: The SQLite library is too old.
     """
     me = settings.me
@@ -68,6 +70,7 @@ def open_state(settings: Settings, process: Process[Any, Any], path: Path, *, lo
         return Storage.open(
             path,
             identity,
+            create=create,
             new=initial_fields,
             after_loss=after_loss,
             inherited=predecessor,

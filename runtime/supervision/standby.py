@@ -141,7 +141,7 @@ class NodeRunner:
 
     async def _start(self, stack: contextlib.AsyncExitStack) -> Node | None:
         try:
-            node = await self._open_node(stack)
+            node = await self._open_node(stack, creates_state=True)
         except StorageInUseError:
             if not self._stands_by:
                 raise
@@ -151,8 +151,10 @@ class NodeRunner:
         await self._open_http(node)
         return node
 
-    async def _open_node(self, stack: contextlib.AsyncExitStack) -> Node:
-        running = run_node(self._settings, self._process, reopens=self._handle, serves_http=False)
+    async def _open_node(self, stack: contextlib.AsyncExitStack, *, creates_state: bool) -> Node:
+        running = run_node(
+            self._settings, self._process, reopens=self._handle, creates_state=creates_state, serves_http=False
+        )
         self.node = self._handle = await stack.enter_async_context(running)
         return self.node
 
@@ -248,7 +250,7 @@ class NodeRunner:
             try:
                 if not await self._find_state():
                     continue
-                node = await self._open_node(stack)
+                node = await self._open_node(stack, creates_state=False)
             except StorageInUseError:
                 if self._error is not None and loop.time() - free_at > TAKEN_SECONDS:
                     await self._stand_by()

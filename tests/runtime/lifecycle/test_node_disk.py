@@ -240,8 +240,8 @@ def test_node_that_is_cancelled_while_it_opens_its_file_releases_it(tmp_path, mo
     is_open, may_go_on = threading.Event(), threading.Event()
     open_state = node_disk.open_state
 
-    def open_slowly(*arguments):
-        storage = open_state(*arguments)
+    def open_slowly(*arguments, **options):
+        storage = open_state(*arguments, **options)
         is_open.set()
         assert may_go_on.wait(SECONDS)
         return storage
@@ -332,6 +332,28 @@ def test_node_that_finds_only_its_journal_does_not_bootstrap(tmp_path, journals)
             await cluster.start_all()
             statuses = [node.describe_rejoining for node in cluster.nodes.values()]
             await eventually_async(lambda: all(status().round == 2 for status in statuses))
+            assert all("-journal" in status().reason for status in statuses)
             assert not any("founded with" in node.disk.writes.load() for node in cluster.nodes.values())
+
+    asyncio.run(main())
+
+
+def test_file_that_is_deleted_just_before_it_is_reopened_is_not_created_anew(tmp_path, monkeypatch):
+    monkeypatch.setattr(standby, "DISK_RETRY_SECONDS", 0.01)
+    open_state = node_disk.open_state
+
+    def delete_and_open(*arguments, **options):
+        monkeypatch.setattr(node_disk, "open_state", open_state)
+        for path in tmp_path.glob("*.state*"):
+            path.unlink()
+        return open_state(*arguments, **options)
+
+    async def main():
+        async with open_cluster(tmp_path, 1) as cluster:
+            await cluster.start_all()
+            name, token = await cluster.wait_for_leader()
+            monkeypatch.setattr(node_disk, "open_state", delete_and_open)
+            cluster.nodes[name].replica.stop(StorageError("no space"))
+            assert (await cluster.wait_for_leader())[1] > token
 
     asyncio.run(main())
