@@ -120,23 +120,24 @@ class ControlEndpoint:
         return None
 
 
-def is_trusted(connection: socket.socket, user: int) -> bool:
-    """Return whether the peer is `user` or root. Outside Linux, the socket's permissions have ensured that."""
+def is_trusted(connection: socket.socket, *users: int) -> bool:
+    """Return whether the peer is root or in `users`. Outside Linux, the socket's permissions have ensured that."""
     if not IS_LINUX:
         return True
     _, peer, _ = CREDENTIALS.unpack(connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, CREDENTIALS.size))
-    return peer in (0, user)
+    return peer in (0, *users)
 
 
 def connect_to_node(state: Path) -> socket.socket:
     """Return a connection on which the node that owns `state` expects a request, or raise `OSError`."""
     path = locate_control_file(state)
     with contextlib.suppress(FileNotFoundError, msgspec.DecodeError):
-        contact, owner = msgspec.json.decode(path.read_bytes(), type=Contact), path.stat().st_uid
+        contact = msgspec.json.decode(path.read_bytes(), type=Contact)
+        users = path.stat().st_uid, os.geteuid()  # A network volume may give all files one owner.
         for address in _iter_addresses(contact) if contact.directory == path.parent.stat().st_ino else ():
             with contextlib.suppress(OSError), _connect(address) as connection:
                 # Anyone can take the address of a node that was killed.
-                if is_trusted(connection, owner) and (IS_LINUX or Path(address).lstat().st_uid == owner):
+                if is_trusted(connection, *users) and (IS_LINUX or Path(address).lstat().st_uid in users):
                     connection.sendall(f"{contact.secret}\n".encode())
                     return connection.dup()
     if not socket_of(state).exists():

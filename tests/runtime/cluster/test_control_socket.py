@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import socket
+from types import SimpleNamespace
 
 import pytest
 
@@ -72,4 +73,13 @@ def test_other_user_is_refused(tmp_path, monkeypatch, answers):
 def test_node_is_reached_without_its_abstract_name(tmp_path, answers):
     with create_election(state := tmp_path / "state"):
         edit_contact(state, address=str(tmp_path / "in another namespace"))
+        assert answers(state)
+
+
+@linux_only
+def test_node_is_reached_on_a_volume_that_gives_files_another_owner(tmp_path, monkeypatch, answers):
+    with create_election(state := tmp_path / "state"):
+        user = state.stat().st_uid + 1
+        monkeypatch.setattr(os, "geteuid", lambda: user)
+        monkeypatch.setattr(control_socket, "CREDENTIALS", SimpleNamespace(size=12, unpack=lambda _: (1, user, user)))
         assert answers(state)
