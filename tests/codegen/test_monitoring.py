@@ -56,7 +56,7 @@ def test_queries_use_only_exported_metrics_and_labels(told: dict[str, set[str]])
 
 def test_queries_filter_by_job() -> None:
     for query in queries():
-        assert re.findall(r"(?:oneleader_(?!cluster\b)[a-z_]+|\bup)\b(?!\{job=\"raft-election\"\})", query) == []
+        assert re.findall(r"(?:oneleader_(?!cluster\b)[a-z_]+|\bup)\b(?!\{job=\"raft-election\"[,}])", query) == []
 
 
 def test_alerts_have_unique_names_and_annotations() -> None:
@@ -155,3 +155,24 @@ def test_alerts_tell_two_clusters_of_one_job_apart(layout: str, tmp_path: Path) 
 def test_rolling_upgrade_raises_no_alert(reported, tmp_path: Path) -> None:
     changes = {'oneleader_cluster_info oneleader_cluster="{name}",': reported}
     run_promtool([describe_test("one job", changes, ())], tmp_path)
+
+
+@pytest.mark.external("promtool")
+def test_target_that_changes_its_cluster_raises_no_alert(tmp_path: Path) -> None:
+    changes = {
+        'oneleader_cluster_info oneleader_cluster="former",': ("_x20", "1x5 stale"),
+        'oneleader_cluster_info oneleader_cluster="{name}",': ("1x20", "_x6 1x14"),
+        "oneleader_leader": ("1x20", "1x5 0x14"),
+        "oneleader_token": ("3x20", "900x5 0x14"),
+    }
+    run_promtool([describe_test("one job", changes, ())], tmp_path)
+
+
+@pytest.mark.external("promtool")
+@pytest.mark.parametrize("old", ["eu", "us"])
+def test_labelled_cluster_of_an_earlier_release_is_told_from_an_upgraded_one(old: str, tmp_path: Path) -> None:
+    tests = [describe_test("labelled targets", *incident) for incident in INCIDENTS]
+    name = re.compile(f'oneleader_cluster_info.*"{old}"')
+    for test in tests:
+        test["input_series"] = [series for series in test["input_series"] if not name.match(series["series"])]
+    run_promtool(tests, tmp_path)

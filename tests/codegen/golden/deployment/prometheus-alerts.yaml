@@ -12,13 +12,14 @@ groups:
       - alert: NoLeader
         expr: >-
           sum by (namespace, oneleader_cluster) (
-            last_over_time(oneleader_cluster_info{job="raft-election"}[1d]) * ignoring (oneleader_cluster, exported_oneleader_cluster) group_left ()
-            max without (oneleader_cluster) ((oneleader_leader{job="raft-election"} or 0 * up{job="raft-election"}))
-            or on (namespace) (oneleader_leader{job="raft-election"} or 0 * up{job="raft-election"})
+            (oneleader_cluster_info{job="raft-election"} or ignoring (oneleader_cluster) last_over_time(oneleader_cluster_info{job="raft-election"}[1d]))
+            * ignoring (oneleader_cluster) group_left () (oneleader_leader{job="raft-election",oneleader_cluster=""} or 0 * up{job="raft-election",oneleader_cluster=""})
+            or on (namespace) (oneleader_leader{job="raft-election",oneleader_cluster=""} or 0 * up{job="raft-election",oneleader_cluster=""})
+            or (oneleader_leader{job="raft-election",oneleader_cluster!=""} or 0 * up{job="raft-election",oneleader_cluster!=""})
           ) == 0
           unless on (namespace) (
-            oneleader_leader{job="raft-election"} == 1
-            unless ignoring (oneleader_cluster, exported_oneleader_cluster) oneleader_cluster_info{job="raft-election"}
+            oneleader_leader{job="raft-election",oneleader_cluster=""} == 1
+            unless ignoring (oneleader_cluster) oneleader_cluster_info{job="raft-election"}
           )
           or absent(oneleader_leader{job="raft-election"} or up{job="raft-election"})
         for: 30s
@@ -30,9 +31,10 @@ groups:
       - alert: TwoLeaders
         expr: >-
           sum by (namespace, oneleader_cluster) (
-            oneleader_cluster_info{job="raft-election"} * ignoring (oneleader_cluster, exported_oneleader_cluster) group_left ()
-            max without (oneleader_cluster) (oneleader_leader{job="raft-election"})
-            or on (namespace) oneleader_leader{job="raft-election"}
+            oneleader_cluster_info{job="raft-election"}
+            * ignoring (oneleader_cluster) group_left () oneleader_leader{job="raft-election",oneleader_cluster=""}
+            or on (namespace) oneleader_leader{job="raft-election",oneleader_cluster=""}
+            or oneleader_leader{job="raft-election",oneleader_cluster!=""}
           ) > 1
         for: 1m
         labels: {severity: critical}
@@ -43,14 +45,16 @@ groups:
       - alert: TokenFell
         expr: >-
           (max by (namespace, oneleader_cluster) (
-            oneleader_cluster_info{job="raft-election"} * ignoring (oneleader_cluster, exported_oneleader_cluster) group_left ()
-            max without (oneleader_cluster) (oneleader_token{job="raft-election"})
-            or on (namespace) oneleader_token{job="raft-election"}
+            oneleader_cluster_info{job="raft-election"}
+            * ignoring (oneleader_cluster) group_left () oneleader_token{job="raft-election",oneleader_cluster=""}
+            or on (namespace) oneleader_token{job="raft-election",oneleader_cluster=""}
+            or oneleader_token{job="raft-election",oneleader_cluster!=""}
           ) > 0)
           < max by (namespace, oneleader_cluster) (
-            last_over_time(oneleader_cluster_info{job="raft-election"}[1d]) * ignoring (oneleader_cluster, exported_oneleader_cluster) group_left ()
-            max without (oneleader_cluster) (max_over_time(oneleader_token{job="raft-election"}[1d]))
-            or on (namespace) max_over_time(oneleader_token{job="raft-election"}[1d])
+            (last_over_time(oneleader_cluster_info{job="raft-election"}[1d]) and ignoring (oneleader_cluster) count without (oneleader_cluster) (last_over_time(oneleader_cluster_info{job="raft-election"}[1d])) == 1)
+            * ignoring (oneleader_cluster) group_left () max_over_time(oneleader_token{job="raft-election",oneleader_cluster=""}[1d])
+            or on (namespace) max_over_time(oneleader_token{job="raft-election",oneleader_cluster=""}[1d])
+            or max_over_time(oneleader_token{job="raft-election",oneleader_cluster!=""}[1d])
           )
         for: 30s
         labels: {severity: critical}
@@ -92,9 +96,10 @@ groups:
       - alert: LeaderChangesOften
         expr: >-
           max by (namespace, oneleader_cluster) (
-            oneleader_cluster_info{job="raft-election"} * ignoring (oneleader_cluster, exported_oneleader_cluster) group_left ()
-            max without (oneleader_cluster) (changes(oneleader_leader_changed_timestamp_seconds{job="raft-election"}[1h]))
-            or on (namespace) changes(oneleader_leader_changed_timestamp_seconds{job="raft-election"}[1h])
+            oneleader_cluster_info{job="raft-election"}
+            * ignoring (oneleader_cluster) group_left () changes(oneleader_leader_changed_timestamp_seconds{job="raft-election",oneleader_cluster=""}[1h])
+            or on (namespace) changes(oneleader_leader_changed_timestamp_seconds{job="raft-election",oneleader_cluster=""}[1h])
+            or changes(oneleader_leader_changed_timestamp_seconds{job="raft-election",oneleader_cluster!=""}[1h])
           ) > 10
         labels: {severity: warning}
         annotations:
