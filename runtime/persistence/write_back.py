@@ -81,7 +81,7 @@ def write_back(held: HeldState, own_lock: FileLock | None, *, is_latest: bool) -
             raise StateLostError(
                 f"The state file {path} was deleted, damaged or replaced, and cannot be written back "
                 f"({error.__cause__ or error}). Only this process still has the state, so keep it running, and make "
-                "the directory writable."
+                'the directory writable. Under systemd, see "Restore a deleted state directory" in the manual.'
             ) from error
 
 
