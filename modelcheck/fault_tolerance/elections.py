@@ -6,19 +6,25 @@ This module shares no code with the engines whose answers `replay` checks with i
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from enum import Enum, auto
-from itertools import islice
+from functools import partial
+from itertools import chain, islice, product
+from math import prod
 from random import Random
 
 from oneleader.modelcheck.semantics import reference
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import iter_leaders
 from oneleader.modelcheck.semantics.reference import CandidateStep
+from oneleader.spec.protocol import OnInput
+from oneleader.spec.types import Value
 
 FAULTY_STEPS = (StepKind.LOSE, StepKind.DELIVER_AND_KEEP)
 TURNS_PER_PROCESS = 2
+MAX_CALLS = 8
+"""The calls of one input among which a random step chooses. Thousands would crowd out all other steps."""
 
 
 class Outcome(Enum):
@@ -102,7 +108,7 @@ class Survivors:
             return rng.random() / weights[offer.step.name] / actors.get(offer.step.process, 1)
 
         while turns:
-            sources = (reference.iter_deliveries, reference.iter_candidate_steps)[rng.random() > haste :]
+            sources = (reference.iter_deliveries, partial(_sample_steps, rng))[rng.random() > haste :]
             options = (
                 item for source in sources for item in self._evaluate(sorted(source(self._model, state), key=rank))
             )
@@ -140,6 +146,20 @@ class Survivors:
         return state._replace(packets=packets, links=links)
 
 
+def _sample_steps(rng: Random, model: Model, state: State) -> Iterator[CandidateStep]:
+    """Yield the candidate steps, with only some random arguments for an input that has many."""
+
+    def draw_arguments(event: OnInput) -> Iterable[tuple[Value, ...]]:
+        domains = [reference.enumerate_values(model, parameter.type) for parameter in event.parameters]
+        if prod(map(len, domains)) <= MAX_CALLS:
+            return product(*domains)
+        return [tuple(map(rng.choice, domains)) for _ in range(MAX_CALLS)]
+
+    yield from reference.iter_deliveries(model, state)
+    yield from reference.iter_local_steps(model, state, chain(*model.names), draw_arguments)
+    yield from reference.iter_environment_steps(model, state, partial(reference.list_partitions, model))
+
+
 def iter_reachable_states(model: Model, start: State, walks: int) -> Iterator[State]:
     """Yield three states of each random walk within the bounds: the first with a leader, any one, and the last."""
     rng = Random(0)
@@ -147,7 +167,7 @@ def iter_reachable_states(model: Model, start: State, walks: int) -> Iterator[St
         run, weights = [start], {kind: rng.choice((1, 4)) for kind in StepKind}
         weights[StepKind.DELIVER] = rng.choice((2, 30, 30))
         for _ in range(rng.choice((1, 4, 10)) * sum(model.sizes)):
-            offers = list(reference.iter_candidate_steps(model, run[-1]))
+            offers = list(_sample_steps(rng, model, run[-1]))
             offers.sort(key=lambda offer: rng.random() / weights[offer.step.kind])
             results = (offer.taken() for offer in offers)
             state = next(

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -12,6 +13,7 @@ from oneleader.modelcheck.fault_tolerance.listing import check_all_listed, check
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult
 from oneleader.modelcheck.liveness.models.needs import Need
+from oneleader.modelcheck.semantics import reference
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.tools.compare import run
@@ -55,6 +57,18 @@ def test_election_may_call_only_the_inputs_that_the_answer_names():
     assert replay_claim((0, 1), stand="input stand():", needs=(Need(frozenset({"stand"})),)) is Answer.SURVIVES
     with pytest.raises(SourceMismatchError):
         replay_claim((0, 1), stand="input stand():")
+
+
+def test_work_does_not_grow_with_the_range_of_an_input(monkeypatch):
+    monkeypatch.setattr(replay, "WALKS", 3)
+    monkeypatch.setattr(reference, "Step", make_step := Mock(wraps=reference.Step))
+    assert replay_claim((0, 1), stand="input note(p: int 0..9999): leading := false\naction stand:") is Answer.SURVIVES
+    assert 0 < make_step.call_count < 10_000
+
+
+def test_input_that_accepts_one_argument_of_many_is_found():
+    stand = "input stand(p: int 0..199) if p == 17:"
+    assert replay_claim((0, 1), stand=stand, needs=(Need(frozenset({"stand"})),)) is Answer.SURVIVES
 
 
 def test_dead_end_in_a_later_state_is_a_bug_of_a_search_but_not_of_a_test():
