@@ -203,7 +203,7 @@ def run_check(
             )
             if ends_check(results[number], run):
                 break
-        if all(result.answer is Answer.HOLDS or result.is_deferred for result in results.values()):
+        if any(result.is_safe for result in results.values()):
             request_constants_check(models, run, merges_orders=options.merges_orders)
         if results and not is_deferring(options.run):
             results[number] = _confirm(results[number], run)
@@ -213,8 +213,10 @@ def run_check(
 
 def _confirm(last: Exploration, run: RunContext) -> Exploration:
     """Wait for the compilation checks of the searches so far, unless the last one has made them unnecessary."""
+    # A checkpoint of a liveness violation also says that safety holds, and a resumed run would not check that again.
+    is_needed = last.answer is not Answer.VIOLATED or (last.is_safe and run.cache.is_active)
     try:
-        if last.answer is not Answer.VIOLATED and not last.is_interrupted:
+        if is_needed and not last.is_interrupted:
             wait_for_checks(run)
     except KeyboardInterrupt:
         return report_unstarted(last.model, Status.CANCELLED, run)
@@ -225,8 +227,12 @@ def recall_check(protocol: Protocol, check: Check, options: Options) -> tuple[Ex
     """Return the explorations of a check if all of them held in an earlier run, without searching. Raises SpecError."""
     if not is_reuse_enabled() or not is_reusable(options):
         return None
-    found = tuple(EarlierRun(model, options).load() for model in plan_models(protocol, check, options))
-    return None if None in found else tuple(filter(None, found))
+    models = plan_models(protocol, check, options)
+    found = tuple(EarlierRun(model, options).load() for model in models)
+    if None in found:
+        return None
+    request_constants_check(models, options.run, merges_orders=options.merges_orders)  # Each was stored on its own.
+    return tuple(filter(None, found))
 
 
 def rank_by_size(model: Model) -> tuple[bool, int]:

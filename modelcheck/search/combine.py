@@ -59,7 +59,9 @@ def combine_answers(explorations: list[Exploration], coverage: Coverage) -> tupl
     """Return the worst answer of all explorations, with its reason. A vacuous check counts as violated."""
     for answer in (Answer.VIOLATED, Answer.UNKNOWN):
         for exploration in sorted(explorations, key=lambda search: search.is_deferred):
-            if exploration.answer is answer and not (answer is Answer.UNKNOWN and exploration.model.for_proofs):
+            # An interruption also abandons the compilation checks of the other models.
+            is_optional = exploration.model.for_proofs and not exploration.is_interrupted
+            if exploration.answer is answer and not (answer is Answer.UNKNOWN and is_optional):
                 return answer, f"{describe_sizes(exploration.model)}: {exploration.reason}"
     outcomes = [item.outcome for item in explorations if item.outcome is not None]
     # The chosen constants may well rule out a part of the spec, such as the handlers of a witness.

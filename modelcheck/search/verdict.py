@@ -106,6 +106,11 @@ class Exploration:
         return self.trace is not None and all(hit.is_shortest for hit in violations)
 
     @property
+    def is_safe(self) -> bool:
+        """Whether the safety properties hold, whatever is known about liveness."""
+        return self.answer is Answer.HOLDS or self.is_deferred or bool(self.liveness)
+
+    @property
     def is_interrupted(self) -> bool:
         """Whether the safety search or a liveness check was cancelled."""
         statuses = [

@@ -8,6 +8,7 @@ from dataclasses import field, replace
 
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.native.compilation.build import UNOPTIMISED, CompilerNotFoundError
 from oneleader.modelcheck.native.compilation.precompile import can_start_build
@@ -15,8 +16,9 @@ from oneleader.modelcheck.native.states.state_layout import UnsupportedModelErro
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.lookahead import precompile_size
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.verdict import Answer, collect_needs
+from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol, Row
@@ -74,6 +76,15 @@ def precompile_check(protocol: Protocol, row: Row, sizes: tuple[int, ...], run: 
             )
 
 
+def _explore_confirmed(model: Model, options: Options) -> Exploration:
+    """Call `explore`, and wait for its checks even after a liveness violation, because safety has its own result."""
+    with defer_checks(options.run) as run:
+        result = explore(model, options.with_run(run))
+        if (result.is_safe or result.answer is Answer.UNKNOWN) and not result.is_interrupted:
+            wait_for_checks(run)
+    return result
+
+
 def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> CheckSummary:
     """Check every model of one size and return the most severe result.
 
@@ -91,7 +102,7 @@ def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Op
         share = max(states // len({model.given for model in models}), min(states, BRIEF_SEARCH_STATES))
         options = options.with_limits(max_states=share)
     for model in models:
-        explorations.append(explore(model, options))
+        explorations.append(_explore_confirmed(model, options))
         if explorations[-1].answer is Answer.VIOLATED or explorations[-1].is_interrupted:
             break
         # With a limit on states, safety is decided in another way. More searches that are cut short would add nothing.
@@ -101,9 +112,9 @@ def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Op
     outcome = worst.outcome
     if worst.is_interrupted:
         raise KeyboardInterrupt  # an interrupted engine returns a partial result, which is useless here
-    is_safe = len(explorations) == len(models) and all(
-        item.answer is Answer.HOLDS or item.liveness for item in explorations
-    )
+    is_safe = len(explorations) == len(models) and all(item.is_safe for item in explorations)
+    if is_safe:
+        request_constants_check(models, options.run, merges_orders=True)
     return CheckSummary(
         outcome.states if outcome is not None else 0,
         outcome is not None and outcome.status is Status.EXHAUSTED,

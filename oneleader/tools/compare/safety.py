@@ -9,6 +9,7 @@ from dataclasses import replace
 from oneleader.modelcheck.analysis.reductions import steps_commute
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.checks import explore, plan_models, recall_check
@@ -112,6 +113,8 @@ def _search(protocol: Protocol, row: Row, options: Options, *, must_finish: bool
             raise KeyboardInterrupt
         if searches[-1].answer is Answer.VIOLATED or (must_finish and searches[-1].answer is Answer.UNKNOWN):
             break
+    else:
+        request_constants_check(models, options.run, merges_orders=options.merges_orders)
     return searches
 
 

@@ -21,6 +21,7 @@ from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, RECOVERY_BUDGET_STATES, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.source_check.background import check_source
+from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol
@@ -135,9 +136,10 @@ def _run_checks(
     measured: list[StepDuration],
 ) -> Iterator[Verdict]:
     for check in checks:
-        labelled = options.with_run(options.run.labelled(f"check {check.name}"))
-        verdict = run_check(add_leader_witness(protocol), check, labelled, reuse=is_reuse_enabled())
-        verdict.raise_if_interrupted()
+        with defer_checks(options.run.labelled(f"check {check.name}")) as run:
+            verdict = run_check(add_leader_witness(protocol), check, options.with_run(run), reuse=is_reuse_enabled())
+            verdict.raise_if_interrupted()
+            wait_for_checks(run)  # A report with a counterexample still lists what holds.
         measured += (_measure_exploration(check, exploration) for exploration in verdict.explorations)
         yield verdict
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.combine import combine_answers
+from oneleader.modelcheck.search.exploration import report_unstarted
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
@@ -61,3 +62,9 @@ def test_incomplete_proof_only_search_holds_with_caveat() -> None:
     answer, reason = combine_answers([first, replace(last, answer=Answer.UNKNOWN)], found.coverage)
     assert answer is Answer.HOLDS
     assert reason.endswith("but the search for the proof-only invariants is incomplete")
+
+
+def test_interrupted_proof_only_search_leaves_the_check_unknown() -> None:
+    found = verdict(TEXT)
+    first, last = found.explorations
+    assert combine_answers([first, report_unstarted(last.model)], found.coverage)[0] is Answer.UNKNOWN

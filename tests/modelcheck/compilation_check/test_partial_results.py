@@ -1,0 +1,67 @@
+"""A result that says that safety holds has been checked, even if the rest of it is violated or unknown."""
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.search.checks import Options, explore, plan_models, recall_check, run_check
+from oneleader.modelcheck.search.exploration import report_unstarted
+from oneleader.modelcheck.source_check.result import SourceMismatchError
+from oneleader.tools.compare import safety
+from oneleader.tools.compare.check_results import check_size
+from oneleader.tools.report import collect
+from tests.modelcheck.compilation_check.faults_support import FAULTS, SPECS, plant
+
+OPTIONS = Options().with_run(RunContext(jobs=1))
+STUCK = "recovers impossible: false\n"
+
+
+def load(name, addition=""):
+    return api.parse((SPECS / f"{name}.elect").read_text().replace("3 nodes", "2 nodes") + addition)
+
+
+def compare(protocol):
+    row = protocol.checks[0].rows[0]
+    check_size(protocol, row, row.sizes[0], OPTIONS)
+
+
+def compare_with_lower_bounds(protocol):
+    safety._search(protocol, protocol.checks[0].rows[0], OPTIONS, must_finish=True)
+
+
+def report(protocol):
+    list(collect._run_checks(protocol, protocol.checks, OPTIONS, []))
+
+
+def check_without_time_for_proofs(protocol):
+    def decide(model, options, **_):
+        return report_unstarted(model, Status.TIME) if model.for_proofs else explore(model, options)
+
+    run_check(protocol, protocol.checks[0], OPTIONS, decide=decide)
+
+
+@pytest.mark.all_cases
+@pytest.mark.parametrize("command", [compare, report])
+def test_safety_is_confirmed_beside_a_liveness_violation(command):
+    with plant(FAULTS["property-not-evaluated"]), pytest.raises(SourceMismatchError):
+        command(load("chain", STUCK))
+
+
+@pytest.mark.all_cases
+@pytest.mark.parametrize("command", [compare, compare_with_lower_bounds, check_without_time_for_proofs])
+def test_choice_of_constants_is_confirmed(command):
+    protocol = load("ranked", "invariant sent: forall hello(r) from a to b: a != b\n")
+    with plant(FAULTS["sum-of-constants"]), pytest.raises(SourceMismatchError, match="--given"):
+        command(protocol)
+
+
+def test_stored_assignments_do_not_stand_for_unchecked_ones(tmp_path, monkeypatch):
+    monkeypatch.setenv("ONELEADER_REUSE", "1")
+    monkeypatch.setattr("oneleader.modelcheck.base.earlier_runs.cache_directory", lambda: tmp_path)
+    protocol = load("ranked")
+    with plant(FAULTS["sum-of-constants"]):
+        for model in plan_models(protocol, protocol.checks[0], OPTIONS):
+            explore(model, OPTIONS, reuse=True)
+        with pytest.raises(SourceMismatchError):
+            recall_check(protocol, protocol.checks[0], OPTIONS)
