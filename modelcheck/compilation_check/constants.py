@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from heapq import nlargest
 from itertools import islice
 from random import Random
 
@@ -26,13 +27,18 @@ from oneleader.spec.analysis.founders import founders_among
 from oneleader.spec.formatting.show import show_value
 from oneleader.spec.protocol import GivenConstraint
 
+WIDEST_ASSIGNMENTS = 3
+"""The first runs go to this many assignments with the most distant values, which renumbering distorts the most."""
+
 
 def compare_assignments(models: Sequence[Model], thresholds: Thresholds, budget: int) -> None:
     """Compare models that differ only in their constants with random others. Raises DifferenceError."""
     first, rng = models[0], Random(0)
     searched = {_ignore_names(first, model.given) for model in models}
     compared = {place: starts for place, starts in thresholds.items() if place[1] not in first.fixed}
-    for given in dict.fromkeys(_draw_assignment(first, rng) for _ in range(budget // WALK_LENGTH)):
+    drawn = list(dict.fromkeys(_draw_assignment(first, rng) for _ in range(budget // WALK_LENGTH)))
+    widest = nlargest(WIDEST_ASSIGNMENTS, drawn, key=lambda given: _measure_spread(given, compared))
+    for given in dict.fromkeys((*widest, *drawn)):
         if find_violated_assumption(first.protocol, first.sizes, given) is not None:
             continue
         lowest = tuple((at, close_gaps(values, compared[at]) if at in compared else values) for at, values in given)
@@ -42,6 +48,10 @@ def compare_assignments(models: Sequence[Model], thresholds: Thresholds, budget:
             is_covered = _run_alike(replace(first, given=given), replace(first, given=lowest), rng)
         if not is_covered:
             raise DifferenceError(get_start(first), f"runs with {_describe(first, given)}", "no equivalent assignment")
+
+
+def _measure_spread(given: Beginning, compared: Thresholds) -> int:
+    return sum(max(values, default=0) - min(values, default=0) for place, values in given if place in compared)
 
 
 def _draw_assignment(model: Model, rng: Random) -> Beginning:

@@ -35,6 +35,7 @@ class PartialOrderComparison(PlainComparison):
         self._local_masks = list(_iter_masks(layout, of_messages=False))
         self._message_mask = sum(_iter_masks(layout, of_messages=True))
         self._choices: dict[Words, Choices | None] = {}
+        self._examples: dict[str, Words] = {}
         self._read_choices: Callable[[Words], Choices | None]
 
     @contextmanager
@@ -58,7 +59,11 @@ class PartialOrderComparison(PlainComparison):
         if (found := self.observe(source)) is None:
             return ()
         here = self.find_state_hits(self.model, state)
-        others = {self._draw_represented(source) for _ in range(COMBINATIONS)} - {source}
+        others = {self._draw_represented(source) for _ in range(COMBINATIONS)}
+        # A random combination rarely hits a property that needs several processes in particular states.
+        others |= {self._imitate(source, self._examples[name]) for name in self._examples.keys() - found.step_hits}
+        others.discard(source)
+        self._examples |= dict.fromkeys(here, source)
         hits = here.union(*(self.find_state_hits(self.model, self.decode(words)) for words in others))
         self.require_same_hits(state, hits, hits & found.step_hits, WHERE)
         return (*sorted(found.covered), *((name, name in here) for name in sorted(found.step_hits)))
@@ -89,6 +94,14 @@ class PartialOrderComparison(PlainComparison):
         bits = join_words(stored)
         for mask, own in zip(self._local_masks, self._get_choices(stored) or (), strict=False):
             bits = bits & ~mask | self.rng.choice(sorted(own))
+        return self.split_bits(bits)
+
+    def _imitate(self, stored: Words, example: Words) -> Words:
+        """Return the represented state in which as many processes as possible are as in `example`."""
+        bits, wanted = join_words(stored), join_words(example)
+        for mask, own in zip(self._local_masks, self._get_choices(stored) or (), strict=False):
+            if wanted & mask in own:
+                bits = bits & ~mask | wanted & mask
         return self.split_bits(bits)
 
     def _is_covered(self, state: State, candidates: Iterable[Words]) -> bool:
