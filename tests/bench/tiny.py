@@ -102,6 +102,7 @@ RUNS = {
         "loop_depends_on_order", {"list_builtin_specs": dict, "COMPOUND_SEEDS": ()}, expected_output="1 of 1"
     ),
     "source_check_cost": TinyRun("--runs 1", {"SPECS": ("raft",)}, saves=False),
+    "verdict_checks": TinyRun("nat_too_narrow", expected_output="1 of 1"),
 }
 
 

@@ -5,6 +5,7 @@ from dataclasses import fields
 
 import pytest
 
+from bench import verdict_checks
 from oneleader import api
 from oneleader.modelcheck.analysis import abstraction
 from oneleader.modelcheck.analysis.reductions import Reductions
@@ -36,6 +37,18 @@ def test_fault_gives_no_verdict(fault):
         result = run_cli("check", *shlex.split(fault.arguments), "--jobs", "1", cwd=SPECS)
     assert result.returncode == 3
     assert fault.reported in result.stderr
+
+
+@pytest.mark.all_cases
+@pytest.mark.parametrize(
+    ("name", "option"), [("others_invisible", "--without partial-order"), ("sum_keeps_order", "--given")]
+)
+def test_fault_that_needs_a_rare_combination_gives_no_verdict(name, option):
+    fault = verdict_checks.read_faults()[name]
+    with plant(Fault(fault.edit.module, fault.edit.old, fault.edit.new, "")):
+        result = run_cli(*fault.command.split(), "--jobs", "1", cwd=verdict_checks.SPECS)
+    assert result.returncode == 3
+    assert option in result.stderr
 
 
 def test_every_reduction_has_a_fault_that_is_caught():
