@@ -231,7 +231,8 @@ def _remove_solver_version(report: Report) -> str:
 
 def _compare_across_builds(received: ReceivedReport, computed: Report, protocol: Protocol) -> VerificationResult:
     stored, wording = received.report, received.wording
-    is_released = _is_released(received)
+    # Unknown builds share the current wording too, so it does not show that a release wrote the report.
+    is_released = _is_released(received) and (stored.made_by in RELEASED_ASSETS or wording != load_wording())
     if stored.format < FIRST_FORMAT_WITH_SUBJECT:
         computed = convert_statements(computed)
     if stored.format < FIRST_FORMAT_WITH_DESIGN:
