@@ -14,6 +14,7 @@ from oneleader.runtime.coordination.addresses import CoordinationUrlError, servi
 from oneleader.runtime.coordination.urls import redact
 from oneleader.runtime.lifecycle.state_file import can_rejoin, check_state
 from oneleader.runtime.node import tls_files
+from oneleader.runtime.persistence.files import journal_path
 from oneleader.runtime.persistence.sqlite_version import UnsupportedSQLiteError, require_supported_sqlite
 from oneleader.runtime.process import Process
 from oneleader.runtime.storage import ForeignStateError, StorageError
@@ -64,6 +65,8 @@ def _check_state(settings: Settings, process: Process[Any, Any]) -> Finding:
     except (StorageError, OSError) as problem:
         return Finding(f"state: {problem}", FAILED)
     if can_rejoin(settings, process):
+        if journal_path(Path(settings.config.state).resolve()).exists():
+            return Finding(f"{location.said}; only its journal is left: the node has lost its state, and must rejoin")
         return Finding(f"{location.said}; no state yet: the node starts as a new one, or rejoins if it has run before")
     return Finding(f"{location.said}; no state yet: the node starts empty, which is safe only for a new node")
 

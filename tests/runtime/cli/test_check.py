@@ -75,3 +75,9 @@ def test_config_check_reports_certificates_that_peers_would_reject(tmp_path: Pat
         found = checked(tmp_path, tls)[1]
         assert said in found.said
         assert found.status == status
+
+
+def test_config_check_notices_the_journal_of_a_lost_state(tmp_path: Path) -> None:
+    (tmp_path / "state-journal").touch()
+    state = checked(tmp_path)[0]
+    assert not state.status and "journal" in state.said.removeprefix(f"state: {tmp_path}")
