@@ -166,7 +166,8 @@ def _describe_instance(instance: Instance) -> Iterator[str]:
         if outcome.ended is BmcStatus.CLEAN:
             yield f"  runs longer than {format_step_count(outcome.steps)} are not covered"
     names = [name for _, name in list_searched_properties(model)]
-    yield f"  looked for violations of: {list_property_names(names)}"
+    if outcome is not None or instance.violated:
+        yield f"  looked for violations of: {list_property_names(names)}"
     if instance.not_decided:
         yield f"  not decided: {list_property_names(instance.not_decided)}"
 
