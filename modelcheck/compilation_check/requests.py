@@ -137,7 +137,11 @@ def _choose_budget(model: Model, techniques: Hashable, key: str) -> int:
     is_typical = sum(model.sizes) >= TYPICAL_PROCESSES
     faults = tuple(fault for fault in model.faults if fault.up_to != 0)
     first = _get_first_key((model.protocol.source.text, techniques, model.network, faults, is_typical))
-    first[:] = first or [key]
+    # One or two processes have few states, so the first typical model stands for them.
+    typical = _get_first_key((model.protocol.source.text, model.network))
+    if is_typical:
+        typical[:] = typical or [key]
+    first[:] = first or ([] if is_typical else typical) or [key]
     parts = min(len(model.protocol.points) + len(model.protocol.properties), LARGE_SPEC_PARTS)
     budget = max(BUDGET_STEPS * parts // LARGE_SPEC_PARTS, BUDGET_STEPS // 2)
     return budget if first == [key] else budget // REPEAT_DIVISOR
