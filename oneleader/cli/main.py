@@ -9,6 +9,7 @@ from __future__ import annotations
 import atexit
 import gc
 import os
+import signal
 import sys
 import traceback
 from collections.abc import Callable, Iterator, Mapping
@@ -222,6 +223,9 @@ def main() -> None:
     try:
         sys.exit(app.main(standalone_mode=False))
     except (click.Abort, KeyboardInterrupt):
+        # Another Ctrl-C would raise inside the interpreter's shutdown, which prints a traceback.
+        if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
+            signal.signal(signal.SIGINT, signal.SIG_DFL)
         sys.exit(130)
     except click.ClickException as error:
         error.show()
