@@ -107,7 +107,7 @@ def test_bmc_time_limit_gives_unknown() -> None:
 
 
 def test_bmc_without_z3_prints_install_hint(tmp_path: Path) -> None:
-    (tmp_path / "z3.py").write_text("raise ImportError('there is none')\n", encoding="utf-8")
+    (tmp_path / "z3.py").write_text("raise ModuleNotFoundError('there is none', name='z3')\n", encoding="utf-8")
     done = run_cli_process("bmc", RAFT, cwd=ROOT, env={"PYTHONPATH": f"{tmp_path}{os.pathsep}{PYTHONPATH}"})
     assert done.returncode == UNKNOWN
     assert "pip install z3-solver" in done.stderr
