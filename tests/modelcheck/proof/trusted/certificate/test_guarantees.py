@@ -13,6 +13,7 @@ from oneleader.modelcheck.proof.search.guarantees.prove import prove_guarantees
 from oneleader.modelcheck.proof.trusted.runtime_models import guarantees as layers
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import Basis
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee, GuaranteeResult
+from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.builtin import list_builtin_specs
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 from tests.modelcheck.proof.trusted.runtime_models.edits_support import EDITS, NEAR_MISSES, edit_text
@@ -122,7 +123,12 @@ def test_forged_basis_is_rejected(basis, tmp_path):
 
 
 @pytest.mark.usefixtures("without_models")
-def test_lease_that_needs_the_disk_cannot_be_claimed_with_rejoining(tmp_path):
+def test_lease_that_needs_the_disk_cannot_be_claimed_with_rejoining(tmp_path, monkeypatch):
     lease = GuaranteeResult(Guarantee.EXCLUSIVE, "", None, basis=Basis(needs_disk=True))
-    certify_results(RAFT, tmp_path, [lease, GuaranteeResult(Guarantee.REJOIN, "", None)])
+    results = [lease, GuaranteeResult(Guarantee.REJOIN, "", None)]
+    with pytest.raises(SourceMismatchError):
+        certify_results(RAFT, tmp_path, results)
+    with monkeypatch.context() as patch:  # Another author's tool need not refuse to write it.
+        patch.setattr("oneleader.modelcheck.proof.trusted.rewrite_checks.check_obligations", lambda _: None)
+        certify_results(RAFT, tmp_path, results)
     assert len(rechecked(tmp_path).wrong) == 1
