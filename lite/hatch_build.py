@@ -18,7 +18,7 @@ from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 PACKAGE = "oneleader_lite"
 SOURCES = {"runtime": "runtime", "generated": "generated", "locks": "oneleader/locks"}
 """The directory of each subpackage in the repository."""
-OMITTED = ("generated/raft/", "locks/command.py")
+OMITTED = ("generated/raft/", "locks/command.py", "runtime/simulation/")
 INIT = Template('''"""Oneleader's locks, jobs and default election. Each name is imported on first use."""
 
 import importlib
