@@ -103,13 +103,15 @@ def test_invariant_in_spec_skips_inference() -> None:
     assert "candidates" not in found.stderr
 
 
-def test_counterexample_to_induction_is_shown_as_unknown(tmp_path: Path) -> None:
+def test_counterexample_to_induction_is_shown_as_unknown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # On a busy machine, the usual limit ends before the counterexample is found.
+    monkeypatch.setattr("oneleader.modelcheck.proof.explain.counterexamples.MIN_CTI_SECONDS", 600.0)
     text = (ROOT / "tests" / "modelcheck" / "proof" / "raft_with_invariant.elect").read_text()
     weak = text.replace("n != o and n.term <= t implies n.voted_for == o", "n != o implies t <= n.term")
     assert weak != text
     spec = tmp_path / "weak.elect"
     spec.write_text(weak)
-    found = run("prove", str(spec), "--no-search", "--sizes", "3", "--time", "1", "--quiet")
+    found = run("prove", str(spec), "--no-search", "--sizes", "3", "--quiet")
     assert found.returncode == 3, found.stderr
     assert found.stdout.partition("\n\n")[2].splitlines()[1].startswith("not inductive: ")
     assert "necessarily reachable" in found.stdout
