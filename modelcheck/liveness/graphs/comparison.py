@@ -207,7 +207,7 @@ class GraphComparison(CompiledComparison):
                 for after in (seed, None if found is None else self.decode(found))
             )
             crashed = ", ".join(map(str, sorted(gone))) or "no process"
-            raise DifferenceError(state, f"when faults stop and {crashed} is down for good, {expected}", actual)
+            raise DifferenceError(state, f"after faults stop, with {crashed} permanently down, {expected}", actual)
         return seed
 
     # Edges -----------------------------------------------------------------------------------------------------------
