@@ -6,9 +6,11 @@ pip would delete that file when it upgrades or removes either distribution.
 
 from __future__ import annotations
 
+import io
 import shutil
 import sys
 import tempfile
+import tokenize
 from pathlib import Path
 from string import Template
 from typing import Any
@@ -18,7 +20,7 @@ from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 PACKAGE = "oneleader_lite"
 SOURCES = {"runtime": "runtime", "generated": "generated", "locks": "oneleader/locks"}
 """The directory of each subpackage in the repository."""
-OMITTED = ("generated/raft/", "locks/command.py", "runtime/simulation/")
+OMITTED = ("generated/raft/", "locks/command.py")
 INIT = Template('''"""Oneleader's locks, jobs and default election. Each name is imported on first use."""
 
 import importlib
@@ -44,6 +46,16 @@ if not TYPE_CHECKING:  # A visible `__getattr__` would make type checkers accept
 ''')
 
 
+def strip_comments(source: str) -> str:
+    """Remove comments to keep the wheel small. Docstrings, line numbers and directives for type checkers remain."""
+    lines = source.split("\n")
+    for token in tokenize.generate_tokens(io.StringIO(source).readline):
+        if token.type == tokenize.COMMENT and not token.string.startswith("# type:"):
+            row, column = token.start
+            lines[row - 1] = lines[row - 1][:column].rstrip()
+    return "\n".join(lines)
+
+
 def collect_files(repository: Path) -> dict[str, str]:
     """Return the text of each file of the package, by its path."""
     sys.path.insert(0, str(repository))
@@ -59,6 +71,7 @@ def collect_files(repository: Path) -> dict[str, str]:
     }
     for subpackage, directory in SOURCES.items():
         files |= {f"{subpackage}/{path}": text for path, text in relocate_modules(repository / directory, PACKAGE)}
+    files |= {path: strip_comments(text) for path, text in files.items() if path.startswith("runtime/")}
     return {path: text for path, text in files.items() if not path.startswith(OMITTED)}
 
 

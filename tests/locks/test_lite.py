@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import re
 import subprocess
 import sys
@@ -14,6 +15,7 @@ import pytest
 
 import oneleader
 from oneleader import Lock, Once
+from oneleader.codegen.python.relocation import relocate_modules
 from oneleader.codegen.python.wheel import EXTRAS
 from tests.locks.stores_support import STORES, Store
 from tests.paths import ROOT
@@ -105,6 +107,12 @@ def test_wheel_is_small_and_imports_nothing_from_the_full_package(wheel: Path) -
     metadata = f"oneleader_lite-{oneleader.__version__}.dist-info"
     assert {name.partition("/")[0] for name in files} == {"oneleader_lite", metadata}
     assert [name for name, text in files.items() if re.search(rb"(?m)^\s*(from|import) oneleader\b", text)] == []
+
+
+def test_wheel_has_the_code_of_every_runtime_module(wheel: Path) -> None:
+    files = read_wheel(wheel)
+    for path, text in relocate_modules(ROOT / "runtime", "oneleader_lite"):
+        assert ast.dump(ast.parse(files[f"oneleader_lite/runtime/{path}"])) == ast.dump(ast.parse(text)), path
 
 
 def test_source_distribution_builds_the_same_wheel(wheel: Path, tmp_path: Path) -> None:
