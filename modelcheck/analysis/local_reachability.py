@@ -49,6 +49,10 @@ class AbstractState:
     armed: tuple[bool, ...]
 
 
+_Work = tuple[Name, AbstractState, Packet | None]
+"""A local state that is to receive a packet, or else to take its own steps."""
+
+
 def may_hold(
     model: Model,
     side: frozenset[Name],
@@ -74,7 +78,9 @@ def may_hold(
     if model.given:
         model = replace(model, given=read_given_values(model, state))
     processes = _ModularAnalysis(model, side, exact_up_to)
-    return processes.held if processes.explore(state, until) else None
+    if not processes.explore(state, until):
+        return None
+    return {name: set(states) for name, states in processes.worklists.items()}
 
 
 class _ModularAnalysis:
@@ -84,9 +90,12 @@ class _ModularAnalysis:
         self.model = model
         self.exact_up_to = exact_up_to
         self.side = side
-        self.held: dict[Name, set[AbstractState]] = defaultdict(set)
         self.sent: dict[Name, set[Packet]] = defaultdict(set)
-        self.waiting: list[tuple[Name, AbstractState, Packet | None]] = []
+        self.waiting: list[_Work] = []
+        self.urgent: list[_Work] = []
+        """The work on states in which a variable has a new value. It comes first, which reaches `until` much sooner."""
+        self.worklists: dict[Name, dict[AbstractState, list[_Work]]] = defaultdict(dict)
+        self.seen_values: dict[Name, set[tuple[int, Value]]] = defaultdict(set)
         self.found = 0
         self.clocks: dict[str, set[int]] = defaultdict(set)  # They advance without any handler, so they are unknown.
         for clock in () if model.protocol.clocks is None else model.protocol.clocks.timers:
@@ -105,11 +114,11 @@ class _ModularAnalysis:
         queues = (packet for link in state.links for packet in link.queue)
         self._add_packets(self._abstract_packet(packet) for packet in (*state.packets, *queues))
         steps = 0
-        while self.waiting:
+        while self.urgent or self.waiting:
             steps += 1
             if self.exact_up_to >= 0 and steps > MAX_EXACT_STEPS:
                 raise AnalysisLimitError
-            name, local, packet = self.waiting.pop()
+            name, local, packet = (self.urgent or self.waiting).pop()
             if packet is None and until(name, local):
                 return False
             runs = self._iter_local_steps(name, local) if packet is None else self._receive(local, packet)
@@ -122,18 +131,20 @@ class _ModularAnalysis:
         if clocks := self.clocks[name.kind]:
             values = (UNKNOWN if position in clocks else value for position, value in enumerate(local.values))
             local = replace(local, values=tuple(values))
-        if local not in self.held[name]:
+        if local not in self.worklists[name]:
             self._count_item()
-            self.held[name].add(local)
-            self.waiting.append((name, local, None))
-            self.waiting += [(name, local, packet) for packet in self.sent[name]]
+            is_novel = not self.seen_values[name].issuperset(enumerate(local.values))
+            self.seen_values[name].update(enumerate(local.values))
+            worklist = self.worklists[name][local] = self.urgent if is_novel else self.waiting
+            worklist += [(name, local, packet) for packet in (*self.sent[name], None)]
 
     def _add_packets(self, packets: Iterable[Packet]) -> None:
         for packet in packets:
             if packet.receiver in self.side and packet not in self.sent[packet.receiver]:
                 self._count_item()
                 self.sent[packet.receiver].add(packet)
-                self.waiting += [(packet.receiver, local, packet) for local in self.held[packet.receiver]]
+                for local, worklist in self.worklists[packet.receiver].items():
+                    worklist.append((packet.receiver, local, packet))
 
     def _count_item(self) -> None:
         self.found += 1
