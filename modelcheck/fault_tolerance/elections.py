@@ -43,7 +43,8 @@ class Survivors:
     """
 
     def __init__(self, model: Model, state: State, side: frozenset[Name], withheld: frozenset[str]) -> None:
-        self._model, self._side, self._withheld = replace(model, faults=()), side, withheld
+        self._model = replace(model, faults=()) if model.faults else model
+        self._side, self._withheld = side, withheld
         self._greatest_token = max((token for _, token in state.led), default=-1)
         self._rng = Random(0)
         processes = tuple(

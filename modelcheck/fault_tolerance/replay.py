@@ -76,6 +76,7 @@ class _Replay:
 
     def __init__(self, model: Model, run: RunContext, *, has_joiners: bool) -> None:
         self._model = replace(model, caps=raise_caps(model, HEADROOM), channel=model.channel + HEADROOM)
+        self._fault_free = replace(self._model, faults=())
         self._run, self._has_joiners = run, has_joiners
         events = (handler.event for handler in model.protocol.handlers)
         self._inputs = frozenset(event.name for event in events if isinstance(event, OnInput))
@@ -137,7 +138,7 @@ class _Replay:
         )
 
     def _fail(self, number: int, side: Side, withheld: frozenset[str]) -> Survivors:
-        return Survivors(self._model, self._states[number], side, withheld)
+        return Survivors(self._fault_free, self._states[number], side, withheld)
 
     def _elects_quickly_uncached(self, number: int, side: Side, withheld: frozenset[str]) -> bool:
         model, electing = self._model, self._electing[number, withheld]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import replace
+from dataclasses import dataclass
 from itertools import chain, combinations, permutations
 from operator import eq, ge, gt, le, lt, ne
 from typing import Any, assert_never
@@ -11,11 +11,10 @@ from typing import Any, assert_never
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, link_order, packet_order
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
-from oneleader.spec.immutable import immutable
 from oneleader.spec.types import kind_of
 
 
-@immutable
+@dataclass(slots=True, eq=False)  # It never changes, but a frozen class takes four times as long to construct.
 class Scope:
     """The environment in which an expression is evaluated.
 
@@ -131,7 +130,7 @@ def _eval_filtered(expression: ir.Comprehension, scope: Scope) -> types.Value:
     return frozenset(
         element
         for element in evaluate(expression.domain, scope)
-        if evaluate(expression.condition, _bind(scope, expression.variable, element))
+        if evaluate(expression.condition, _bind(scope, {expression.variable.identity: element}))
     )
 
 
@@ -150,7 +149,7 @@ def _eval_set_operation(expression: ir.SetOperation, scope: Scope) -> types.Valu
 
 def _eval_quantified(expression: ir.Quantification, scope: Scope) -> types.Value:
     holds = (
-        evaluate(expression.body, _bind(scope, expression.variable, element))
+        evaluate(expression.body, _bind(scope, {expression.variable.identity: element}))
         for element in sorted(evaluate(expression.domain, scope))
     )
     return any(holds) if expression.quantifier is ir.Quantifier.EXISTS else all(holds)
@@ -188,10 +187,7 @@ def _eval_up(expression: ir.IsUp, scope: Scope) -> types.Value:
 def _eval_message_or_history_quantifier(
     expression: ir.MessageQuantification | ir.LeaderQuantification, scope: Scope
 ) -> types.Value:
-    holds = (
-        evaluate(expression.body, replace(scope, locals={**scope.locals, **bound}))
-        for bound in iter_bindings(expression, scope)
-    )
+    holds = (evaluate(expression.body, _bind(scope, bound)) for bound in iter_bindings(expression, scope))
     return any(holds) if expression.quantifier is ir.Quantifier.EXISTS else all(holds)
 
 
@@ -294,6 +290,5 @@ def _eval_process(expression: ir.Expression, scope: Scope) -> Name:
     return Name(kind_of(expression.type), evaluate(expression, scope))
 
 
-def _bind(scope: Scope, variable: ir.Local, value: types.Value) -> Scope:
-    bound = {**scope.locals, variable.identity: value}
-    return Scope(scope.model, scope.read, scope.me, bound, scope.state, scope.after)
+def _bind(scope: Scope, bound: Mapping[int, types.Value]) -> Scope:
+    return Scope(scope.model, scope.read, scope.me, {**scope.locals, **bound}, scope.state, scope.after)

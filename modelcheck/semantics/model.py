@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from enum import Enum
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import Any, NamedTuple
 
 from oneleader.spec import protocol as ir
@@ -85,6 +85,7 @@ def value_order(value: Value) -> Any:
             return (value,)
 
 
+@lru_cache(maxsize=4096)
 def packet_order(packet: Packet) -> Any:
     """Return a sort key for packets, used to normalize unordered links and to order deliveries."""
     return packet.message, value_order(packet.arguments), packet.sender, packet.receiver
@@ -246,6 +247,11 @@ class Model(Instance):
             if isinstance(handler.event, ir.OnMessage):
                 by_message[handler.event.message] = (*by_message[handler.event.message], (handler, handler.event))
         return by_message
+
+    @cached_property
+    def messages_with_choices(self) -> frozenset[str]:
+        """The messages for which some handler contains `choose`."""
+        return frozenset(name for name, pairs in self.receivers.items() if any(handler.choices for handler, _ in pairs))
 
     @cached_property
     def spontaneous(self) -> dict[str, tuple[ir.OnAction | ir.OnInput, ...]]:

@@ -129,10 +129,8 @@ def _record_leader(model: Model, state: State, name: Name) -> State:
 
 
 def are_connected(model: Model, state: State, one: Name, other: Name) -> bool:
-    def side(name: Name) -> bool:
-        return bool(state.sides) and state.sides[model.kind_index[name.kind]][name.number]
-
-    return side(one) == side(other)
+    sides, index = state.sides, model.kind_index
+    return not sides or sides[index[one.kind]][one.number] == sides[index[other.kind]][other.number]
 
 
 # Messages --------------------------------------------------------------------------------------------------------
@@ -341,18 +339,15 @@ def _make_environment_offer(step: Step, state: State) -> CandidateStep:
 def iter_deliveries(model: Model, state: State) -> Iterator[CandidateStep]:
     """Yield the candidate steps that deliver or lose a message. They come first in `iter_candidate_steps`."""
 
-    def can_receive(packet: Packet) -> bool:
-        return may_receive(model, state, packet)
-
     def deliver(before: State, kind: StepKind, packet: Packet) -> Iterator[CandidateStep]:
         step = Step(kind, packet.receiver, packet=packet)
-        chooses = any(handler.choices for handler, _ in model.receivers[packet.message])
+        chooses = packet.message in model.messages_with_choices
         return _iter_event_offers(
             model, before, step, packet.receiver, lambda: match_receivers(model, packet), chooses=chooses
         )
 
     for packet in sorted(state.packets, key=packet_order):
-        if can_receive(packet):
+        if may_receive(model, state, packet):
             yield from deliver(state, StepKind.DELIVER, packet)
     for link in sorted(state.links, key=link_order):
         spared = model.is_spared(link.sender, link.receiver)
@@ -363,7 +358,7 @@ def iter_deliveries(model: Model, state: State) -> Iterator[CandidateStep]:
                 yield _make_environment_offer(Step(StepKind.LOSE, packet=packet), _dequeue(state, link, position))
             if (
                 (position == 0 or model.network.reordering)
-                and can_receive(packet)
+                and may_receive(model, state, packet)
                 and not _is_deferred(model, state, packet)
             ):
                 yield from deliver(_dequeue(state, link, position), StepKind.DELIVER, packet)

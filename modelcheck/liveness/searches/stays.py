@@ -49,7 +49,7 @@ from oneleader.modelcheck.liveness.results import Reason, StaysResult
 from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask
 from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
-from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
+from oneleader.modelcheck.semantics.reference import iter_candidate_steps, take_initial_step
 from oneleader.modelcheck.semantics.renaming import (
     Renaming,
     are_all_founders,
@@ -251,10 +251,11 @@ def _follow_path(
     """
     taken = []
     for words in path:
-        possible = sorted(list_successors(model, state), key=lambda successor: successor.step.kind in FAULT_STEPS)
-        for successor in possible:
+        offers = sorted(iter_candidate_steps(model, state), key=lambda offer: offer.step.kind in FAULT_STEPS)
+        for successor in (offer.taken() for offer in offers):
             if (
                 successor.state is None
+                or successor.state == state
                 or successor.beyond is not None
                 or (fault_free and successor.step.kind in FAULT_STEPS)
             ):
