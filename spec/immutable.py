@@ -1,7 +1,7 @@
 """Define frozen dataclasses at a lower cost at import time.
 
 `dataclass(frozen=True)` compiles six methods for each class, and `oneleader check` imports about 280 such classes.
-Here only the constructor is compiled, and the classes share the code of the other methods.
+Here only the constructor is compiled, on its first use, and the classes share the code of the other methods.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ def immutable(cls: type[T]) -> type[T]:
         return hash(get_key(self))
 
     methods = {
-        "__init__": _compile_constructor(cls),
+        "__init__": _LazyConstructor(cls),
         "__eq__": is_equal,
         "__hash__": compute_hash,
         "__repr__": _format_instance,
@@ -43,6 +43,17 @@ def immutable(cls: type[T]) -> type[T]:
         if vars(cls).get(name) is None:
             setattr(cls, name, method)
     return cls
+
+
+class _LazyConstructor:
+    """A descriptor that replaces itself with the constructor of a class. A command instantiates few of its classes."""
+
+    def __init__(self, cls: Any) -> None:
+        self._cls = cls
+
+    def __get__(self, instance: object, owner: type | None = None) -> Any:
+        self._cls.__init__ = constructor = _compile_constructor(self._cls)
+        return constructor.__get__(instance, owner)
 
 
 def _needs_standard_constructor(cls: type) -> bool:
