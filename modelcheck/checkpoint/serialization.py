@@ -12,6 +12,7 @@ from importlib import import_module
 from itertools import chain
 from typing import Any
 
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source, Span
 
 TRANSIENT = {"transient": True}
@@ -28,6 +29,9 @@ _CONSTRUCTORS: dict[str, Callable[[list[Any]], object]] = {
     "range": lambda parts: range(*parts),
     "bytes": lambda parts: b64decode(*parts),
 }
+MAX_REMEMBERED_SPECS = 32
+_spec_digests: dict[bool, dict[int, tuple[str, object]]] = {False: {}, True: {}}
+"""The digests of recent specs, which nearly every key contains. Equality ignores spans, so the key is the `id`."""
 
 
 def _is_scalar(value: object) -> bool:
@@ -122,16 +126,19 @@ def digest(value: object, *, ignores_layout: bool = False) -> str:
     Raises TypeError if the value is not serializable.
     """
     memo: dict[int, tuple[str, object]] = {}
+    if len(specs := _spec_digests[ignores_layout]) > MAX_REMEMBERED_SPECS:
+        specs.clear()
 
     def digest_of(item: object) -> str:
         if _is_scalar(item):
             return repr(item)
         if ignores_layout and isinstance(item, Source | Span):
             return "#written" if isinstance(item, Span) and item.line else "#"
-        if id(item) not in memo:
+        known = specs if isinstance(item, Protocol) else memo
+        if (entry := known.get(id(item))) is None:
             name, parts = _decompose(item)
             part_digests = sorted(map(digest_of, parts)) if isinstance(item, set | frozenset) else map(digest_of, parts)
-            memo[id(item)] = "#" + hashlib.sha256(",".join((name, *part_digests)).encode()).hexdigest(), item
-        return memo[id(item)][0]
+            entry = known[id(item)] = "#" + hashlib.sha256(",".join((name, *part_digests)).encode()).hexdigest(), item
+        return entry[0]
 
     return digest_of((value,))[1:]
