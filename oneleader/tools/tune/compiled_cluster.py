@@ -42,6 +42,7 @@ MAX_MEMBERS, RANDOM_BYTES = 32, 1024
 NO_GOAL, ELECTED, CONFIRMED, DEPOSED, TIMED_OUT = range(5)
 REACHED, FAILED = -2, -3
 
+_Configuration = tuple[dict[Name, Process[Any, Any]], "array[float]"]
 _ComputeStep = ctypes.CFUNCTYPE(c_void_p, c_int64, c_int64, c_int64)
 _FillRandom = ctypes.CFUNCTYPE(c_int, c_int, c_void_p)
 _ComputeQuantile = ctypes.CFUNCTYPE(c_int, c_int, POINTER(c_double))
@@ -92,6 +93,7 @@ class CompiledProcesses(dict[str, Process[Any, Any]]):
         library.create_cache.restype = library.create_cluster.restype = c_void_p
         library.get_draws.restype = POINTER(c_double)
         self._caches: dict[object, tuple[StepCache, c_void_p]] = {}
+        self._latest: tuple[object, _Configuration] | None = None
 
     def get_cache(self, sizes: Mapping[str, int], world: World) -> tuple[StepCache, c_void_p]:
         """Return the steps of a cluster, and the hash table in which the library looks them up."""
@@ -103,6 +105,15 @@ class CompiledProcesses(dict[str, Process[Any, Any]]):
             weakref.finalize(steps, self.library.free_cache, table)
             self._caches[key] = steps, table
         return self._caches[key]
+
+    def configure(self, sizes: Mapping[str, int], world: World, timers: Timings, steps: StepCache) -> _Configuration:
+        """Return the process of each member and the library's parameters, which consecutive trials share."""
+        key = steps, world, dict(timers)
+        if self._latest is None or self._latest[0] != key:
+            kinds = {kind: _override_timers(process, timers) for kind, process in self.items()}
+            members = {name: kinds[name.kind] for name in steps.names}
+            self._latest = key, (members, _encode_parameters(members, sizes, world, steps))
+        return self._latest[1]
 
 
 def _require_memory(address: int | None) -> c_void_p:
@@ -155,15 +166,13 @@ class CompiledCluster(TrialCluster):
         self._library = library = processes.library
         self._steps, table = processes.get_cache(sizes, world)
         self._indices, self._seed = self._steps.indices, seed
-        kinds = {kind: _override_timers(process, timers) for kind, process in processes.items()}
-        self.processes = {name: kinds[name.kind] for name in self._steps.names}
+        self.processes, parameters = processes.configure(sizes, world, timers, self._steps)
         self._callbacks = callbacks = _Callbacks(self._steps, world, seed)
         self._functions = (
             _ComputeStep(callbacks.compute_step),
             _FillRandom(callbacks.fill_random),
             _ComputeQuantile(callbacks.compute_quantile),
         )
-        parameters = _encode_parameters(self.processes, sizes, world, self._steps)
         address = library.create_cluster(c_void_p(parameters.buffer_info()[0]), table, *self._functions)
         self._handle = _require_memory(address)
         self._status = _Status.from_address(address)
