@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import lru_cache, partial
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.search.guarantees.guesses import list_lease_guesses, list_rejoin_guesses
 from oneleader.modelcheck.proof.search.guarantees.houdini import Attempt, Search
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import PLAIN, find_roles, list_terms
@@ -34,6 +35,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import (
     list_fixed_sizes,
 )
 from oneleader.modelcheck.proof.trusted.solvers import Z3Pool, open_z3_pool
+from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.spec.protocol import Protocol
 
 
@@ -49,6 +51,14 @@ def prove_guarantees(protocol: Protocol, *, with_models: bool = True) -> tuple[G
 
 @lru_cache(maxsize=8)  # `report` both generates and proves. Equal specs may differ in their lines.
 def _check_spec(protocol: Protocol, _source: object) -> tuple[GuaranteeResult, ...]:
+    def is_final(results: Sequence[GuaranteeResult]) -> bool:
+        # Any weaker result may be due to a timeout, and may name a line.
+        return not any(result.unmet or result.loss or result.largest for result in results)
+
+    return recall_or_compute(("guarantees", protocol), partial(_prove_obligations, protocol), is_final, DEFAULT_RUN)
+
+
+def _prove_obligations(protocol: Protocol) -> tuple[GuaranteeResult, ...]:
     guarantees = list_guarantees(protocol)
     if not guarantees:
         return ()
