@@ -4,14 +4,20 @@ from __future__ import annotations
 
 import shlex
 import sys
-from functools import partial
 from pathlib import Path
 
 from click.exceptions import Exit
 
 from oneleader.cli.options.reporting import ALL, FORMATS, PARTS, ReportOptions
 from oneleader.cli.options.shared import PRODUCTION
-from oneleader.cli.output.console import fail, handle_output_errors, measure_terminal, print_prose, write_bytes
+from oneleader.cli.output.console import (
+    fail,
+    handle_output_errors,
+    measure_terminal,
+    print_note,
+    print_prose,
+    write_bytes,
+)
 from oneleader.cli.reporting.build import EXIT_UNKNOWN, build_report
 from oneleader.cli.reporting.inputs import read_author_inputs, read_without_directory
 from oneleader.cli.shared.resume import open_run
@@ -19,7 +25,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.build import COMPARISON, REFUTATIONS
-from oneleader.tools.report.certificates import build_certificate
+from oneleader.tools.report.certificates import start_certificate
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import render_markdown
 from oneleader.tools.report.model import (
@@ -60,11 +66,11 @@ def _write_report(
 ) -> None:
     requested_parts = frozenset(PARTS if ALL in request.parts else request.parts)
     requested_parts |= {COMPARISON} if request.given else set()
-    certify = partial(build_certificate, refutations=REFUTATIONS in requested_parts)
     try:
-        report, certificate, measured = build_report(
-            protocol, requested_parts, certify, context, given=request.given, author=author
-        )
+        with start_certificate(protocol, context, REFUTATIONS in requested_parts) as certify:
+            report, certificate, measured = build_report(
+                protocol, requested_parts, certify, context, given=request.given, author=author
+            )
     except ConfigError as problem:
         fail(f"--config: {request.config}: {problem}")
     context.report(f"writing {out}")
@@ -90,7 +96,7 @@ def _require_browser() -> None:
     try:
         find_browser()
     except PdfError as error:
-        print(f"oneleader: {error}", file=sys.stderr)
+        print_note(str(error))
         raise Exit(EXIT_UNKNOWN) from None
 
 
@@ -102,5 +108,5 @@ def _render(form: str, report: Report, certificate: bytes, measured: tuple[StepD
     try:
         return render_pdf(render_page(report, b"", measured, unfolded=True))
     except PdfError as error:
-        print(f"oneleader: {error}", file=sys.stderr)
+        print_note(str(error))
         raise Exit(EXIT_UNKNOWN) from None

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,8 +12,9 @@ from oneleader import __version__
 from oneleader.api.generability import find_generation_obstacle
 from oneleader.api.guarantees import prove_node_guarantees
 from oneleader.modelcheck.base.budgets import REQUESTED_PROOF_SECONDS
+from oneleader.modelcheck.base.jobs import start_on_free_core
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.established import Records, SizeRecord
+from oneleader.modelcheck.proof.established import Records, SizeRecord, load_records
 from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError, replay_violation, write_violation
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute, share_proof
@@ -39,7 +40,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.text_file import read_text
 from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.report.archive import InvalidArchiveError, pack_directory, unpack
-from oneleader.tools.report.collect import CertificateArchive, ProverResult, ProverViolation
+from oneleader.tools.report.collect import CertificateArchive, Certify, ProverResult, ProverViolation
 from oneleader.tools.report.model import StepDuration
 
 OTHER_WORLD = "the certificate assumes a different network or different faults than the spec"
@@ -82,6 +83,23 @@ def build_certificate(protocol: Protocol, run: RunContext, refutations: bool = F
         return CertificateArchive(
             read_manifest(folder), proof.protocol, pack_directory(folder, folder.name), tuple(_list_solver_times(proof))
         )
+
+
+@contextmanager
+def start_certificate(protocol: Protocol, run: RunContext, refutations: bool) -> Iterator[Certify]:
+    """Provide `build_certificate` for a spec. If an earlier command has proved it, the work starts on a free core."""
+
+    def build_ahead(emit: Callable[[ProverResult], None], ahead: RunContext) -> None:
+        emit(build_certificate(protocol, ahead, refutations))
+
+    def finish(_: Protocol, waiting: RunContext) -> ProverResult:
+        # If the job has failed, the second attempt raises its error.
+        return (job and next(job.follow(waiting), None)) or build_certificate(protocol, waiting, refutations)
+
+    record = load_records(protocol, run).get(None)
+    is_proved = record is not None and not record.obstacle
+    with start_on_free_core(build_ahead, run, unwinds=True) if is_proved else nullcontext() as job:
+        yield finish
 
 
 def read_records(claimed: CertificateContents, protocol: Protocol, nodes: Sequence[int]) -> Records:

@@ -33,7 +33,7 @@ from oneleader.spec.protocol import PropertyKind, Protocol
 QUERY_TIMEOUT_SECONDS = 5.0
 MAX_OBLIGATIONS_PER_CLAUSE = 8
 """The maximum number of obligations to try per clause."""
-MIN_CLAUSES_TO_FORK = 20
+MIN_CLAUSES_TO_FORK = 8
 """With fewer clauses, worker processes cost more time than they save."""
 
 
