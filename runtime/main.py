@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from oneleader.runtime.at_work import run_node
+from oneleader.runtime.base.terminal import print_fitted
 from oneleader.runtime.cli.application import run_input_command, run_watch_command
 from oneleader.runtime.cli.arguments import (
     asks_for,
@@ -134,7 +135,7 @@ def _run_node_command(
     try:
         settings = read() if command is None else allow_for_grace(read(), command)
     except ConfigError as problem:
-        print(f"{name}: {problem}", file=sys.stderr)
+        print_fitted(f"{name}: {problem}", sys.stderr)
         return BAD_CONFIG
     if idle := [action for action in processes[settings.me.kind].actions if action not in settings.actions]:
         log.warning(
@@ -147,7 +148,7 @@ def _run_node_command(
             log.warning("%s", warning)
         return report_checks(settings, processes[settings.me.kind], lambda problem: log.critical("%s", problem))
     if command is not None and shutil.which(command.line[0]) is None:
-        print(f"{name}: {command.line[0]}: command not found", file=sys.stderr)
+        print_fitted(f"{name}: {command.line[0]}: command not found", sys.stderr)
         return NO_COMMAND
     if settings.config.http is not None:
         metrics_answer()
@@ -161,7 +162,7 @@ def _ask_node(
     try:
         settings = load_settings(options.config, processes, options.node)
     except ConfigError as problem:
-        print(f"{name}: {problem}", file=sys.stderr)
+        print_fitted(f"{name}: {problem}", sys.stderr)
         return BAD_CONFIG
     process = processes[settings.me.kind]
     if request.restored is not None and not (process.rejoining and process.rejoining.restored):
@@ -172,7 +173,7 @@ def _ask_node(
         obstacle = describe_missing_transfer(process.protocol, process.kind)
     else:
         return ask(Path(settings.config.state), request)
-    print(f"{name}: {obstacle}", file=sys.stderr)
+    print_fitted(f"{name}: {obstacle}", sys.stderr)
     return BAD_CONFIG
 
 
@@ -180,7 +181,7 @@ def _run_certificates_command(
     name: str, processes: Mapping[str, Process[Any, Any]], options: argparse.Namespace
 ) -> int:
     def print_error(problem: object) -> None:
-        print(f"{name}: {problem}", file=sys.stderr)
+        print_fitted(f"{name}: {problem}", sys.stderr)
 
     try:
         from oneleader.runtime.cli.certificates import CertificateRequest, make_and_report

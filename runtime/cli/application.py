@@ -12,6 +12,7 @@ from typing import Any
 
 import msgspec
 
+from oneleader.runtime.base.terminal import print_fitted
 from oneleader.runtime.config import ConfigError, Settings, load_settings
 from oneleader.runtime.execution.input_arguments import list_signatures
 from oneleader.runtime.process import Process
@@ -73,7 +74,7 @@ def _send(name: str, processes: Processes, options: argparse.Namespace, request:
     except KeyboardInterrupt:
         return INTERRUPTED
     if status != DONE:
-        print(f"{name}: {text}", file=sys.stderr)
+        print_fitted(f"{name}: {text}", sys.stderr)
     return status
 
 

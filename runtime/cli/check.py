@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import os
+import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from oneleader.runtime.base.terminal import print_fitted
 from oneleader.runtime.base.time_format import format_timestamp
 from oneleader.runtime.cluster.own_address import warn_of_loopback
 from oneleader.runtime.configuration.settings import Settings
@@ -149,7 +151,7 @@ def report_checks(settings: Settings, process: Process[Any, Any], wrong: Callabl
         if finding.status:
             wrong(finding.said)
         else:
-            print(finding.said)
+            print_fitted(finding.said, sys.stdout)
         status = max(status, finding.status)
     if not status:
         print("the configuration is valid")

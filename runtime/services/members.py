@@ -15,6 +15,7 @@ from typing import Any
 
 import msgspec
 
+from oneleader.runtime.base.terminal import print_fitted
 from oneleader.runtime.cluster.membership import MembershipChangeError, MembershipManager
 from oneleader.runtime.cluster.removals import RemovedError
 from oneleader.runtime.leadership.leader_move import MoveFailedError, MoveRefusedError
@@ -252,7 +253,7 @@ def ask(state: Path, request: MembersRequest) -> int:
     try:
         connection = connect_to_node(state)
     except OSError as problem:
-        print(f"cannot reach a running node at {state}: {problem.strerror or problem}", file=sys.stderr)
+        print_fitted(f"cannot reach a running node at {state}: {problem.strerror or problem}", sys.stderr)
         return REFUSED
     with connection:
         try:
@@ -262,17 +263,17 @@ def ask(state: Path, request: MembersRequest) -> int:
                 if reply.status == REFUSED and "unknown field `" in reply.text:
                     command = request.subcommand
                     reply = MembersReply(f"the running node is older than `{command}`: restart it first", REFUSED)
-                print(reply.text, file=sys.stderr if reply.status else sys.stdout, flush=True)
+                print_fitted(reply.text, sys.stderr if reply.status else sys.stdout)
                 if reply.status is not None:
                     return reply.status
         except KeyboardInterrupt:
-            print(
+            print_fitted(
                 "stopped waiting: the change may still take effect; `members` or /status shows whether it has",
-                file=sys.stderr,
+                sys.stderr,
             )
             return INTERRUPTED
         except (OSError, msgspec.DecodeError):  # the node was killed while reading or replying
             pass
     alternative = ", or on another node" if request.subcommand in ("members", "move-leader") else ""
-    print(f"the node has stopped: repeat the command after it restarts{alternative}", file=sys.stderr)
+    print_fitted(f"the node has stopped: repeat the command after it restarts{alternative}", sys.stderr)
     return FAILED

@@ -11,6 +11,7 @@ error[E0203]: there is no variable `trem`
 
 from __future__ import annotations
 
+import textwrap
 import unicodedata
 from collections.abc import Iterable, Iterator
 
@@ -39,12 +40,12 @@ def render(source: Source, diagnostics: Iterable[Diagnostic]) -> str:
 
     The result is empty if there are no diagnostics, and otherwise ends with a newline.
     """
-    return "".join(text for text, _ in _render_all(source, tuple(diagnostics)))
+    return "".join(text for text, _ in _render_all(source, tuple(diagnostics), None))
 
 
-def render_rich(source: Source, diagnostics: Iterable[Diagnostic]) -> Text:
-    """Render the same text as `render`, with colours."""
-    return Text.assemble(*_render_all(source, tuple(diagnostics)), end="", no_wrap=True)
+def render_rich(source: Source, diagnostics: Iterable[Diagnostic], columns: int | None = None) -> Text:
+    """Render the same text as `render`, with colours. Everything but the quoted source is fitted to `columns`."""
+    return Text.assemble(*_render_all(source, tuple(diagnostics), columns), end="", no_wrap=True)
 
 
 def summarize_diagnostics(diagnostics: Iterable[Diagnostic]) -> str:
@@ -56,9 +57,9 @@ def summarize_diagnostics(diagnostics: Iterable[Diagnostic]) -> str:
     return " and ".join(words)
 
 
-def _render_all(source: Source, diagnostics: tuple[Diagnostic, ...]) -> Iterator[Piece]:
+def _render_all(source: Source, diagnostics: tuple[Diagnostic, ...], columns: int | None) -> Iterator[Piece]:
     for diagnostic in diagnostics:
-        yield from _render_diagnostic(source, diagnostic)
+        yield from _render_diagnostic(source, diagnostic, columns)
         yield "\n", ""
     if diagnostics:
         worst = any(diagnostic.is_error for diagnostic in diagnostics)
@@ -66,31 +67,42 @@ def _render_all(source: Source, diagnostics: tuple[Diagnostic, ...]) -> Iterator
         yield "\n", ""
 
 
-def _render_diagnostic(source: Source, diagnostic: Diagnostic) -> Iterator[Piece]:
+def _render_diagnostic(source: Source, diagnostic: Diagnostic, columns: int | None) -> Iterator[Piece]:
     severity, style = SEVERITIES[diagnostic.is_error]
     span = diagnostic.span
-    yield f"{severity}[{diagnostic.code}]", style
-    yield f": {sanitize_line(diagnostic.message)}\n", TITLE
+    yield (heading := f"{severity}[{diagnostic.code}]"), style
+    yield f": {_fill(diagnostic.message, len(heading) + 2, columns)}\n", TITLE
     has_location = 0 < span.line <= len(source.lines)
     width = len(str(_find_last_line(source, span))) if has_location else 1
     yield " " * width + "--> ", GUTTER
     yield sanitize_line(source.name) + (f":{span.line}:{span.column}" if has_location else "") + "\n", ""
     if has_location:
         yield " " * width + " |\n", GUTTER
-        if _find_last_line(source, span) == span.line:
-            yield from _render_single_line(source, diagnostic, width, style)
-        else:
-            yield from _render_multiline(source, diagnostic, width, style)
+        render_source = _render_single_line if _find_last_line(source, span) == span.line else _render_multiline
+        *quote, (carets, _) = render_source(source, diagnostic, width, style)
+        yield from (*quote, (carets, style))
+        label = f" {sanitize_line(diagnostic.label)}".rstrip()
+        if label and columns is not None and width + 3 + len(carets + label) > columns:
+            yield "\n" + " " * width + " | ", GUTTER
+            label = _fill(diagnostic.label, width + 3, columns)
+        yield label + "\n", style
     elif diagnostic.label:
         yield " " * width + " = ", GUTTER
-        yield f"{sanitize_line(diagnostic.label)}\n", LABEL
+        yield f"{_fill(diagnostic.label, width + 3, columns)}\n", LABEL
     if diagnostic.help:
         if has_location:
             yield " " * width + " |\n", GUTTER
         for number, line in enumerate(diagnostic.help.split("\n")):
             yield " " * width + (" = " if number == 0 else "   "), GUTTER
             yield ("help: " if number == 0 else "      "), TITLE
-            yield f"{sanitize_line(line)}\n", ""
+            yield f"{_fill(line, width + len(' = help: '), columns)}\n", ""
+
+
+def _fill(text: str, margin: int, columns: int | None) -> str:
+    """Break a line that starts after `margin` columns, and align the rest with its start."""
+    text = sanitize_line(text)
+    lines = textwrap.wrap(text, columns - margin, break_long_words=False, break_on_hyphens=False) if columns else [text]
+    return f"\n{' ' * margin}".join(lines)
 
 
 def _render_single_line(source: Source, diagnostic: Diagnostic, width: int, style: str) -> Iterator[Piece]:
@@ -107,7 +119,6 @@ def _render_single_line(source: Source, diagnostic: Diagnostic, width: int, styl
     yield f" {clipped}".rstrip() + "\n", ""
     yield " " * width + " | ", GUTTER
     yield " " * before + "^" * max(min(within, MAX_LINE_COLUMNS // 2), 1), style
-    yield f" {sanitize_line(diagnostic.label)}".rstrip() + "\n", style
 
 
 def _render_multiline(source: Source, diagnostic: Diagnostic, width: int, style: str) -> Iterator[Piece]:
@@ -127,7 +138,6 @@ def _render_multiline(source: Source, diagnostic: Diagnostic, width: int, style:
     under = max(_measure_width(source.line(last)[:end]) - 1, 0)
     yield " " * width + " | ", GUTTER
     yield "|_" + "_" * under + "^", style
-    yield f" {sanitize_line(diagnostic.label)}".rstrip() + "\n", style
 
 
 def _clip_line(line: str, begin: int, end: int) -> tuple[str, int]:

@@ -9,7 +9,7 @@ from threading import Thread
 
 from oneleader.cli.options.traces import ExploreOptions
 from oneleader.cli.output.atomic_write import encode_like, write_whole
-from oneleader.cli.output.console import exit_on_error, fail, read, resolve_spec, write
+from oneleader.cli.output.console import exit_on_error, fail, print_prose, read, resolve_spec, write
 from oneleader.cli.shared.nodes_option import resolve_sizes
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.spec.builtin import list_builtin_specs
@@ -87,7 +87,7 @@ def _load_traces(settings: Settings, traces: tuple[Path, ...]) -> LoadedRun:
 def _save_page(settings: Settings, loaded: LoadedRun | None, page: Path) -> None:
     """Write a page that replays the given trace or, by default, the counterexample of a check."""
     write(page, render_saved_page(loaded.run if loaded is not None else _find_counterexample(settings)))
-    print(f"wrote {page}; it replays the run in any browser, without Oneleader")
+    print_prose(f"wrote {page}; it replays the run in any browser, without Oneleader")
 
 
 def _find_counterexample(settings: Settings) -> Run:
@@ -118,7 +118,7 @@ def _serve(request: ExploreOptions, settings: Settings, loaded: LoadedRun | None
     listener = _listen(request.port)
     port = listener.getsockname()[1]
     address = f"http://{LOOPBACK}:{port}/"
-    print(f"exploring {request.spec} at {address} (press Ctrl-C to stop)", flush=True)
+    print_prose(f"exploring {request.spec} at {address} (press Ctrl-C to stop)", flush=True)
     if request.browser:
         # opening some browsers blocks until they exit
         Thread(target=webbrowser.open, args=(address,), daemon=True).start()

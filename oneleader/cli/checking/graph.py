@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import sys
-
 from oneleader.api.exporting import build_model, has_several_sizes
 from oneleader.cli.options.traces import GraphOptions
-from oneleader.cli.output.console import exit_on_error, fail, read_checked, write
+from oneleader.cli.output.console import exit_on_error, fail, print_note, read_checked, write
 from oneleader.cli.output.formats import GRAPHS
 from oneleader.cli.shared.nodes_option import resolve_sizes
 from oneleader.modelcheck.render.state_graph import TooManyStatesError, build_state_graph
@@ -26,7 +24,7 @@ def run(request: GraphOptions) -> None:
     except (TooManyStatesError, ValueError) as error:
         fail(str(error))
     if model.given or find_founder_variables(protocol) or has_several_sizes(protocol, request.within):
-        print(f"oneleader: the graph shows only {describe_sizes(model)}", file=sys.stderr)
+        print_note(f"the graph shows only {describe_sizes(model)}")
     text = GRAPHS[request.to](graph)
     if request.out is None:
         print(text, end="")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 
 from oneleader.cli.options.fences import FenceOptions
-from oneleader.cli.output.console import fail, handle_output_errors
+from oneleader.cli.output.console import fail, handle_output_errors, print_prose
 from oneleader.tools.fence.postgresql import InvalidTableNameError, build_fence_sql
 
 COVERAGE_NOTE = (
@@ -59,4 +59,4 @@ def _print_sql(request: FenceOptions) -> None:
         fail(str(error))
     with handle_output_errors():
         print(text, end="")
-    print(COVERAGE_NOTE, file=sys.stderr)
+    print_prose(COVERAGE_NOTE, file=sys.stderr)

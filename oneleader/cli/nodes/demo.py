@@ -13,7 +13,7 @@ from click.exceptions import Exit
 from oneleader.cli.nodes.generate import emit
 from oneleader.cli.nodes.preflight import list_warnings, print_warnings
 from oneleader.cli.options.nodes import DemoOptions
-from oneleader.cli.output.console import exit_on_error, fail, read
+from oneleader.cli.output.console import exit_on_error, fail, print_note, read
 from oneleader.cli.output.terminal import unwrap_stream
 from oneleader.cli.shared.simulation_options import parse_given_values
 from oneleader.codegen.python.names import attribute_name
@@ -49,7 +49,7 @@ def run(request: DemoOptions) -> None:
         fail(f"--script: {error}")
     given = convert_for_nodes(parse_given_values(protocol, tuple(size or 0 for size in sizes.values()), request.given))
     if given:
-        print(f"oneleader: the constants are {describe_given_values(given)} (see --given)", file=sys.stderr)
+        print_note(f"the constants are {describe_given_values(given)} (see --given)")
     print_warnings(list_warnings(protocol, request.spec or DEFAULT))
     changes = bool(find_founder_variables(protocol))
     tables = {attribute_name(name): values for name, values in convert_for_json(given).items()}
@@ -77,7 +77,7 @@ def run(request: DemoOptions) -> None:
                 raise
             fail(f"{start_errors.exceptions[0]}")
     if not outcome.led:
-        print(f"oneleader: {explain_no_leader(protocol)}", file=sys.stderr)
+        print_note(explain_no_leader(protocol))
     if outcome.stuck is not None:
-        print(f"oneleader: the script did not finish: {outcome.stuck}", file=sys.stderr)
+        print_note(f"the script did not finish: {outcome.stuck}")
         raise Exit(EXIT_UNFINISHED)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import shlex
 import signal
-import sys
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -22,6 +21,7 @@ from oneleader.cli.output.console import (
     fail,
     handle_output_errors,
     measure_width,
+    print_note,
     print_verdict,
     read_checked,
     save_trace,
@@ -186,7 +186,7 @@ def _prove_upgrade(cluster: MixedCluster, context: RunContext) -> ProofAttempt:
     try:
         return prove_upgrade(cluster, context)
     except MissingSolverError as error:
-        print(f"oneleader: {error}", file=sys.stderr)
+        print_note(str(error))
         raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None
     except UnprovableError as error:
         return ProofAttempt(cluster.protocol, f"proofs do not support {error.reason}")

@@ -67,7 +67,7 @@ def print_diagnostics(source: Source, diagnostics: tuple[Diagnostic, ...]) -> No
     if not diagnostics:
         return
     if sys.stderr.isatty():
-        print_styled(render_rich(source, diagnostics), sys.stderr, end="\n")
+        print_styled(render_rich(source, diagnostics, measure_terminal(sys.stderr)), sys.stderr, end="\n")
     else:
         print(render(source, diagnostics), end="", file=sys.stderr)
     annotate_diagnostics(source, diagnostics)

@@ -46,7 +46,7 @@ class _Announcements:
         """Print a result with its time. An indented line continues the previous result."""
         prefix = "" if result.startswith(" ") else f"oneleader: [{time.monotonic() - self._start:.0f} s] "
         with _lock:
-            self._waiting.append(f"{prefix}{to_single_line(result)}\n")
+            self._waiting.append(f"{prefix}{to_single_line(result)}")
             if self._is_slow:
                 self._print_announcements()
 
@@ -58,8 +58,11 @@ class _Announcements:
     def _print_announcements(self) -> None:
         self._is_slow = True
         while self._waiting:
-            sys.stderr.write(self._waiting.pop(0))
+            sys.stderr.write(self._fit(self._waiting.pop(0)) + "\n")
             sys.stderr.flush()
+
+    def _fit(self, line: str) -> str:
+        return line
 
 
 class StatusLine(_Announcements):
@@ -93,6 +96,11 @@ class StatusLine(_Announcements):
             stream.flush()
             self._is_line_open = not text.endswith("\n") if text else self._is_line_open
             return count
+
+    def _fit(self, line: str) -> str:
+        from oneleader.modelcheck.render.layout import fit_line  # Not every command needs its slow imports.
+
+        return "\n".join(fit_line(line, self._count_columns()))
 
     def _format(self) -> str:
         if self._elapsed_seconds < SLOW_SECONDS:

@@ -3,13 +3,19 @@
 from __future__ import annotations
 
 import json
-import sys
 from dataclasses import replace
 
 from click.exceptions import Exit
 
 from oneleader.cli.options.proving import RefinesOptions
-from oneleader.cli.output.console import fail, find_abstract_spec, handle_output_errors, read_checked, show_report
+from oneleader.cli.output.console import (
+    fail,
+    find_abstract_spec,
+    handle_output_errors,
+    print_note,
+    read_checked,
+    show_report,
+)
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
@@ -50,7 +56,7 @@ def _check_refinement(
     except RefinementMappingError as error:
         fail(f"{full.title} cannot be mapped to {core.title}: " + "\n  and ".join(error.reasons))
     except UnprovableError as error:
-        print(f"oneleader: proofs do not support {error.reason}", file=sys.stderr)
+        print_note(f"proofs do not support {error.reason}")
         raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None
     with handle_output_errors():
         if request.as_json:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
 from dataclasses import replace
 
@@ -10,7 +9,7 @@ from click.exceptions import Exit
 
 from oneleader import __version__
 from oneleader.api.generating import GeneratedPackage
-from oneleader.cli.output.console import exit_on_error, fail
+from oneleader.cli.output.console import exit_on_error, fail, print_note
 from oneleader.cli.reporting.sections import (
     compute_optional_sections,
     find_comparison_obstacle,
@@ -96,7 +95,7 @@ def build_report(
         except EngineUnavailableError as error:
             fail(str(error))
         except MissingSolverError as error:
-            print(f"oneleader: {error}", file=sys.stderr)
+            print_note(str(error))
             raise Exit(EXIT_UNKNOWN) from None
     inputs = replace(inputs, evidence=restrict(replace(inputs.evidence, deployment=deployment, chosen=chosen)))
     certificate = b"" if inputs.certified is None else inputs.certified.content

@@ -13,7 +13,15 @@ from click.exceptions import Exit
 from oneleader import __version__
 from oneleader.build_id import is_this_build
 from oneleader.cli.options.reporting import ReportOptions
-from oneleader.cli.output.console import exit_on_error, fail, handle_output_errors, measure_terminal, print_prose, read
+from oneleader.cli.output.console import (
+    exit_on_error,
+    fail,
+    handle_output_errors,
+    measure_terminal,
+    print_note,
+    print_prose,
+    read,
+)
 from oneleader.cli.reporting.build import build_report
 from oneleader.cli.reporting.sections import try_generate_node_as_author
 from oneleader.cli.shared.resume import open_run
@@ -170,7 +178,7 @@ def _recheck_certificate(received: ReceivedReport, protocol: Protocol, context: 
     except InvalidArchiveError as error:
         fail(str(error))
     except MissingSolverError as error:
-        print(f"oneleader: {error}", file=sys.stderr)
+        print_note(str(error))
         raise Exit(OPEN) from None
 
 
@@ -185,7 +193,7 @@ def _reject(stored: Report, reasons: Sequence[str]) -> NoReturn:
 
 def _print_findings(stored: Report, verdict: str, findings: Sequence[str]) -> None:
     with handle_output_errors():
-        print(f"{_name_spec(stored)}: {verdict}")
+        print_prose(f"{_name_spec(stored)}: {verdict}")
         for line in findings[:MAX_PRINTED_DIFFERENCES]:
             print_prose(f"  - {sanitize_line(line)}")
         if len(findings) > MAX_PRINTED_DIFFERENCES:

@@ -137,5 +137,5 @@ def _validate_outputs(request: CompareOptions) -> None:
     if request.plot.suffix.lower() not in FORMS:
         fail(f"--plot: {request.plot}: the file name must end in {' or '.join(FORMS)}")
     if importlib.util.find_spec("matplotlib") is None:
-        print(f"oneleader: --plot needs matplotlib: {format_install_command('matplotlib')}", file=sys.stderr)
+        print_note(f"--plot needs matplotlib: {format_install_command('matplotlib')}")
         raise Exit(EXIT_UNKNOWN)

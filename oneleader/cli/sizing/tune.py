@@ -5,7 +5,6 @@ from __future__ import annotations
 import importlib.util
 import json
 import math
-import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
@@ -22,6 +21,7 @@ from oneleader.cli.output.console import (
     handle_output_errors,
     make_remark_printer,
     measure_width,
+    print_note,
     read,
     write,
     write_bytes,
@@ -142,7 +142,7 @@ def _validate_plot_format(plot: Path | None) -> Literal["svg", "png"] | None:
     if form is None:
         fail(f"--plot: {plot}: the file name must end in {' or '.join(FORMS)}")
     if importlib.util.find_spec("matplotlib") is None:
-        print(f"oneleader: --plot needs matplotlib: {format_install_command('matplotlib')}", file=sys.stderr)
+        print_note(f"--plot needs matplotlib: {format_install_command('matplotlib')}")
         raise Exit(EXIT_UNKNOWN)
     return form
 

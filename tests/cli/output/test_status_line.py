@@ -83,3 +83,12 @@ def test_demo_reports_progress_on_a_terminal_before_it_reads_the_spec(stream_typ
     with pytest.raises(SystemExit):
         demo.run(DemoOptions())
     assert len(stream.getvalue().splitlines()) == lines
+
+
+def test_long_announcement_is_broken_between_words(capsys):
+    status = StatusLine(Terminal())
+    status.announce("result " * 20)
+    status.refresh(3.0)
+    text = capsys.readouterr().err
+    assert text.split().count("result") == 20
+    assert max(map(len, text.splitlines())) <= status_line.DEFAULT_COLUMNS

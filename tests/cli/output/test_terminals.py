@@ -13,6 +13,7 @@ import pytest
 from oneleader.__main__ import main
 from oneleader.cli.output.console import fit_text
 from oneleader.modelcheck.render.layout import format_section
+from oneleader.runtime.base.terminal import print_fitted
 from tests.paths import ROOT
 from tests.support.commands import cli_command
 
@@ -45,6 +46,16 @@ def test_only_a_terminal_gets_broken_lines_and_commands_stay_whole(monkeypatch: 
     fitted = fit_text(text, stream)
     assert max(map(len, fitted.splitlines())) <= 80
     assert fitted.split() == text.split() and command in fitted
+
+
+@pytest.mark.parametrize(("is_terminal", "line_count"), [(True, 3), (False, 2)])
+def test_node_breaks_its_messages_only_on_a_terminal(is_terminal, line_count, monkeypatch) -> None:
+    text, stream = f"{'a-word ' * 15}end\nsecond line", io.StringIO()
+    monkeypatch.setenv("COLUMNS", "80")
+    stream.isatty = lambda: is_terminal
+    print_fitted(text, stream)
+    assert stream.getvalue().split() == text.split()
+    assert len(stream.getvalue().splitlines()) == line_count
 
 
 def test_long_label_is_followed_by_a_space() -> None:

@@ -1,5 +1,6 @@
 """Diagnostics read as they should: golden texts, and carets that stand under what they mean."""
 
+from dataclasses import replace
 from pathlib import Path
 
 from hypothesis import given
@@ -114,3 +115,11 @@ def test_carets_align_with_span(line: str, data: st.DataObject) -> None:
 )
 def test_render_accepts_any_span(text: str, span: tuple[int, int, int, int]) -> None:
     assert render(Source("x", text), [Diagnostic("E0101", "m", Span(*span), "l", "h")]).endswith("\n1 error\n")
+
+
+def test_terminal_gets_the_same_words_within_its_width() -> None:
+    words = "several words " * 9 + "end"
+    long = [replace(case, message=words, label=words, help=words) for case in CASES]
+    fitted = render_rich(SOURCE, long, 80).plain
+    assert max(len(line) for line in fitted.splitlines() if "several" in line) <= 80
+    assert fitted.replace("|", "").split() == render(SOURCE, long).replace("|", "").split()
