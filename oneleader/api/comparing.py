@@ -17,6 +17,7 @@ from rich.console import Console
 from oneleader.api.errors import InputError, public, require_child_processes, require_positive
 from oneleader.api.generating import build_package
 from oneleader.api.results import Progress, Result, ignore
+from oneleader.codegen.python.template_values import UNCHECKED
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.search.engines import EngineUnavailableError
@@ -220,8 +221,10 @@ def compare(
 
 def _generate_node(protocol: Protocol) -> Mapping[str, str] | str:
     """Return the files of the node whose failover is simulated, or the reason why there is none."""
+    # No trial loses a disk, so only the lease layer depends on the slow proofs of the guarantees.
+    support = UNCHECKED if choose_default_lease(protocol) is None else None
     try:
-        return build_package(protocol, PACKAGE, "oneleader.runtime").files
+        return build_package(protocol, PACKAGE, "oneleader.runtime", support=support).files
     except InputError as problem:
         return str(problem).removeprefix(f"{protocol.source.name}: ")
 

@@ -20,6 +20,7 @@ from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.module import map_python_names
 from oneleader.codegen.python.names import is_reserved
 from oneleader.codegen.python.package import Follows, generate_package
+from oneleader.codegen.python.template_values import RuntimeSupport
 from oneleader.codegen.python.vendored import vendor_runtime
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.base.system_files import has_user_files
@@ -119,13 +120,17 @@ def generate(protocol: Protocol, out: str | PathLike[str], *, runtime_from: str 
 
 
 def build_package(
-    protocol: Protocol, package: str, runtime_from: str | None = None, follows: Follows | None = None
+    protocol: Protocol,
+    package: str,
+    runtime_from: str | None = None,
+    follows: Follows | None = None,
+    support: RuntimeSupport | None = None,
 ) -> GeneratedPackage:
     """Return the validated files of a package, including the runtime unless it is imported from elsewhere."""
     if runtime_from is not None and not all(part.isidentifier() for part in runtime_from.lstrip(".").split(".")):
         raise InputError(f"{runtime_from!r} is not a module name", "runtime_from")
     try:
-        emitted = generate_and_validate(protocol, runtime_from, follows)
+        emitted = generate_and_validate(protocol, runtime_from, follows, support)
     except UnsupportedConstructError as problem:
         raise InputError(f"{protocol.source.name}: code generation does not support {problem}") from None
     except MissingSolverError as problem:
@@ -139,9 +144,14 @@ def build_package(
 
 
 def generate_and_validate(
-    protocol: Protocol, runtime_from: str | None = None, follows: Follows | None = None
+    protocol: Protocol,
+    runtime_from: str | None = None,
+    follows: Follows | None = None,
+    support: RuntimeSupport | None = None,
 ) -> GeneratedPackage:
     """Generate and validate the modules of a package, excluding the runtime.
+
+    The guarantees of the runtime are proved first, unless `support` already says what the node may rely on.
 
     Raises:
         UnsupportedConstructError: Code generation does not support the spec.
@@ -151,19 +161,15 @@ def generate_and_validate(
         SourceMismatchError: The typed form, from which the code is generated, differs from the spec's text.
     """
     with check_source_beside(protocol, DEFAULT_RUN):
-        return _generate_from_typed_form(protocol, runtime_from, follows)
+        support = support or check_runtime_support(protocol, is_upgrade=follows is not None)
+        return _generate_from_typed_form(protocol, runtime_from, follows, support)
 
 
 def _generate_from_typed_form(
-    protocol: Protocol, runtime_from: str | None, follows: Follows | None
+    protocol: Protocol, runtime_from: str | None, follows: Follows | None, support: RuntimeSupport
 ) -> GeneratedPackage:
     imported = runtime_from or ".runtime"
-    files = {
-        module.name: module.text
-        for module in generate_package(
-            protocol, imported, follows, check_runtime_support(protocol, is_upgrade=follows is not None)
-        )
-    }
+    files = {module.name: module.text for module in generate_package(protocol, imported, follows, support)}
     began = time.monotonic()
     names = {kind: Names(**given) for kind, given in map_python_names(protocol).items()}
     settings = {size: make_untimed_setting(protocol, size, protocol.network, ()) for size in SIZES}
