@@ -27,6 +27,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     ScenarioResult,
     Suspect,
     check_with_needs,
+    iter_crash_scenarios,
     permute_sides,
 )
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import sample_evenly
@@ -140,6 +141,12 @@ class NativeEngine:
         return ScenarioResult(
             scenario, answer, winners, states, elapsed, reason, is_interrupted=is_interrupted, suspects=suspects
         )
+
+    def try_first_scenario(self, sizes: tuple[int, ...]) -> Status | None:
+        """Build the graphs of the scenario without failures, and return why their search has ended."""
+        if not may_be_down(self.protocol.faults) and self.protocol.leader is not None:
+            self._check(sizes, next(iter_crash_scenarios(self.protocol, sizes)), NO_AIDS)
+        return self._stopped.get((sizes, False), Status.EXHAUSTED)
 
     def rule_out(self, sizes: tuple[int, ...]) -> None:
         """Record that another search has found more than `graph_states` states for this size."""

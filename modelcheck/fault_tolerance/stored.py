@@ -7,9 +7,11 @@ therefore part of its key, and a command gets the same results with and without 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from functools import partial
 from operator import le
 
 from oneleader.modelcheck.base.earlier_runs import Store
+from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
@@ -58,6 +60,22 @@ class StoredTolerance:
 
         result, history.is_too_large = recall_or_compute(history.key, catch_up, is_final, self._run, SCENARIOS)
         return result
+
+    def exceeds_limits(self, sizes: tuple[int, ...]) -> bool:
+        """Return whether the first scenario of a size has too many states or bytes, so that no other is searched.
+
+        Call this before asking about any scenario of that size. Raises KeyboardInterrupt.
+        """
+        search = self._search
+        if search.is_too_large(sizes) or self.is_too_large(sizes):
+            return True
+        key, attempt = ("first scenario", search.identify(sizes)), partial(search.try_first_scenario, sizes)
+        status = recall_or_compute(key, attempt, (Status.EXHAUSTED, Status.DEPTH).__contains__, self._run, SCENARIOS)
+        if status is Status.CANCELLED:
+            raise KeyboardInterrupt
+        if status is Status.DEPTH:
+            search.rule_out(sizes)
+        return status in (Status.DEPTH, Status.MEMORY)
 
     def is_too_large(self, sizes: tuple[int, ...]) -> bool:
         """Return whether the graph of this size or a smaller one was too large, possibly in an earlier command."""

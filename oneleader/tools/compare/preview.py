@@ -6,11 +6,12 @@ its whole result from here. The job uses the same engines in the same order, so 
 
 from __future__ import annotations
 
+import mmap
 import os
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
@@ -43,6 +44,10 @@ class _Sample(NamedTuple):
     is_complete: bool
 
 
+class _SkippedError(Exception):
+    """The comparison no longer needs the sample of a size."""
+
+
 class Preview:
     """Announces the fault tolerance of each size as soon as anything is known, and keeps the complete samples."""
 
@@ -52,6 +57,7 @@ class Preview:
         self._search, self._announce, self._is_brief = search, announce, is_brief
         self._open_sizes = sorted(nodes)
         self._complete: dict[int, Tolerance] = {}
+        self._is_skipped = mmap.mmap(-1, max(nodes) + 1)  # The job sees later changes to this memory.
         self._job: Job[_Sample] | None = None
         self._cleanup = ExitStack()
         self._owner = os.getpid(), threading.get_ident()
@@ -80,10 +86,15 @@ class Preview:
             self._poll(True)
         return self._complete.get(nodes)
 
+    def skip(self, nodes: int) -> None:
+        """Make the job go on to the other sizes after its current scenario."""
+        self._is_skipped[nodes] = True
+
     def conclude(self, nodes: int, tolerance: Tolerance, safety: str) -> None:
         """Announce the final result of a size."""
         self._describe(nodes, tolerance, safety)
         self._open_sizes.remove(nodes)
+        self.skip(nodes)
 
     def close(self) -> None:
         self._job = None
@@ -113,23 +124,33 @@ class Preview:
         search, protocol = self._search, self._search.protocol
         with ExitStack() as cleanup:
 
-            def open_engine() -> Survives:
+            def open_engine(nodes: int) -> Survives:
                 sampled = cleanup.enter_context(SampledTolerance(search.plain, search, run))
-                return ReplayedTolerance(StoredTolerance(search, sampled, run), search.row, search.given, run)
+                replayed = ReplayedTolerance(StoredTolerance(search, sampled, run), search.row, search.given, run)
+                return partial(self._ask_unless_skipped, nodes, replayed)
 
             engines = {}
             for nodes in sorted(sizes):
                 search.rule_out(counts := sizes_of(protocol, nodes))  # Only this process's copy is changed.
-                first = count_crashes(protocol, counts, engine := open_engine())
-                emit(_Sample(nodes, first, is_complete=False))
-                known = {result.scenario: result for result in first.crashes}
-                # A result can depend on the scenarios before it.
-                is_in_order = list(known) == list(iter_crash_scenarios(protocol, counts))[: len(known)]
-                engines[nodes] = partial(_continue_after, known, engine) if is_in_order else open_engine()
+                with suppress(_SkippedError):
+                    first = count_crashes(protocol, counts, engine := open_engine(nodes))
+                    emit(_Sample(nodes, first, is_complete=False))
+                    known = {result.scenario: result for result in first.crashes}
+                    # A result can depend on the scenarios before it.
+                    is_in_order = list(known) == list(iter_crash_scenarios(protocol, counts))[: len(known)]
+                    engines[nodes] = partial(_continue_after, known, engine) if is_in_order else open_engine(nodes)
             for nodes, engine in reversed(engines.items()):  # A search is the most likely to decide the smallest size.
-                complete = evaluate_tolerance(protocol, sizes_of(protocol, nodes), engine, is_brief=self._is_brief)
-                if not any(result.is_interrupted for result in complete.unknown):
-                    emit(_Sample(nodes, complete, is_complete=True))
+                with suppress(_SkippedError):
+                    complete = evaluate_tolerance(protocol, sizes_of(protocol, nodes), engine, is_brief=self._is_brief)
+                    if not any(result.is_interrupted for result in complete.unknown):
+                        emit(_Sample(nodes, complete, is_complete=True))
+
+    def _ask_unless_skipped(
+        self, nodes: int, engine: Survives, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario
+    ) -> ScenarioResult:
+        if self._is_skipped[nodes]:
+            raise _SkippedError
+        return engine(protocol, sizes, scenario)
 
 
 def _continue_after(

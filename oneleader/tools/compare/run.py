@@ -50,7 +50,7 @@ DEFAULT_STATES = 1_000_000
 """The limits of a search if the user sets none. Unlike a time limit, they give the same result on every machine."""
 SEARCHES_PER_SIZE = 3
 """The scenarios of one size may together explore as many states as this many searches."""
-TRIALS_NICENESS = 5
+TRIALS_NICENESS = 10
 """The trials are needed last, so they yield the cores to the rest of the comparison."""
 
 
@@ -154,11 +154,10 @@ def _start_trials(
         yield lambda: stored
         return
     precompile_simulator(run)
-    if isinstance(files := generate(), str):
-        yield lambda: [SimulationResult(None, None, files)] * len(plans)
-        return
 
     def simulate(run: RunContext) -> list[SimulationResult]:
+        if isinstance(files := generate(), str):
+            return [SimulationResult(None, None, files)] * len(plans)
         results = []
         with start_workers(protocol, files, run, request.cluster) as work:
             pending = [
@@ -179,6 +178,7 @@ def _start_trials(
     if run.cache.is_active or request.cluster is not None:  # A job can use neither, and the trials are quick to save.
         yield simulate(run).copy
     elif can_fork(run):
+        check_source(protocol)  # Otherwise both processes would do this.
         build_simulator(run)
         with start_job(simulate_beside, run, unwinds=True) as job:
             # If the job has failed, the second attempt raises its error.
@@ -236,15 +236,19 @@ def _analyze_sizes(
 
     def take_sample(nodes: int) -> Tolerance | None:
         goals = {split_goal(proof.goal)[0] for proof in proofs.recovery if proof.size == nodes}
-        needs_sample = search.is_too_large(sizes_of(protocol, nodes)) and goals.isdisjoint(ELECTION_GOALS)
-        if not needs_sample or not preview.has_started or run.cache.is_active:
+        if not goals.isdisjoint(ELECTION_GOALS) or not preview.has_started or run.cache.is_active:
+            return None
+        run.report(f"size {nodes}: exploring the reachable states")
+        if not stored.exceeds_limits(sizes_of(protocol, nodes)):
+            preview.skip(nodes)
             return None
         if checks[nodes].answer is not Answer.VIOLATED:
             check_up_to(max(request.nodes))  # This process would otherwise be idle.
         return preview.wait_for(nodes, run)
 
     with SampledTolerance(search.plain, search, run) as sampled:
-        engine = ProvedTolerance(proofs.recovery, search.plain, StoredTolerance(search, sampled, run))
+        stored = StoredTolerance(search, sampled, run)
+        engine = ProvedTolerance(proofs.recovery, search.plain, stored)
         replayed = ReplayedTolerance(engine, row, assumptions.given, run)
         for nodes in sorted(request.nodes):
             check_up_to(nodes)
@@ -268,6 +272,8 @@ def _name_safety(size: SizeResult) -> str:
         return "a property is violated"
     if size.proof.status == PROVED:
         return PROVED
+    if not size.has_safety_answer and (scope := size.explored.safety) is not None:
+        return f"checked up to {scope.steps} steps"
     return Answer.HOLDS.value if size.has_safety_answer else Answer.UNKNOWN.value
 
 
