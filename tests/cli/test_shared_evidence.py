@@ -2,6 +2,7 @@
 
 import json
 import time
+from dataclasses import replace
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -9,7 +10,7 @@ import msgspec
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base import earlier_runs
+from oneleader.modelcheck.base import earlier_runs, jobs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof import prove
 from oneleader.modelcheck.proof.explain.saved_violations import (
@@ -19,9 +20,11 @@ from oneleader.modelcheck.proof.explain.saved_violations import (
     save_violation,
     write_violation,
 )
+from oneleader.modelcheck.proof.search.guarantees import prove as guarantees
 from oneleader.modelcheck.proof.trusted.certificate.manifest import read_manifest
 from oneleader.modelcheck.search import checks
 from oneleader.tools.compare import preview, run, sizes
+from oneleader.tools.report import certificates
 from oneleader.tools.report.certificates import read_records
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.verify import parse_report
@@ -189,7 +192,45 @@ def test_ctrl_c_during_the_proof_keeps_the_sampled_tolerance(monkeypatch):
     assert "1 (tested)" in result.stderr
 
 
-def test_comparison_takes_the_background_samples_and_gets_the_same_result(monkeypatch):
+@pytest.mark.parametrize(
+    ("faults", "is_violated"), [("faults: restart\n", True), ("", False)], ids=["allowed", "beyond the spec"]
+)
+def test_two_leaders_in_a_trial_are_a_violation_if_the_spec_allows_the_trial(faults, is_violated):
+    text = CORRECT.replace("with token term", "with token min(term, 6)") + faults
+    for _ in range(2):  # The second run takes the trials from the cache.
+        result = run_on(text, "compare", *SMALL_COMPARISON, "--no-prove", "--json")
+        (size,) = json.loads(result.stdout)["sizes"]
+        assert size["not_measured"]
+        assert (size["check"]["answer"] == "violated") == (result.returncode == 1) == is_violated
+
+
+def test_guarantees_are_reused_after_a_comment_but_not_after_an_edit(monkeypatch):
+    def prove_anew(text):
+        guarantees._check_spec.cache_clear()
+        return guarantees.prove_guarantees(api.parse(text), with_models=False)
+
+    text = api.load("raft").source.text
+    monkeypatch.setattr(guarantees, "confirm_guarantees", confirmed := Mock(wraps=guarantees.confirm_guarantees))
+    assert prove_anew(text) == prove_anew(f"# A comment.\n{text}")
+    assert confirmed.call_count == 1
+    assert any(result.unmet for result in prove_anew(text.replace("durable voted_for", "voted_for")))
+
+
+def test_report_after_a_proof_builds_the_same_certificate_in_a_job(monkeypatch):
+    def write():
+        assert run_on(ONE_ELECTION, "report", *COMMANDS["report"]).returncode == 0
+        return parse_report(Path("report.html").read_text()).report.claims
+
+    first = write()
+    monkeypatch.setattr(jobs, "has_free_core", lambda _: True)
+    monkeypatch.setattr(certificates, "build_certificate", built := Mock(wraps=certificates.build_certificate))
+    assert write() == first
+    assert not built.called
+    assert run_cli("report", "--check", "report.html").returncode == 0
+
+
+@pytest.mark.parametrize("checked_states", [None, 0], ids=["known beforehand", "found by the first scenario"])
+def test_comparison_takes_the_background_samples_and_gets_the_same_result(checked_states, monkeypatch):
     def compare():
         result = run_on(CORRECT, "compare", *SMALL_COMPARISON, "--nodes", "3,4", "--no-prove", "--json")
         assert result.returncode == 0
@@ -197,6 +238,10 @@ def test_comparison_takes_the_background_samples_and_gets_the_same_result(monkey
 
     monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "0")
     monkeypatch.setattr(run, "DEFAULT_STATES", 5)
+    if checked_states is not None:
+        monkeypatch.setattr(
+            run, "check_after", lambda *args, **keys: replace(sizes.check_after(*args, **keys), states=checked_states)
+        )
     monkeypatch.setattr(preview, "DELAY_SECONDS", 0.0)
     monkeypatch.setattr(sizes, "evaluate_tolerance", evaluated := Mock(wraps=sizes.evaluate_tolerance))
     monkeypatch.setattr(preview, "can_fork", lambda _: True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import replace
 from functools import partial
@@ -40,7 +40,7 @@ from oneleader.tools.compare.result import NOT_PROVED, PROVED, Assumptions, Comp
 from oneleader.tools.compare.safety import has_held_before
 from oneleader.tools.compare.sizes import analyze_size, check_after, sizes_of
 from oneleader.tools.compare.tolerance import Tolerance
-from oneleader.tools.compare.trials import SimulationResult, aggregate_results, plan_tasks
+from oneleader.tools.compare.trials import SimulationResult, aggregate_results, allows_all_trials, plan_tasks
 from oneleader.tools.compare.zones import Layout, Placement, analyze_placement
 from oneleader.tools.tune.compiled_cluster import build_simulator, precompile_simulator
 from oneleader.tools.tune.pool import start_workers
@@ -129,7 +129,11 @@ def run_comparison(
         comparison = Comparison(protocol, assumptions, tuple(sizes), 0.0, placements, any_number_goal)
         on_tolerance(comparison)
         simulations = wait_for_trials()
-        complete = tuple(map(_add_trials, sizes, simulations))
+        simulated = list(zip((*nodes, *(sum(layout.counts) for layout in request.layouts)), simulations, strict=True))
+        complete = tuple(
+            _add_unsafe_trial(protocol, size, (trials for count, trials in simulated if count == size.nodes))
+            for size in map(_add_trials, sizes, simulations)
+        )
         placements = tuple(
             replace(placement, elections=trials.elections, problem=trials.problem)
             for placement, trials in zip(placements, simulations[len(sizes) :], strict=True)
@@ -263,8 +267,12 @@ def _add_violation(size: SizeResult, trace: Trace | None) -> SizeResult:
         return size
     assert trace.violation is not None
     reason = f"{trace.violation.property}: violated after {len(trace)} steps, in a run that the prover found"
+    return replace(_mark_violated(size, reason), violation=trace)
+
+
+def _mark_violated(size: SizeResult, reason: str) -> SizeResult:
     explored = replace(size.explored, answer=Answer.VIOLATED, reason=reason, safety=None)
-    return replace(size, explored=explored, proof=replace(size.proof, status=NOT_PROVED), violation=trace)
+    return replace(size, explored=explored, proof=replace(size.proof, status=NOT_PROVED))
 
 
 def _name_safety(size: SizeResult) -> str:
@@ -326,6 +334,14 @@ def _place(size: SizeResult, layout: Layout, assumptions: Assumptions) -> Placem
 
 def _add_trials(size: SizeResult, trials: SimulationResult) -> SizeResult:
     return replace(size, elections=trials.elections, idle=trials.idle, problem=trials.problem)
+
+
+def _add_unsafe_trial(protocol: Protocol, size: SizeResult, trials: Iterable[SimulationResult]) -> SizeResult:
+    """Mark a size as violated if a trial, which has no bounds, has failed within the spec's assumptions."""
+    problem = next((result.problem for result in trials if result.is_unsafe), None)
+    if problem is None or size.explored.answer is Answer.VIOLATED or not allows_all_trials(protocol):
+        return size
+    return _mark_violated(size, f"in a simulation, {problem}; to look for a trace, use `oneleader prove`")
 
 
 def _name_sizes(protocol: Protocol, nodes: int) -> dict[str, int]:

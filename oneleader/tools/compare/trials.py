@@ -6,7 +6,9 @@ import math
 from collections.abc import Iterator, Mapping
 
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
+from oneleader.spec.environment import StateLoss, list_faults_losing
 from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import Protocol
 from oneleader.tools.tune.estimates import Estimate, estimate_mean, estimate_probability, estimate_quantile
 from oneleader.tools.tune.trials import (
     Election,
@@ -68,11 +70,15 @@ class IdleStatistics:
 
 @immutable
 class SimulationResult:
-    """The simulation results for one size. If they are None, `problem` gives the reason."""
+    """The simulation results for one size. If they are None, `problem` gives the reason.
+
+    The problem `is_unsafe` if two processes led with the same token, or if a step failed.
+    """
 
     elections: Elections | None
     idle: IdleStatistics | None
     problem: str = ""
+    is_unsafe: bool = False
 
 
 @immutable
@@ -129,8 +135,17 @@ def aggregate_results(results: Iterator[list[Election] | Stretch], plan: Plan) -
             else:
                 elections += result
     except (NoStableLeaderError, TwoLeadersError, ImpossibleStepError) as problem:
-        return SimulationResult(None, None, str(problem))
+        return SimulationResult(None, None, str(problem), is_unsafe=not isinstance(problem, NoStableLeaderError))
     return SimulationResult(_summarize_elections(elections, plan), _summarize_idle(stretches) if stretches else None)
+
+
+def allows_all_trials(protocol: Protocol) -> bool:
+    """Return whether the spec's assumptions allow every trial, which may delay messages and restart any process."""
+    restarts = [
+        fault for fault in protocol.faults if fault.kind in list_faults_losing(StateLoss.MEMORY) and fault.up_to is None
+    ]
+    may_restart = all(any(fault.happens_to(kind.name) for fault in restarts) for kind in protocol.kinds)
+    return may_restart and protocol.network.is_growing_set and not protocol.timed
 
 
 def _summarize_idle(stretches: list[Stretch]) -> IdleStatistics:
