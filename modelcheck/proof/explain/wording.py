@@ -43,10 +43,11 @@ RUN_TIME_SUMMARIES = dict(
     zip(
         (assumption for assumptions in claims.ASSUMPTIONS.values() for assumption in assumptions),
         (
-            "all run with `exclusive` and within `clock-drift`",
-            "leaders stop within `cleanup`, which a paused one may not",
-            *["an emptied or restored node meets peers that remember its writes within 1 s"] * 2,
-            "no name is in use twice",
+            "all have `exclusive` on and clocks within `clock-drift`",
+            "a leader stops within `cleanup` of losing its lease (a paused process may not)",
+            "a node without its state reaches a peer that remembers it within 1 s",
+            "the peers of a restored node can tell that its backup is old",
+            "no two processes share a name",
         ),
         strict=True,
     )
