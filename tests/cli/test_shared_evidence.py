@@ -202,6 +202,16 @@ def test_two_leaders_in_a_trial_are_a_violation_if_the_spec_allows_the_trial(fau
         (size,) = json.loads(result.stdout)["sizes"]
         assert size["not_measured"]
         assert (size["check"]["answer"] == "violated") == (result.returncode == 1) == is_violated
+    table = run_on(text, "compare", *SMALL_COMPARISON, "--no-prove").stdout
+    assert ("safety in trials" in table) == is_violated
+
+
+def test_report_refutes_the_property_that_a_trial_violates(monkeypatch):
+    monkeypatch.setattr(certificates, "build_certificate", lambda *_: None)
+    text = CORRECT.replace("with token term", "with token min(term, 6)") + "faults: restart\n"
+    assert run_on(text, "report", *COMMANDS["report"], "--with", "comparison").returncode == 1
+    assert "one_leader_per_token" in str(parse_report(Path("report.html").read_text()).report.claims[0])
+    assert run_cli("report", "--check", "report.html").returncode == 0
 
 
 def test_guarantees_are_reused_after_a_comment_but_not_after_an_edit(monkeypatch):

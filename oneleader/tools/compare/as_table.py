@@ -159,6 +159,8 @@ def _format_tolerated_partitions(size: SizeResult) -> str:
 
 
 def _format_verdict(size: SizeResult) -> str:
+    if size.violated_in_trial:
+        return "VIOLATED in a trial"
     return {Answer.HOLDS: "holds", Answer.VIOLATED: "VIOLATED", Answer.UNKNOWN: "unknown"}[size.explored.answer]
 
 

@@ -68,11 +68,10 @@ def list_warnings(comparison: Comparison) -> list[str]:
 def _list_size_warnings(protocol: Protocol, size: SizeResult) -> Iterator[str]:
     name = format_size(protocol, size)
     if size.explored.answer is Answer.VIOLATED:
-        command = "check" if size.violation is None else "prove"
-        yield (
-            f"{name}: the protocol violates a property ({size.explored.reason}); run `oneleader {command}` for the "
-            "counterexample"
-        )
+        advice = f"run `oneleader {'check' if size.violation is None else 'prove'}` for the counterexample"
+        if size.violated_in_trial:
+            advice = "`oneleader simulate` may find a run that shows it"
+        yield f"{name}: the protocol violates a property ({size.explored.reason}); {advice}"
     for case in size.tolerance.split_brain:
         yield (
             f"{name}: split brain in the partition {describe_scenario(protocol, case.scenario)}: "

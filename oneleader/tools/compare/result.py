@@ -75,6 +75,8 @@ class SizeResult:
     proof: ProofStatus
     violation: Trace | None = None
     """A run from the prover that violates safety beyond the bounds of the check."""
+    violated_in_trial: str = ""
+    """The property that only a simulated trial has violated, if any. Such a violation has no trace."""
 
     @property
     def sizes(self) -> tuple[int, ...]:

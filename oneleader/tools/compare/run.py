@@ -248,7 +248,9 @@ def _analyze_sizes(
             return None
         if checks[nodes].answer is not Answer.VIOLATED:
             check_up_to(max(request.nodes))  # This process would otherwise be idle.
-        return preview.wait_for(nodes, run)
+        sample = preview.wait_for(nodes, run)
+        # The job blames an unknown result on the limit on states, even if this search has run out of memory.
+        return None if sample is not None and sample.unknown and not search.is_repeatable else sample
 
     with SampledTolerance(search.plain, search, run) as sampled:
         stored = StoredTolerance(search, sampled, run)
@@ -338,10 +340,13 @@ def _add_trials(size: SizeResult, trials: SimulationResult) -> SizeResult:
 
 def _add_unsafe_trial(protocol: Protocol, size: SizeResult, trials: Iterable[SimulationResult]) -> SizeResult:
     """Mark a size as violated if a trial, which has no bounds, has failed within the spec's assumptions."""
-    problem = next((result.problem for result in trials if result.is_unsafe), None)
-    if problem is None or size.explored.answer is Answer.VIOLATED or not allows_all_trials(protocol):
+    failed = next((result for result in trials if result.violated), None)
+    if failed is None or size.explored.answer is Answer.VIOLATED or not allows_all_trials(protocol):
         return size
-    return _mark_violated(size, f"in a simulation, {problem}; to look for a trace, use `oneleader prove`")
+    reason = f"{failed.violated}: in a simulated trial, {failed.problem}"
+    if size.proof.status == PROVED:
+        reason += "; this contradicts the proof, so Oneleader has a bug"
+    return replace(_mark_violated(size, reason), violated_in_trial=failed.violated)
 
 
 def _name_sizes(protocol: Protocol, nodes: int) -> dict[str, int]:

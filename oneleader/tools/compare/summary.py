@@ -117,6 +117,14 @@ def format_conclusion(comparison: Comparison, width: int, table_width: int | Non
         "95 % confidence interval" if has_trials else "not measured",
         table_width,
     )
+    if any(size.violated_in_trial for size in comparison.of_sizes):
+        yield _format_row(
+            comparison,
+            "safety in trials",
+            lambda column: "violated" if column.size.violated_in_trial else NOTHING,
+            "simulated without bounds",
+            table_width,
+        )
     yield from format_runs(comparison, width)
     paragraphs = [
         *(f"{warning}." for warning in list_warnings(comparison)),

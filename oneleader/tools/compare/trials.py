@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Mapping
 
+from oneleader.modelcheck.semantics.properties import NO_RUNTIME_ERRORS, ONE_LEADER_PER_TOKEN
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
 from oneleader.spec.environment import StateLoss, list_faults_losing
 from oneleader.spec.immutable import immutable
@@ -72,13 +73,13 @@ class IdleStatistics:
 class SimulationResult:
     """The simulation results for one size. If they are None, `problem` gives the reason.
 
-    The problem `is_unsafe` if two processes led with the same token, or if a step failed.
+    `violated` is the standard property that was false in a trial, if any.
     """
 
     elections: Elections | None
     idle: IdleStatistics | None
     problem: str = ""
-    is_unsafe: bool = False
+    violated: str = ""
 
 
 @immutable
@@ -135,7 +136,8 @@ def aggregate_results(results: Iterator[list[Election] | Stretch], plan: Plan) -
             else:
                 elections += result
     except (NoStableLeaderError, TwoLeadersError, ImpossibleStepError) as problem:
-        return SimulationResult(None, None, str(problem), is_unsafe=not isinstance(problem, NoStableLeaderError))
+        properties: dict[type, str] = {TwoLeadersError: ONE_LEADER_PER_TOKEN, ImpossibleStepError: NO_RUNTIME_ERRORS}
+        return SimulationResult(None, None, str(problem), properties.get(type(problem), ""))
     return SimulationResult(_summarize_elections(elections, plan), _summarize_idle(stretches) if stretches else None)
 
 

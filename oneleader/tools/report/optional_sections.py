@@ -51,7 +51,7 @@ def iter_violations(extras: Extras) -> Iterator[RefutedProperty]:
     if extras.comparison is not None:
         for size in extras.comparison.of_sizes:
             if size.explored.answer is Answer.VIOLATED and size.violation is None:
-                yield RefutedProperty("", size.model, size.explored.reason, None)
+                yield RefutedProperty(size.violated_in_trial, size.model, size.explored.reason, None)
     failure = extras.simulation.wrong if extras.simulation is not None else None
     if failure is not None and failure.trace is not None:
         problem = failure.run.problem
