@@ -11,11 +11,12 @@ error[E0203]: there is no variable `trem`
 
 from __future__ import annotations
 
+import sys
 import textwrap
 import unicodedata
 from collections.abc import Iterable, Iterator
 
-from rich.cells import cell_len
+from rich.cells import cell_len, set_cell_size
 from rich.text import Text
 
 from oneleader.spec.diagnostics import Diagnostic
@@ -44,7 +45,7 @@ def render(source: Source, diagnostics: Iterable[Diagnostic]) -> str:
 
 
 def render_rich(source: Source, diagnostics: Iterable[Diagnostic], columns: int | None = None) -> Text:
-    """Render the same text as `render`, with colours. Everything but the quoted source is fitted to `columns`."""
+    """Render the same text as `render`, with colours. Beyond `columns`, text is wrapped and source is clipped."""
     return Text.assemble(*_render_all(source, tuple(diagnostics), columns), end="", no_wrap=True)
 
 
@@ -79,12 +80,13 @@ def _render_diagnostic(source: Source, diagnostic: Diagnostic, columns: int | No
     if has_location:
         yield " " * width + " |\n", GUTTER
         render_source = _render_single_line if _find_last_line(source, span) == span.line else _render_multiline
-        *quote, (carets, _) = render_source(source, diagnostic, width, style)
+        *quote, (carets, _) = render_source(source, diagnostic, width, style, (columns or sys.maxsize) - width - 3)
         yield from (*quote, (carets, style))
         label = f" {sanitize_line(diagnostic.label)}".rstrip()
         if label and columns is not None and width + 3 + len(carets + label) > columns:
-            yield "\n" + " " * width + " | ", GUTTER
-            label = _fill(diagnostic.label, width + 3, columns)
+            for line in _fill(diagnostic.label, width + 3, columns).split("\n"):
+                yield from (("\n" + " " * width + " | ", GUTTER), (line.lstrip(), style))
+            label = ""
         yield label + "\n", style
     elif diagnostic.label:
         yield " " * width + " = ", GUTTER
@@ -105,7 +107,7 @@ def _fill(text: str, margin: int, columns: int | None) -> str:
     return f"\n{' ' * margin}".join(lines)
 
 
-def _render_single_line(source: Source, diagnostic: Diagnostic, width: int, style: str) -> Iterator[Piece]:
+def _render_single_line(source: Source, diagnostic: Diagnostic, width: int, style: str, room: int) -> Iterator[Piece]:
     span = diagnostic.span
     line = source.line(diagnostic.span.line).rstrip("\r")
     begin = span.column - 1
@@ -115,13 +117,16 @@ def _render_single_line(source: Source, diagnostic: Diagnostic, width: int, styl
     before += max(begin - len(line), 0)
     clipped, cut = _clip_line(line, begin, end)
     before -= cut
+    if cell_len(clipped) >= room and before > room // 2 and before + within > room - len("..."):
+        start = set_cell_size(clipped, before - room // 4).rstrip()
+        clipped, before = "..." + clipped[len(start) :], before - cell_len(start) + len("...")
     yield f"{span.line:>{width}} |", GUTTER
-    yield f" {clipped}".rstrip() + "\n", ""
+    yield f" {_truncate(clipped, room)}".rstrip() + "\n", ""
     yield " " * width + " | ", GUTTER
-    yield " " * before + "^" * max(min(within, MAX_LINE_COLUMNS // 2), 1), style
+    yield " " * before + "^" * max(min(within, MAX_LINE_COLUMNS // 2, room - before), 1), style
 
 
-def _render_multiline(source: Source, diagnostic: Diagnostic, width: int, style: str) -> Iterator[Piece]:
+def _render_multiline(source: Source, diagnostic: Diagnostic, width: int, style: str, room: int) -> Iterator[Piece]:
     """Render a multi-line span with a bar in the margin that ends in a caret under its last character."""
     span = diagnostic.span
     last = _find_last_line(source, span)
@@ -133,11 +138,15 @@ def _render_multiline(source: Source, diagnostic: Diagnostic, width: int, style:
             continue
         yield f"{number:>{width}} | ", GUTTER
         yield ("/ " if number == span.line else "| "), style
-        yield _sanitize(source.line(number).rstrip("\r")).rstrip() + "\n", ""
+        yield _truncate(_sanitize(source.line(number).rstrip("\r")).rstrip(), room - 2) + "\n", ""
     end = span.end_column - 1 if last == span.end_line else len(source.line(last))
     under = max(_measure_width(source.line(last)[:end]) - 1, 0)
     yield " " * width + " | ", GUTTER
-    yield "|_" + "_" * under + "^", style
+    yield "|_" + "_" * min(under, room - 3) + "^", style
+
+
+def _truncate(text: str, room: int) -> str:
+    return text if cell_len(text) <= room else set_cell_size(text, room - len("...")) + "..."
 
 
 def _clip_line(line: str, begin: int, end: int) -> tuple[str, int]:

@@ -123,3 +123,12 @@ def test_terminal_gets_the_same_words_within_its_width() -> None:
     fitted = render_rich(SOURCE, long, 80).plain
     assert max(len(line) for line in fitted.splitlines() if "several" in line) <= 80
     assert fitted.replace("|", "").split() == render(SOURCE, long).replace("|", "").split()
+
+
+def test_clipped_source_keeps_the_carets_under_the_span() -> None:
+    for column in range(1, 200, 7):
+        source = Source("a.elect", "x" * (column - 1) + "NAME" + "y" * 50 + "\n")
+        span = replace(CASES[0].span, line=1, end_line=1, column=column, end_column=column + 4)
+        lines = render_rich(source, [Diagnostic("E0203", "unknown", span, "not declared")], 80).plain.splitlines()
+        assert max(map(len, lines)) <= 80
+        assert lines[3].index("NAME") == lines[4].index("^^^^")
