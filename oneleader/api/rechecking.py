@@ -28,6 +28,7 @@ from oneleader.modelcheck.proof.trusted.certificate.recheck import recheck as re
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_missing_node
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
+from oneleader.modelcheck.render.layout import COLUMNS
 from oneleader.spec.protocol import Protocol
 
 
@@ -60,12 +61,12 @@ class RecheckResult(Result):
     def to_json(self) -> dict[str, Any]:
         return recheck_to_json(self.rechecked, self.protocol, self.seconds)
 
-    def to_text(self) -> str:
+    def to_text(self, *, columns: int = COLUMNS) -> str:
         verdict = self.rechecked
         # A certificate does not record the name of its spec's file.
         if self.protocol is not None and self.protocol.source.sha256 == verdict.spec_sha256:
             verdict = replace(verdict, protocol=self.protocol.title)
-        return "".join(f"{line}\n" for line in describe_recheck(verdict, self.seconds))
+        return "".join(f"{line}\n" for line in describe_recheck(verdict, self.seconds, columns))
 
 
 @public

@@ -126,7 +126,7 @@ def _explain_answer(
         yield from format_section("Next step", [*_list_next_steps(proof, failure, found_count), *advice], width)
         if failure is not None and failure.suggestion is not None:
             yield from _describe_suggestion(proof.original, failure.suggestion, width)
-        yield from describe_lease_templates(proof)
+        yield from describe_lease_templates(proof, width)
     else:
         yield from format_section("Quorums", (f"{size.description}: {size.refused}" for size in proof.sizes), width)
         if failure is not None and failure.trace is not None:
@@ -173,7 +173,9 @@ def describe_announcement(announcement: Announcement) -> str:
     return f"proved some of the safety properties for {scope}; still open: {list_property_names(others)}"
 
 
-def describe_interim(proof: Proof, failure: ProofFailure | None, found_count: int) -> Iterator[str]:
+def describe_interim(
+    proof: Proof, failure: ProofFailure | None, found_count: int, width: int = COLUMNS
+) -> Iterator[str]:
     """Describe an unfinished proof: what is proved, what is open, and what the user can do about it."""
     proved = list_proved_names(proof)
 
@@ -188,11 +190,11 @@ def describe_interim(proof: Proof, failure: ProofFailure | None, found_count: in
             f"for {scope}: {summarize_properties(proof.original, names)}" for scope, names in names_by_scope.items()
         )
 
-    yield from format_section("Proved", list(list_properties(is_proved=True)) or ["nothing yet"])
-    yield from format_section("Open", list_properties(is_proved=False))
+    yield from format_section("Proved", list(list_properties(is_proved=True)) or ["nothing yet"], width)
+    yield from format_section("Open", list_properties(is_proved=False), width)
     yield from format_in_full("Assumptions", list_assumptions(proof, failure), COLUMNS)
-    yield from format_section("Problem", _list_problems(proof, failure, omitted=NOT_FINISHED))
-    yield from format_section("Next step", _list_next_steps(proof, failure, found_count))
+    yield from format_section("Problem", _list_problems(proof, failure, omitted=NOT_FINISHED), width)
+    yield from format_section("Next step", _list_next_steps(proof, failure, found_count), width)
     if failure is not None and failure.suggestion is not None:
         yield from _describe_suggestion(proof.original, failure.suggestion, COLUMNS)
 

@@ -19,7 +19,7 @@ from oneleader.modelcheck.proof.trusted.effects import list_effects
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrites.majorities import declare_majorities
 from oneleader.modelcheck.proof.trusted.statements import format_fault_kinds
-from oneleader.modelcheck.render.layout import format_section
+from oneleader.modelcheck.render.layout import COLUMNS, format_section
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import ProcessType, SetType
@@ -55,11 +55,11 @@ def iter_clock_advice(proof: Proof) -> Iterator[str]:
         yield "No timer is sure to outlast another by a whole tick, so none were compared. Try a shorter `tick`."
 
 
-def describe_lease_templates(proof: Proof) -> Iterator[str]:
+def describe_lease_templates(proof: Proof, width: int = COLUMNS) -> Iterator[str]:
     """Yield the section with the templates for the first group of properties that is unproved and has a lease."""
     failed = (part for part in proof.parts if not part.is_part_proved and lacks_invariant(part))
     if templates := next(filter(None, map(format_lease_templates, failed)), ""):
-        yield from format_section("Templates", [PLACEHOLDERS])
+        yield from format_section("Templates", [PLACEHOLDERS], width)
         yield ""
         yield templates
 

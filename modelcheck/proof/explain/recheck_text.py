@@ -19,7 +19,7 @@ from oneleader.modelcheck.render.labels import (
     describe_property,
     name_property,
 )
-from oneleader.modelcheck.render.layout import count, format_section
+from oneleader.modelcheck.render.layout import COLUMNS, count, format_section
 from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind
 
@@ -34,21 +34,21 @@ RECHECK_VERDICTS = {
 }
 
 
-def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str]:
+def describe_recheck(result: CertificateVerdict, seconds: float, width: int = COLUMNS) -> Iterator[str]:
     """Describe the verification of a certificate, and end with the verdict."""
     counted = result.counted
     yield f"{result.protocol} (spec {result.spec_sha256[:12]})"
     spec = result.spec
     describe = name_property if spec is None else partial(describe_property, spec)
     for claim in result.claims:
-        yield from format_section("Claims", map(sanitize_line, _list_claim(claim, describe)))
+        yield from format_section("Claims", map(sanitize_line, _list_claim(claim, describe)), width)
     recovery = list_recovery(result.recovery, describe)
-    yield from format_section("Recovery", map(sanitize_line, recovery))
-    yield from format_section("At run time", describe_guarantees(result.guarantees))
+    yield from format_section("Recovery", map(sanitize_line, recovery), width)
+    yield from format_section("At run time", describe_guarantees(result.guarantees), width)
     timing = (line for claim in result.claims for line in claim.time)
     partitions = [PARTITIONS] if result.holds and result.claims and result.covers_partitions else []
-    yield from format_section("Assumptions", [result.assumptions, *partitions, *timing, *result.trusted])
-    yield from format_section("Not claimed", _list_unclaimed(result))
+    yield from format_section("Assumptions", [result.assumptions, *partitions, *timing, *result.trusted], width)
+    yield from format_section("Not claimed", _list_unclaimed(result), width)
     obligations, sat_proofs = count(counted.obligations, "obligation"), count(counted.refutations, "SAT proof")
     method = [
         f"{result.solver} checked {obligations} that were rebuilt from the spec ({seconds:.1f} s).",
@@ -56,10 +56,10 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
         *(() if result.wrong else (*result.method, *describe_skips(result.skips))),
     ]
     is_unchecked = result.wrong and not counted.obligations and not counted.refutations
-    yield from format_section("Method", [NOTHING_CHECKED] if is_unchecked else map(sanitize_line, method))
+    yield from format_section("Method", [NOTHING_CHECKED] if is_unchecked else map(sanitize_line, method), width)
     problems = (*result.wrong, *result.open)
     more = [f"and {len(problems) - MAX_PROBLEMS} more"] if len(problems) > MAX_PROBLEMS else []
-    yield from format_section("Problems", [*problems[:MAX_PROBLEMS], *more])
+    yield from format_section("Problems", [*problems[:MAX_PROBLEMS], *more], width)
     verdict = f"{result.protocol}: {RECHECK_VERDICTS[recheck_answer(result)]}"
     if result.is_for_other_spec:
         verdict = f"{result.protocol}: {FOR_OTHER_SPEC}"

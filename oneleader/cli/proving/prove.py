@@ -142,7 +142,7 @@ def _measure_interim_width() -> int:
 def _print_interim(result: ProofResult) -> None:
     trace = None if result.failure is None else result.failure.trace
     chart = "" if trace is None else format_chart(trace, _measure_interim_width())
-    lines = describe_interim(result.proof, result.failure, result.found_count)
+    lines = describe_interim(result.proof, result.failure, result.found_count, _measure_interim_width())
     heading = f"no verdict after {result.seconds:.0f} s; the prover continues, and Ctrl-C keeps what it has found"
     print_note("\n".join((heading, "", *([chart] if chart else []), *lines)))
 

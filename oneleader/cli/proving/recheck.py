@@ -6,7 +6,15 @@ from click.exceptions import Exit
 
 from oneleader.api.rechecking import run_recheck
 from oneleader.cli.options.proving import RecheckOptions
-from oneleader.cli.output.console import exit_on_error, fail, handle_output_errors, print_json, print_prose, read
+from oneleader.cli.output.console import (
+    exit_on_error,
+    fail,
+    handle_output_errors,
+    measure_width,
+    print_json,
+    print_prose,
+    read,
+)
 from oneleader.cli.shared.resume import open_run, refuse_inside
 from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCertificateError, read_manifest
 
@@ -22,7 +30,7 @@ def run(request: RecheckOptions) -> None:
             print_json(result.to_json())
         else:
             with handle_output_errors():
-                print_prose(result.to_text(), end="")
+                print_prose(result.to_text(columns=measure_width()), end="")
         raise Exit(result.exit_status)
 
 

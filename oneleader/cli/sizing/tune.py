@@ -22,6 +22,7 @@ from oneleader.cli.output.console import (
     make_remark_printer,
     measure_width,
     print_note,
+    print_prose,
     read,
     write,
     write_bytes,
@@ -128,7 +129,7 @@ def _tune(
                 _format_report(protocol, ground, request, measurements, pareto_front, recommendation, elapsed), end=""
             )
         else:
-            print(*_summarize(protocol, ground, request, measurements, pareto_front, recommendation), sep="\n")
+            print_prose(*_summarize(protocol, ground, request, measurements, pareto_front, recommendation))
 
 
 # Options -------------------------------------------------------------------------------------------------------------

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from oneleader.modelcheck.render.layout import format_section
+from oneleader.modelcheck.render.layout import COLUMNS, format_section
 from oneleader.tools.lease.analysis import Analysis, Question, TimeBound
 from oneleader.tools.lease.config.programs import UnreadSource
 from oneleader.tools.lease.electors import Elector, TtlElector
@@ -59,7 +59,9 @@ def format_condition(report: ProgramReport) -> Iterator[str]:
         yield f"  {label}this verdict assumes defaults that an unread source may override; pass {options}"
 
 
-def format_analysis(elector: Elector, analysis: Analysis, report: ProgramReport | None = None) -> Iterator[str]:
+def format_analysis(
+    elector: Elector, analysis: Analysis, report: ProgramReport | None = None, width: int = COLUMNS
+) -> Iterator[str]:
     """Yield the lines of the report. `report` says where the settings came from, if that was a file.
 
     The lines of a partial analysis are a prefix of those of the complete one.
@@ -91,9 +93,9 @@ def format_analysis(elector: Elector, analysis: Analysis, report: ProgramReport 
         stall = format_duration(analysis.tolerated_stall)
         yield f"  the leader keeps its lease if {elector.server_label} stops responding for up to {stall}"
     yield ""
-    yield from format_section("Settings", _list_settings(elector, analysis))
-    yield from format_section("Assumptions", elector.list_assumptions(settings))
-    yield from format_section("Method", analysis.method.split("; "))
+    yield from format_section("Settings", _list_settings(elector, analysis), width)
+    yield from format_section("Assumptions", elector.list_assumptions(settings), width)
+    yield from format_section("Method", analysis.method.split("; "), width)
 
 
 def _list_settings(elector: Elector, analysis: Analysis) -> Iterator[str]:

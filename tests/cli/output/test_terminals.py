@@ -15,7 +15,7 @@ from oneleader.cli.output.console import fit_text
 from oneleader.modelcheck.render.layout import format_section
 from oneleader.runtime.base.terminal import print_fitted
 from tests.paths import ROOT
-from tests.support.commands import cli_command
+from tests.support.commands import cli_command, run_cli
 
 BROKEN = ROOT / "spec" / "broken" / "vote_forgotten.elect"
 
@@ -56,6 +56,13 @@ def test_node_breaks_its_messages_only_on_a_terminal(is_terminal, line_count, mo
     print_fitted(text, stream)
     assert stream.getvalue().split() == text.split()
     assert len(stream.getvalue().splitlines()) == line_count
+
+
+def test_sections_of_lease_are_wrapped_only_once(monkeypatch) -> None:
+    monkeypatch.setattr("oneleader.cli.output.console.measure_terminal", lambda _: 80)
+    text = run_cli("lease", "kubernetes").stdout
+    _, *continued = text[text.index("Assumptions:") : text.index("Method:")].splitlines()
+    assert continued and all(line.startswith(" " * 14) and len(line) <= 80 for line in continued)
 
 
 def test_long_label_is_followed_by_a_space() -> None:
