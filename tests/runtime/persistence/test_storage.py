@@ -462,17 +462,19 @@ def test_non_utf8_schema_is_reported_as_damage(stored: Path) -> None:
 
 
 @pytest.mark.external("strace")
-@pytest.mark.parametrize("every", [401, 61])
+@pytest.mark.parametrize(("every", "part", "parts"), [(401, 0, 1), *((61, part, 8) for part in range(8))])
 def test_corrupt_interrupted_write_loads_old_or_new_or_is_rejected(
-    memory_folder: Path, stored: Path, every: int
+    memory_folder: Path, stored: Path, every: int, part: int, parts: int
 ) -> None:
+    """Try the finer damage in parts, because all of it together can exceed the timeout of a test."""
     for size, opened, events in stores(stored):
         disk = opened
         dense_bytes = len(disk.cached()[STATE]) if size == 1 else CLOSED_BYTES
         for event in takewhile(lambda event: not isinstance(event, Said), events):
             disk = disk.after(event)
             states = (numbered(2), numbered(3, size), None)
-            for damaged in (*cut(disk.cached(), every, dense_bytes), *flipped(disk.cached(), every, dense_bytes)):
+            variants = (*cut(disk.cached(), every, dense_bytes), *flipped(disk.cached(), every, dense_bytes))
+            for damaged in variants[part::parts]:
                 assert found_in(memory_folder / "damaged", damaged) in states
 
 
