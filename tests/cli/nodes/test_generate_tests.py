@@ -31,6 +31,8 @@ REQUESTS = {
     "ring": {"call_election"},
 }
 """The actions and inputs about which `generate` warns, because a node does not run them by itself."""
+VOTE_BY_DATA = {"raft_log"}
+"""The specs whose votes depend on data that an operator must restore after a lost disk."""
 FILES = {"conftest.py", "steps.ndjson", *(f"test_elected_{of}.py" for of in ("steps", "values", "runs"))}
 DONE, BAD_INPUT = 0, 2
 PASSED, FAILED, MISUSED = 0, 1, 4
@@ -98,9 +100,12 @@ def test_generated_tests_pass_for_each_protocol(name: str, tmp_path: Path) -> No
     done = generate("--out", str(tmp_path / "elected"), "--with-tests", str(tmp_path / "tests"), spec=spec)
     assert done.returncode == DONE
     warnings = [line for line in done.stderr.splitlines() if "may keep acting as leader" not in line]
-    assert all("`ask`" in line for line in warnings), done.stderr
-    assert bool(warnings) == (name in REQUESTS), done.stderr
+    requests = [line for line in warnings if "`ask`" in line]
+    confirmations = [line for line in warnings if "`confirm-restored`" in line]
     # A search that times out also names the requests that it could not rule out.
+    undecided = [line for line in warnings if name in REQUESTS and f"`oneleader check {spec}`" in line]
+    assert set(warnings) == {*requests, *confirmations, *undecided}, done.stderr
+    assert (bool(requests), bool(confirmations)) == (name in REQUESTS, name in VOTE_BY_DATA), done.stderr
     assert all(f"`{request}`" in done.stderr for request in REQUESTS.get(name, ())), done.stderr
     assert (names(tmp_path), names(tmp_path / "tests")) == ({"elected", "tests"}, FILES)
     ran = pytest_on(tmp_path / "tests")
