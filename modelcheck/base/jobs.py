@@ -75,12 +75,14 @@ class Job(Generic[T]):
     Attributes:
         is_done: Whether the work has ended, and all of its results have been taken.
         error: The exception that ended the work, or ChildProcessError if its process died.
+        exit_code: The exit status of the process, or the negated number of its signal, if that is known.
     """
 
     def __init__(self, process_id: int, mailbox: Mailbox[tuple[_Kind, Any]], report: Callable[[str], None]) -> None:
         self._process_id, self._mailbox, self._report = process_id, mailbox, report
         self._has_exited = self.is_done = False
         self.error: BaseException | None = None
+        self.exit_code: int | None = None
 
     @property
     def is_running(self) -> bool:
@@ -121,8 +123,12 @@ class Job(Generic[T]):
                 self._reap(0)
 
     def _reap(self, flags: int) -> None:
+        if self._has_exited:
+            return
         try:
-            self._has_exited = self._has_exited or os.waitpid(self._process_id, flags)[0] != 0
+            process_id, status = os.waitpid(self._process_id, flags)
+            if process_id:
+                self._has_exited, self.exit_code = True, os.waitstatus_to_exitcode(status)
         except ChildProcessError:  # An embedding program has collected it, or this process is its sibling.
             self._has_exited = True
 

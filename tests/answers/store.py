@@ -91,7 +91,18 @@ def _log(event: str, cpu_seconds: float) -> None:
         _append(Path(log), f"{event} {cpu_seconds:.4f}\n")
 
 
-def recall(query: str, limit: float, solve: Callable[[], str], was_interrupted: Callable[[], bool] = bool) -> str:
+def _measure_children() -> float:
+    times = os.times()
+    return times.children_user + times.children_system
+
+
+def recall(
+    query: str,
+    limit: float,
+    solve: Callable[[], str],
+    was_interrupted: Callable[[], bool] = bool,
+    measure_other_cpu: Callable[[], float] = float,
+) -> str:
     """Return the newest stored output for a query and a time limit, or else call `solve`."""
     if not (directory := os.environ.get(STORE_VARIABLE)):
         return solve()
@@ -102,9 +113,9 @@ def recall(query: str, limit: float, solve: Callable[[], str], was_interrupted: 
                 os.utime(path)
             _log("reused", 0)
             return known.output
-    started, cpu_started = monotonic(), thread_time()
+    started, cpu_started = monotonic(), thread_time() + measure_other_cpu()
     output = solve()
-    cpu_seconds = thread_time() - cpu_started
+    cpu_seconds = thread_time() + measure_other_cpu() - cpu_started
     answer = None if was_interrupted() else judge_run(output, limit, monotonic() - started, cpu_seconds)
     if answer is not None:
         add_answer(path, answer)
@@ -127,7 +138,12 @@ def wrap_solvers(solvers: ModuleType) -> None:
         if "produce-proofs" in options:  # Proofs are too large to keep.
             return run_cvc5(text, options, seconds)
         query = f"{solvers.cvc5_version()}\n{json.dumps(options)}\n{text}"
-        output = recall(query, seconds, lambda: "\n".join(map(_escape, run_cvc5(text, options, seconds)[0])))
+        output = recall(
+            query,
+            seconds,
+            lambda: "\n".join(map(_escape, run_cvc5(text, options, seconds)[0])),
+            measure_other_cpu=_measure_children,
+        )
         return [json.loads(f'"{line}"') for line in output.splitlines()], b""
 
     if run_z3.__name__ != recall_z3.__name__:

@@ -6,12 +6,13 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import field
-from functools import cache
+from functools import cache, partial
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
+from oneleader.modelcheck.base.cpu_limit import CpuLimitError, ForkRefusedError, call_in_child, limit_cpu
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.proof.trusted.earlier_answers import recall_or_solve
@@ -322,8 +323,10 @@ CVC5_STRATEGIES: tuple[tuple[float, dict[str, str]], ...] = tuple(
     (share, options) for share in (0.005, 0.195) for options in CVC5_OPTIONS
 )
 """The (fraction of the time limit, options) pairs that cvc5 tries in turn on each query, until one gives an answer."""
-CVC5_BRIEF_SECONDS, CVC5_MAX_EXTENDED_SECONDS = 0.1, 5.0
-"""The limit of a first attempt with the two best options, and the most to which load extends a short attempt."""
+CVC5_BRIEF_SECONDS = 0.1
+"""The limit of a first attempt with the two best options."""
+CVC5_SHORT_SECONDS = 1.5
+"""The longest limit that cvc5 enforces itself. Most queries end in such an attempt, and a fork would slow them down."""
 
 
 class _Cvc5Load(threading.local):
@@ -351,11 +354,12 @@ def cvc5_answers(text: str, seconds: float) -> list[str]:
             break
         script = head + "".join(BEGIN + questions[index] for index in undecided) if questions else text
         # cvc5 counts wall time. If load made the short attempts fail, the long ones would waste much more.
-        extended = min(limit * _cvc5_load.slowdown, CVC5_MAX_EXTENDED_SECONDS, seconds * CVC5_STRATEGIES[-1][0])
+        extended = min(limit * _cvc5_load.slowdown, CVC5_SHORT_SECONDS, seconds * CVC5_STRATEGIES[-1][0])
         started, cpu_started = time.monotonic(), time.thread_time()
         output, _ = _run_cvc5(script, {"incremental": "true", **options}, max(limit, extended))
         elapsed, used = time.monotonic() - started, time.thread_time() - cpu_started
-        _cvc5_load.slowdown = min(elapsed / max(used, 1e-3), MAX_SLOWDOWN)
+        if limit <= CVC5_SHORT_SECONDS:
+            _cvc5_load.slowdown = min(elapsed / max(used, 1e-3), MAX_SLOWDOWN)
         if len(output) != len(undecided):
             return [next((line for line in output if line.startswith("error")), "error: no answer")] * len(answers)
         for index, answer in zip(undecided, output, strict=True):
@@ -400,19 +404,46 @@ def extract_query(text: str, index: int) -> str:
 
 
 def _run_cvc5(text: str, options: dict[str, str], seconds: float) -> tuple[list[str], bytes]:
-    """Return cvc5's answers, and a proof of the last one if it is `unsat` and proofs are enabled."""
+    """Return cvc5's answers, and a proof of the last one if it is `unsat` and proofs are enabled.
+
+    cvc5's own limit counts wall time, and its E-matching can overrun that limit by many minutes. In a long attempt,
+    each query therefore gets a process with a limit on its CPU time.
+    """
+    if seconds <= CVC5_SHORT_SECONDS:
+        return _execute_cvc5(text, options, seconds)
+    import_solver("cvc5")  # Otherwise, each process would import it again.
+    head, *questions = text.split(BEGIN)
+    answers, proof = [], b""
+    for script in [head + BEGIN + question for question in questions] or [text]:
+        try:
+            output, proof = call_in_child(partial(_execute_cvc5, script, options, seconds, is_child=True))
+        except CpuLimitError:
+            output, proof = ["unknown (TIMEOUT)"], b""
+        except ForkRefusedError:
+            output, proof = _execute_cvc5(script, options, seconds)
+        if len(output) != 1 or output[0].startswith("error"):
+            return [line for line in output if line.startswith("error")][:1], b""
+        answers += output
+    return answers, proof
+
+
+def _execute_cvc5(
+    text: str, options: dict[str, str], seconds: float, *, is_child: bool = False
+) -> tuple[list[str], bytes]:
     cvc5 = import_solver("cvc5")
     solver = cvc5.Solver(cvc5.TermManager())
     for name, value in options.items():
         solver.setOption(name, value)
-    solver.setOption("tlimit-per", str(max(int(seconds * 1000), 1)))
+    if not is_child:
+        solver.setOption("tlimit-per", str(max(int(seconds * 1000), 1)))
     parser = cvc5.InputParser(solver)
     parser.setStringInput(cvc5.InputLanguage.SMT_LIB_2_6, text, "obligation")
     symbols = parser.getSymbolManager()
     answers: list[str] = []
     try:
         while not (command := parser.nextCommand()).isNull():
-            answers += str(command.invoke(solver, symbols)).split("\n")
+            with limit_cpu(seconds) if is_child and command.getCommandName() == "check-sat" else nullcontext():
+                answers += str(command.invoke(solver, symbols)).split("\n")
     except RuntimeError as problem:
         answers.append(f"error: {problem}")
     answers = [answer for answer in answers if answer]
