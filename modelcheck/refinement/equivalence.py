@@ -10,6 +10,7 @@ from collections.abc import Hashable, Mapping
 
 import z3
 
+from oneleader.modelcheck.proof.trusted.solvers import set_z3_timeout
 from oneleader.modelcheck.refinement.formulas import Formula
 from oneleader.spec import protocol as ir
 from oneleader.spec.traversal import contains_node, field_names, list_bound_locals, transform_tree
@@ -56,6 +57,7 @@ def allows_stuttering(condition: ir.Expression) -> bool:
 
 def _is_valid(formula: Formula) -> bool:
     solver = z3.Solver()
+    set_z3_timeout(solver, None)
     solver.add(z3.Not(formula))
     answer = solver.check()
     if answer == z3.unknown and "keyboard" in solver.reason_unknown():  # Z3 intercepted the Ctrl-C signal.

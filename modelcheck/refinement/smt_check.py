@@ -11,6 +11,7 @@ import z3
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.encoding_check.check import check_encoding
+from oneleader.modelcheck.proof.trusted.solvers import set_z3_timeout
 from oneleader.modelcheck.refinement.formulas import FlatValue, Formula, NonLocalFormulaError, TermTranslator
 from oneleader.modelcheck.refinement.moves import FIRST, UP, Move, Own, Process, SymbolicSend, name_timer_flag
 from oneleader.modelcheck.refinement.pair import Pair
@@ -213,7 +214,7 @@ class _RefinementQueries:
     def _solve(self, claims: list[Formula]) -> Callable[[Formula], int] | None:
         """Return an evaluator for a model of `claims`, or None if they are unsatisfiable. Raises SolverTimeoutError."""
         solver = z3.Solver()
-        solver.set(timeout=min(max(int(self.seconds * 1000), 1), 2**31))
+        set_z3_timeout(solver, self.seconds)
         solver.add(claims)
         answer = solver.check()
         if answer == z3.unsat:

@@ -261,15 +261,14 @@ def find_induction_counterexample(
         DecodeError: Z3 gave up, or its model could not be decoded.
         MissingSolverError: Z3 is not installed.
     """
-    from oneleader.modelcheck.proof.trusted.solvers import check_interruptibly, z3_version
+    from oneleader.modelcheck.proof.trusted.solvers import check_interruptibly, set_z3_timeout, z3_version
 
     z3_version()
     import z3
 
     context = z3.Context()
     solver = z3.Solver(ctx=context)
-    if seconds is not None:
-        solver.set("timeout", int(seconds * 1000))
+    set_z3_timeout(solver, seconds)
     solver.from_string(render_combined_query(setting, obligation, texts))
     answer = check_interruptibly(solver, run)
     if answer == z3.unsat:

@@ -13,7 +13,7 @@ from oneleader.modelcheck.proof.trusted.encode.logic import BOOL, NUMERIC
 if TYPE_CHECKING:
     import z3
 
-from oneleader.modelcheck.proof.trusted.solvers import check_interruptibly, z3_version
+from oneleader.modelcheck.proof.trusted.solvers import check_interruptibly, set_z3_timeout, z3_version
 
 Z3_OPTIONS = {"smt.arith.solver": 2, "smt.phase_selection": 0}
 """The fastest options tried on Raft's election, by a factor of four. Numbers there are only compared and incremented.
@@ -52,7 +52,7 @@ class Session:
         import z3
 
         self.queries += 1
-        self._solver.set("timeout", 0xFFFFFFFF if max_seconds is None else max(1, int(max_seconds * 1000)))
+        set_z3_timeout(self._solver, max_seconds)
         answer = check_interruptibly(self._solver, self._run, z3.Bool(literal, self._context))
         if answer == z3.sat:
             return Reply.POSSIBLE

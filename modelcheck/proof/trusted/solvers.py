@@ -101,6 +101,7 @@ BEGIN, END = "(push 1)", "(pop 1)"
 QUANTIFIER_FREE_TACTIC = "(then solve-eqs (using-params smt :auto_config false :relevancy 0))"
 """Inlines the named subterms and turns off relevancy propagation, which halves the time of large recovery queries."""
 
+Z3_NO_TIMEOUT = 2**32 - 1
 FULL_CORE_SHARE = 0.8
 """The share of its time that a script must have spent on a core for a timeout to be final."""
 MAX_SLOWDOWN = 10.0
@@ -180,6 +181,14 @@ def open_z3_pool(run: RunContext = DEFAULT_RUN) -> Iterator[Z3Pool]:
     finally:
         executor.shutdown()
         _set_z3_handles_ctrl_c(True)
+
+
+def set_z3_timeout(solver: Any, seconds: float | None) -> None:
+    """Set or remove the time limit of a `z3.Solver`.
+
+    Every solver needs this call, because the limit of the latest script is the default for the whole process.
+    """
+    solver.set("timeout", Z3_NO_TIMEOUT if seconds is None else max(int(min(seconds * 1000, Z3_NO_TIMEOUT)), 1))
 
 
 def check_interruptibly(solver: Any, run: RunContext, *assumptions: object) -> Any:

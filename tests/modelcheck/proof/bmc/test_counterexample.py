@@ -18,6 +18,7 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import (
     list_state_properties,
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.solvers import Z3_NO_TIMEOUT, z3_answer
 from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.render.itf import render_itf
 from oneleader.modelcheck.render.mermaid import render_mermaid
@@ -112,6 +113,15 @@ def test_counterexamples_are_valid_for_other_specs_and_networks(name: str, netwo
         assert judge.has_invariant(one.trace.start)
         assert judge.find_violated_claim(one.trace.start, one.trace.steps[0], ()) == one.broken
         assert render_chart(one.trace)
+
+
+@pytest.mark.real_solvers
+def test_time_limit_of_an_earlier_script_does_not_apply(of_raft: list[Counterexample]) -> None:
+    try:
+        z3_answer("(check-sat)", 0.001)
+        assert len(found(setting_of("raft"))) == len(of_raft)
+    finally:
+        z3.set_param("timeout", Z3_NO_TIMEOUT)
 
 
 def test_judge_accepts_invariant_in_initial_state() -> None:
