@@ -25,8 +25,8 @@ class CpuLimitError(Exception):
     """A call has used up its CPU time."""
 
 
-class ForkRefusedError(Exception):
-    """The system has refused another process."""
+class NoResultError(Exception):
+    """A forked process could not start, or could not deliver a result."""
 
 
 def call_in_child(function: Callable[[], T]) -> T:
@@ -34,7 +34,7 @@ def call_in_child(function: Callable[[], T]) -> T:
 
     Raises:
         CpuLimitError: The function has reached its limit.
-        ForkRefusedError: The function was not called.
+        NoResultError: The function has raised an exception, or the system has refused a process, a thread or a file.
         BrokenProcessPool: The process has died for another reason, such as a lack of memory.
     """
     parent = os.getpid()
@@ -47,11 +47,11 @@ def call_in_child(function: Callable[[], T]) -> T:
 
     with start_job(work, DEFAULT_RUN) as job:
         if job is None:
-            raise ForkRefusedError
+            raise NoResultError
         for result in job.follow(DEFAULT_RUN):
             return result
-    if job.error is not None and not isinstance(job.error, ChildProcessError):
-        raise job.error
+    if job.exit_code == 0 or not isinstance(job.error, ChildProcessError):
+        raise NoResultError from job.error
     # A program that ignores SIGCHLD never learns an exit code.
     if job.exit_code in (-signal.SIGPROF, None):
         raise CpuLimitError

@@ -12,7 +12,7 @@ from functools import cache, partial
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
-from oneleader.modelcheck.base.cpu_limit import CpuLimitError, ForkRefusedError, call_in_child, limit_cpu
+from oneleader.modelcheck.base.cpu_limit import CpuLimitError, NoResultError, call_in_child, limit_cpu
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.proof.trusted.earlier_answers import recall_or_solve
@@ -428,7 +428,7 @@ def _run_cvc5(text: str, options: dict[str, str], seconds: float) -> tuple[list[
             output, proof = call_in_child(partial(_execute_cvc5, script, options, seconds, is_child=True))
         except CpuLimitError:
             output, proof = ["unknown (TIMEOUT)"], b""
-        except ForkRefusedError:
+        except NoResultError:
             output, proof = _execute_cvc5(script, options, seconds)
         if len(output) != 1 or output[0].startswith("error"):
             return [line for line in output if line.startswith("error")][:1], b""

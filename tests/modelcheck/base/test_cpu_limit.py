@@ -11,7 +11,7 @@ from concurrent.futures.process import BrokenProcessPool
 
 import pytest
 
-from oneleader.modelcheck.base.cpu_limit import CpuLimitError, call_in_child, limit_cpu
+from oneleader.modelcheck.base.cpu_limit import CpuLimitError, NoResultError, call_in_child, limit_cpu
 from oneleader.modelcheck.base.executor import process_pool
 
 
@@ -34,8 +34,9 @@ def test_limit_counts_neither_waiting_nor_work_after_its_block():
 
 
 def test_exception_reaches_the_caller():
-    with pytest.raises(ZeroDivisionError):
+    with pytest.raises(NoResultError) as raised:
         call_in_child(lambda: 1 / 0)
+    assert isinstance(raised.value.__cause__, ZeroDivisionError)
 
 
 def test_killed_process_is_not_a_timeout():

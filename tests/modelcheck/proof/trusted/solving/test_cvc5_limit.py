@@ -1,7 +1,6 @@
 """Long attempts of cvc5, in which each query has a process and a limit on its CPU time."""
 
 import itertools
-import os
 
 import pytest
 
@@ -52,9 +51,10 @@ def test_proof_reaches_the_caller():
     assert [(answer, bool(proof)) for answer, proof in results] == [("unsat", True), ("sat", False)]
 
 
-def test_query_is_answered_if_the_system_refuses_a_process(monkeypatch):
-    def refuse():
-        raise BlockingIOError
+@pytest.mark.parametrize("call", ["os.fork", "Thread.start", "Mailbox.put"])
+def test_query_is_answered_if_the_system_refuses_a_resource(call, monkeypatch):
+    def refuse(*_):
+        raise OSError
 
-    monkeypatch.setattr(os, "fork", refuse)
+    monkeypatch.setattr(f"oneleader.modelcheck.base.jobs.{call}", refuse)
     assert cvc5_answer(f"(set-logic ALL)(declare-const x Int){FALSE}(check-sat)", 30) == "unsat"
