@@ -7,6 +7,7 @@ starts from a certificate, which contains the invariant and the hypotheses that 
 """
 
 import json
+import os
 import sys
 import time
 from collections.abc import Callable, Mapping
@@ -59,16 +60,21 @@ def measure_part(part: Part, seconds: float | None = None) -> Figures:
     return figures
 
 
+def _read_cpu_seconds() -> float:
+    times = os.times()
+    return time.process_time() + times.children_user + times.children_system
+
+
 class Stopwatch:
-    """Accumulates the CPU seconds of this process by activity."""
+    """Accumulates the CPU seconds of this process and its children by activity."""
 
     def __init__(self) -> None:
         self.figures: Figures = {}
-        self._last = time.process_time()
+        self._last = _read_cpu_seconds()
 
     def lap(self, name: str | None) -> None:
         """Attribute the time since the last lap to `name`, or discard it if `name` is None."""
-        now = time.process_time()
+        now = _read_cpu_seconds()
         if name is not None:
             self.count(name, now - self._last)
         self._last = now
