@@ -38,7 +38,7 @@ def render_cli_reference() -> str:
 
 
 def _list_rows(command: click.Command) -> Iterator[Row]:
-    context = click.Context(command)
+    context = click.Context(command, **app.context_settings)
     for parameter in command.params:
         spelling, text = parameter.line if isinstance(parameter, click.Argument) else parameter.get_help_record(context)
         description, default = re.fullmatch(r"(.*?)(?:  \[(?:default: )?(.*)\])?", text, re.DOTALL).groups("")
@@ -58,7 +58,7 @@ def _name_option(spelling: str) -> str:
 
 
 def _render_command(name: str, command: click.Command, common: list[Row]) -> Iterator[str]:
-    usage = " ".join(command.collect_usage_pieces(click.Context(command)))
+    usage = " ".join(command.collect_usage_pieces(click.Context(command, **app.context_settings)))
     yield f"\n## `oneleader {name}`\n\n```text\noneleader {name} {usage}\n```\n"
     for paragraph in command.help.split("\n\n"):
         yield f"```text\n{paragraph[2:]}\n```\n" if paragraph.startswith("\b") else f"{paragraph}\n"
