@@ -1,6 +1,9 @@
 """Long attempts of cvc5, in which each query has a process and a limit on its CPU time."""
 
 import itertools
+import time
+from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -58,3 +61,18 @@ def test_query_is_answered_if_the_system_refuses_a_resource(call, monkeypatch):
 
     monkeypatch.setattr(f"oneleader.modelcheck.base.jobs.{call}", refuse)
     assert cvc5_answer(f"(set-logic ALL)(declare-const x Int){FALSE}(check-sat)", 30) == "unsat"
+
+
+def test_query_ends_although_cvc5_ignores_its_limit(monkeypatch):
+    cvc5 = solvers.import_solver("cvc5")
+
+    def overrun(*_):
+        deadline = time.process_time() + 3
+        while time.process_time() < deadline:
+            pass
+        return "unsat"
+
+    query = SimpleNamespace(isNull=lambda: False, getCommandName=lambda: "check-sat", invoke=overrun)
+    end = SimpleNamespace(isNull=lambda: True)
+    monkeypatch.setattr(cvc5, "InputParser", lambda _: Mock(nextCommand=Mock(side_effect=[query, end])))
+    assert cvc5_answers("(check-sat)", 0.05) == ["unknown (TIMEOUT)"]
