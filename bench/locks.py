@@ -10,7 +10,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import logging
-import os
 import statistics
 import sys
 import tempfile
@@ -122,17 +121,22 @@ def compare(url: str, server: str, rounds: int, operations: int) -> Iterator[Com
             yield Comparison(operation, server, *map(statistics.median, samples))
 
 
+def list_threads() -> set[str]:
+    return {task.name for task in Path("/proc/self/task").iterdir()}
+
+
 def measure_usage(store: str, url: str, locks: int, count_connections: Callable[[], int]) -> Usage:
     while threading.active_count() > 1:  # the thread of the previous measurement
         time.sleep(0.1)
-    threads, connections = len(os.listdir("/proc/self/task")), count_connections()  # noqa: PTH208
+    # The kernel can still list a thread that has just ended, so a difference of two counts could be too low.
+    threads, connections = list_threads(), count_connections()
     with contextlib.ExitStack() as stack:
         for number in range(locks):
             stack.enter_context(oneleader.Lock(url, f"lock {number}", ttl=TTL_SECONDS))
         cpu_seconds = time.process_time()
         time.sleep(HOLD_SECONDS)
         cpu = (time.process_time() - cpu_seconds) / HOLD_SECONDS
-        return Usage(store, locks, len(os.listdir("/proc/self/task")) - threads, count_connections() - connections, cpu)  # noqa: PTH208
+        return Usage(store, locks, len(list_threads() - threads), count_connections() - connections, cpu)
 
 
 def measure(rounds: int, operations: int, locks: int) -> Results:
