@@ -183,8 +183,10 @@ def test_proof_from_the_theorem_is_not_claimed_for_a_weaker_network(is_weaker, m
 
 @pytest.mark.parametrize(("old", "is_safe"), [("m > n", True), ("m > n and exists k in node: k > m", False)])
 def test_one_fixed_change_is_proved_unless_it_adds_two_nodes(old, is_safe):
-    protocol = api.parse((HERE / "one_more.elect").read_text().replace("m > n", old))
-    options = replace(PATIENT, sizes=(3, 4), search_seconds=3600.0 if is_safe else 20.0)
+    # With three or four nodes, this spec is safe even if it adds two.
+    protocol = api.parse((HERE / "one_more.elect").read_text().replace("m > n", old).replace("3 nodes", "5 nodes"))
+    assert (api.check(protocol).counterexample is None) is is_safe
+    options = replace(PATIENT, sizes=(3, 4)) if is_safe else replace(PATIENT, sizes=(5,), search_seconds=20.0)
     assert prove(protocol, options).proved is is_safe
 
 
