@@ -21,8 +21,6 @@ from typing import NamedTuple
 
 STORE_VARIABLE = "ONELEADER_TEST_ANSWERS"
 """Names the store. Without it, the wrappers only call the solver."""
-REFRESH_VARIABLE = "ONELEADER_TEST_ANSWERS_REFRESH"
-"""If it is set, the solver always runs, and its answers take precedence over the stored ones from then on."""
 LOG_VARIABLE = "ONELEADER_TEST_ANSWERS_LOG"
 """Names a file that gets a line for each script, with `reused`, `stored` or `discarded` and the solver's CPU time."""
 
@@ -107,7 +105,7 @@ def recall(
     if not (directory := os.environ.get(STORE_VARIABLE)):
         return solve()
     path = Path(directory, hashlib.sha256(query.encode()).hexdigest()[:KEY_HEX_DIGITS])
-    for known in [] if REFRESH_VARIABLE in os.environ else reversed(read_answers(path)):
+    for known in reversed(read_answers(path)):
         if known.min_seconds <= limit <= known.max_seconds:
             with suppress(OSError):
                 os.utime(path)

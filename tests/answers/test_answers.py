@@ -89,9 +89,12 @@ def test_new_interpreter_uses_the_store():
 @pytest.mark.real_solvers
 def test_marked(): assert ask() == "sat"
 def test_fixture_gets_the_wrong_answer(shared): assert shared == "unknown"
-def test_retried(shared, tmp_path): assert shared == "sat"
-def test_store_is_repaired(): assert ask() == "sat"
-def test_wrong(): assert ask() == "unsat"
+def test_needs_the_right_answer(shared): assert shared == "sat"
+
+attempts = []
+def test_fails_only_once():
+    attempts.append(1)
+    assert len(attempts) > 1
 """
 
 
@@ -102,12 +105,12 @@ def run_pytest(folder, *options):
     return subprocess.run([*command, *options], cwd=folder, env=environment, capture_output=True, text=True).stdout
 
 
-def test_failing_test_runs_again_without_stored_answers(tmp_path):
+def test_failure_with_stored_answers_is_final(tmp_path):
     output = run_pytest(tmp_path, "-n", "1")
-    assert "1 failed, 6 passed" in output and "FAILED test_it.py::test_wrong" in output
-    assert output.count("RETRIED") == 1 and "RETRIED test_it.py::test_retried" in output
+    assert "2 failed, 4 passed" in output
+    assert "pytest --exhaustive test_it.py::test_fails_only_once test_it.py::test_needs_the_right_answer\n" in output
 
 
 def test_exhaustive_run_has_no_store(tmp_path):
-    assert "2 passed" in run_pytest(tmp_path, "--exhaustive", "-k", "spoil or repaired")
+    assert "2 passed" in run_pytest(tmp_path, "--exhaustive", "-k", "spoil or right")
     assert not (tmp_path / "cache" / "tests").exists()

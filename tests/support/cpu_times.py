@@ -32,7 +32,7 @@ def _cpu_seconds() -> float:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
-    item.stash.setdefault(_START, _cpu_seconds())  # A retry counts as part of the test.
+    item.stash[_START] = _cpu_seconds()
     return (yield)
 
 
