@@ -83,7 +83,7 @@ def test_import_contracts_reject_a_forbidden_import(importer, imported, tmp_path
     for package in CORE_PACKAGES:
         (tmp_path / "oneleader" / package).unlink(missing_ok=True)
         shutil.copytree(ROOT / package, tmp_path / "oneleader" / package, ignore=ignored)
-    shutil.copy(ROOT / "pyproject.toml", tmp_path)
+    shutil.copy(ROOT / ".importlinter", tmp_path)
     if importer is not None:
         with (tmp_path / "oneleader" / importer).open("a", encoding="utf-8") as file:
             file.write(f"import {imported}\n")
