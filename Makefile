@@ -1,5 +1,5 @@
 # Needs python3 (3.11 or newer), make and a C compiler; everything else is set up in .venv.
-PYTHON ?= python3
+PYTHON ?= $(shell .ci/find-python 2>/dev/null || echo python3)
 VENV   := .venv
 BIN    := $(VENV)/bin
 TOOLS  := build/tools
