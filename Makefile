@@ -29,9 +29,9 @@ LINKS := $(addprefix oneleader/,spec modelcheck codegen generated runtime)
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help setup verify test slow gate full tiers external tools cluster fresh coverage chaos lint format trusted bench lock codemirror clean
+.PHONY: help setup verify test lint format gate full external tools cluster fresh coverage chaos trusted bench lock codemirror clean
 
-help: ## list the targets
+help:
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' Makefile
 
 $(VENV)/bin/python:
@@ -76,10 +76,17 @@ PYTEST  = $(if $(SEED),PYTHONHASHSEED=$(SEED) )$(BIN)/python -m pytest -n $(JOBS
     $(if $(SEED),--hypothesis-seed $(SEED) )$(ARGS)
 
 test: $(DEV) | $(LINKS) ## run the fast tests; ARGS='...' passes options to pytest
-	$(PYTEST) -m "not slow and not external"
+	$(PYTEST) --fast -m "not external"
 
-slow: $(DEV) | $(LINKS) ## run the slow tests
-	$(PYTEST) -m "slow and not external"
+lint: $(DEV) | $(LINKS) ## check style, types and import rules
+	$(BIN)/ruff check
+	$(BIN)/ruff format --check
+	$(BIN)/mypy --strict
+	$(BIN)/lint-imports
+
+format: $(DEV) ## format the code
+	$(BIN)/ruff check --fix
+	$(BIN)/ruff format
 
 gate: $(DEV) | $(LINKS) ## run the fast and the slow tests, and list the most expensive ones
 	$(PYTEST) -m "not external" -p tests.support.cpu_times
@@ -87,11 +94,6 @@ gate: $(DEV) | $(LINKS) ## run the fast and the slow tests, and list the most ex
 full: SEED := $(strip $(shell od -An -N4 -tu4 /dev/urandom))
 full: $(DEV) | $(LINKS) ## run all tiers without stored answers, with more examples and a new seed; takes hours
 	$(PYTEST) -m "not external" --exhaustive --hypothesis-profile thorough --timeout 3600
-
-tiers: $(DEV) | $(LINKS) ## measure the tests in ARGS, or else the default suites, and update their tiers (needs Python 3.14)
-	rm -rf build/tiers
-	ONELEADER_CACHE=$(abspath build/tiers/cache) $(PYTEST) -m "not external" --hypothesis-profile thorough -p tests.tiers.measure
-	$(BIN)/python -m tests.tiers
 
 external: export PATH := $(abspath $(TOOLS)/bin):$(PATH):/usr/sbin:$(lastword $(wildcard /usr/lib/postgresql/*/bin))
 external: export ONELEADER_TEST_SQLITE ?= $(abspath $(TOOLS)/sqlite-3.22/lib/libsqlite3.so.0)
@@ -114,22 +116,12 @@ fresh: $(DEV) ## install the wheel without the pinned versions, run the four job
 
 coverage: $(DEV) | $(LINKS) ## measure the line coverage of `make test`, including child processes
 	rm -rf build/coverage
-	$(BIN)/coverage run -m pytest -n $(JOBS) --dist worksteal $(ARGS) -m "not slow and not external"
+	$(BIN)/coverage run -m pytest -n $(JOBS) --dist worksteal $(ARGS) --fast -m "not external"
 	$(BIN)/coverage combine --quiet
 	$(BIN)/coverage report
 
 chaos: $(DEV) ## inject faults into real nodes for an hour; CHAOS='--nodes 5' takes --members or --lose-disks too
 	$(BIN)/python -m tests.chaos --seconds 3600 $(CHAOS)
-
-lint: $(DEV) | $(LINKS) ## check style, types and import rules
-	$(BIN)/ruff check
-	$(BIN)/ruff format --check
-	$(BIN)/mypy --strict
-	$(BIN)/lint-imports
-
-format: $(DEV) ## format the code
-	$(BIN)/ruff check --fix
-	$(BIN)/ruff format
 
 # The front end, the reference semantics, and the part of the prover that must be correct for a verified certificate to be true.
 TRUSTED := spec $(addprefix spec/,parsing typechecking lowering analysis formatting) modelcheck/semantics modelcheck/proof/trusted \

@@ -51,6 +51,7 @@ def _import_own_share(config: pytest.Config) -> None:
     if worker is None or config.args_source is not pytest.Config.ArgsSource.TESTPATHS:
         return
     paths = sorted((ROOT / "tests").rglob("test_*.py"))
+    paths = [path for path in paths if not config.hook.pytest_ignore_collect(collection_path=path, config=config)]
     index, count = int(worker["workerid"].removeprefix("gw")), worker["workercount"]
     for path in paths[index * len(paths) // count : (index + 1) * len(paths) // count]:
         with suppress(Exception, pytest.skip.Exception):  # The collection imports it again, and reports the problem.

@@ -42,7 +42,7 @@ def test_nightly_job_runs_every_shard_with_the_drawn_seed(name):
 
 def test_make_ignores_a_seed_in_the_environment():
     environment = {"PATH": os.environ["PATH"], "SEED": "42"}
-    command = ["make", "--dry-run", "test", "slow", "gate", "external"]
+    command = ["make", "--dry-run", "test", "gate", "external"]
     run = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
     assert "--hypothesis-seed" not in run.stdout
 

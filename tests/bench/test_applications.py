@@ -10,7 +10,6 @@ from tests.support.commands import run_cli
 PATIENT = 'handover = "1 min"\ntimers.election = "3 s .. 4 s"'
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize("example", RUNS)
 def test_example_keeps_its_promise(example, tmp_path):
     write_package(*(EXAMPLES / example).glob("*.elect"), tmp_path / "elector")

@@ -61,7 +61,6 @@ def commands(block: Block) -> list[Command]:
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
-@pytest.mark.all_cases
 def test_documented_commands_print_documented_output(page: Path, tmp_path: Path) -> None:
     prepare(tmp_path)
     for block in blocks(page):

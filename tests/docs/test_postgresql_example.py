@@ -58,7 +58,6 @@ def read_code(spec):
     return [line for line in spec.read_text().splitlines() if not line.startswith(("#", "define may_support"))]
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize("scenario", [any_replica_wins, votes_while_attached, ignores_the_epoch])
 def test_only_the_broken_variant_promotes_a_server_without_a_commit(scenario, tmp_path, monkeypatch):
     def run(spec):

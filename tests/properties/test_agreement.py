@@ -25,7 +25,6 @@ def list_cases(seed):
     return list(iter_cases(draw_protocol(seed)))
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize(
     "command",
     [pytest.param(name, marks=[pytest.mark.external(name)] if name in TOOLS else []) for name in COMPARISONS],
@@ -45,7 +44,6 @@ def test_command_agrees_with_reference(command):
     assert verdicts >= MIN_VERDICTS
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize("command", [name for name in COMPARISONS if name not in TOOLS])
 def test_command_agrees_with_reference_on_nat_and_set_inputs(command):
     case = list_cases(REAL_INPUT_SEED)[-1]

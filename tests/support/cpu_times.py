@@ -20,7 +20,8 @@ import pytest
 from tests.paths import ROOT
 
 OUTPUT = ROOT / "build" / "cpu-times.tsv"
-SHOWN = 20
+BUDGET_SECONDS = 2_500
+EXPENSIVE_SECONDS = 10
 
 _START = pytest.StashKey[float]()
 
@@ -61,9 +62,11 @@ class TimeTable:
                 print(*(f"{seconds:.2f}" for seconds in columns), test, sep="\t", file=file)
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        terminalreporter.section(f"{self._cpu_seconds.total():.0f} CPU seconds in tests")
-        for test, seconds in self._cpu_seconds.most_common(SHOWN):
-            terminalreporter.line(f"{seconds:.2f} {test}")
+        total = self._cpu_seconds.total()
+        terminalreporter.section(f"{total:,.0f} CPU seconds in tests; the gate's budget is {BUDGET_SECONDS:,}")
+        for test, seconds in self._cpu_seconds.most_common():
+            if seconds > EXPENSIVE_SECONDS:
+                terminalreporter.line(f"{seconds:5.1f} s  {test}")
 
 
 def pytest_configure(config: pytest.Config) -> None:

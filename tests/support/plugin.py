@@ -5,18 +5,20 @@ from __future__ import annotations
 import argparse
 import hashlib
 import re
+from pathlib import Path
 
 import pytest
 
 from tests.support import tools
 from tests.support.profiles import follow_seed
-from tests.tiers.lists import DIRECTORY, read_tiers
+from tests.tiers.lists import EXEMPT, EXHAUSTIVE, is_slow_module, read_list
 
 OUTSIDE_THE_GATE = pytest.StashKey[set[str]]()
 """The collected test functions that need no external tool, but have only exhaustive cases."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--fast", action="store_true", help="do not collect the modules that are marked as slow")
     parser.addoption("--exhaustive", action="store_true", help="also run the tests that the default suites omit")
     parser.addoption("--require-tools", action="store_true", help="fail a test whose external tool is missing")
     parser.addoption("--shard", type=_parse_shard, metavar="K/N", help="run only the K-th of N parts of the tests")
@@ -40,14 +42,19 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
         terminalreporter.write_line(f"To repeat this run's examples, pass SEED={seed} to the same make target.")
 
 
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Apply `--fast`. Returning False would override pytest's own reasons to ignore a path."""
+    return (config.getoption("fast") and is_slow_module(collection_path)) or None
+
+
 @pytest.hookimpl(tryfirst=True)  # The markers must be in place before `-m` selects by them.
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Mark each test with its tier, and apply `--exhaustive` and `--shard`."""
-    tiers = read_tiers(config.rootpath / DIRECTORY)
+    """Mark the listed tests as exhaustive, and apply `--exhaustive` and `--shard`."""
+    cases, functions = (read_list(config.rootpath / path) for path in (EXHAUSTIVE, EXEMPT))
     kept, dropped = [], []
     for item in items:
-        if tier := tiers.get(item.nodeid):
-            item.add_marker(tier.value)
+        if item.nodeid in cases or item.nodeid.partition("[")[0] in functions:
+            item.add_marker("exhaustive")
         (kept if _is_in_suite(item) and _is_in_shard(item) else dropped).append(item)
     config.stash[OUTSIDE_THE_GATE] = _find_exhaustive_functions(items)
     config.hook.pytest_deselected(items=dropped)

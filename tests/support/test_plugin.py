@@ -9,7 +9,7 @@ import pytest
 from tests.paths import ROOT
 from tests.support.commands import cli_environment
 from tests.support.profiles import THOROUGH_EXAMPLES
-from tests.tiers.lists import DIRECTORY, Tier, write_tiers
+from tests.tiers.lists import EXEMPT, EXHAUSTIVE
 
 CASES = """
 @pytest.mark.parametrize("number", range(10))
@@ -71,20 +71,18 @@ def list_passed_tests(output):
     return re.findall(r"^PASSED \S+::(\S+)", output, re.MULTILINE)
 
 
-@pytest.mark.parametrize(
-    ("options", "numbers"),
-    [
-        (["-m", "not slow"], [0, 5, 6, 7, 8, 9]),
-        (["-m", "slow", "-n", "1"], [1, 2]),
-        (["--exhaustive", "-m", "slow or exhaustive", "-k", "sweep"], [1, 2, 3, 4]),
-    ],
-    ids=["fast", "slow", "exhaustive"],
-)
-def test_lists_select_the_tests_of_a_suite(options, numbers, run_pytest, tmp_path):
-    (tmp_path / DIRECTORY).mkdir(parents=True)
-    tiers = {1: Tier.SLOW, 2: Tier.SLOW, 3: Tier.EXHAUSTIVE, 4: Tier.EXHAUSTIVE}
-    write_tiers(tmp_path / DIRECTORY, {f"test_it.py::test_sweep[{number}]": tier for number, tier in tiers.items()})
-    assert list_passed_tests(run_pytest(CASES, *options)) == [f"test_sweep[{number}]" for number in numbers]
+def test_fast_suite_does_not_import_a_slow_module(run_pytest, tmp_path):
+    (tmp_path / "test_slow.py").write_text("import missing_module, pytest\npytestmark = pytest.mark.slow\n")
+    assert "10 passed" in run_pytest(CASES, "--fast", target=".")
+    assert "missing_module" in run_pytest(CASES, target=".")
+
+
+def test_listed_cases_and_functions_leave_the_gate(run_pytest, tmp_path):
+    (tmp_path / EXHAUSTIVE).parent.mkdir(parents=True)
+    (tmp_path / EXHAUSTIVE).write_text("test_it.py::test_sweep[0]\n")
+    (tmp_path / EXEMPT).write_text("# A reason.\ntest_it.py::test_exempt\n")
+    source = CASES + CASES.replace("test_sweep", "test_exempt")
+    assert list_passed_tests(run_pytest(source)) == [f"test_sweep[{number}]" for number in range(1, 10)]
 
 
 def test_exhaustive_test_runs_only_on_request(run_pytest):

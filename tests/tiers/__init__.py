@@ -1,1 +1,1 @@
-"""Measure the tests, and assign each to the suite that runs it."""
+"""Assign each test to the suite that runs it."""

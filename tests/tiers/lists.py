@@ -1,47 +1,27 @@
-"""Read and write the lists of the tests that are not in `make test`."""
+"""Find the test modules that are not in `make test`, and the tests that are not in the gate."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
-from enum import StrEnum
 from functools import cache
 from pathlib import Path
 
-DIRECTORY = Path("tests/tiers")
+EXHAUSTIVE = Path("tests/tiers/exhaustive.txt")
+"""The cases that only `--exhaustive` runs."""
+EXEMPT = Path("tests/tiers/exempt.txt")
+"""The functions that have no case in the gate, each under its reason."""
+
+_SLOW_MODULE = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.slow\b", re.MULTILINE)
 
 
-class Tier(StrEnum):
-    """The cheapest suite that runs a test. A test that is in no list is fast."""
-
-    FAST = "fast"
-    SLOW = "slow"
-    EXHAUSTIVE = "exhaustive"
+def is_slow_module(path: Path) -> bool:
+    """Return whether `slow` is a module's first marker. Reading the text is much faster than importing the module."""
+    return path.match("test_*.py") and _SLOW_MODULE.search(path.read_text(encoding="utf-8")) is not None
 
 
-LISTED_TIERS = (Tier.SLOW, Tier.EXHAUSTIVE)
-
-
-def read_tiers(directory: Path) -> dict[str, Tier]:
-    """Return the tier of each listed test, by its ID."""
-    paths = {tier: directory / f"{tier}.txt" for tier in LISTED_TIERS}
-    return {
-        test: tier
-        for tier, path in paths.items()
-        if path.exists()
-        for test in path.read_text(encoding="utf-8").splitlines()
-    }
-
-
-def write_tiers(directory: Path, tiers: Mapping[str, Tier]) -> None:
-    for tier in LISTED_TIERS:
-        lines = sorted(f"{test}\n" for test in tiers if tiers[test] is tier)
-        (directory / f"{tier}.txt").write_text("".join(lines), encoding="utf-8")
-
-
-def read_exempt_functions(directory: Path) -> frozenset[str]:
-    """Return the test functions that may have no case in the gate."""
-    lines = (directory / "exempt.txt").read_text(encoding="utf-8").splitlines()
+def read_list(path: Path) -> frozenset[str]:
+    """Return the test IDs in a file, or none if it does not exist."""
+    lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else ()
     return frozenset(line for line in lines if line and not line.startswith("#"))
 
 

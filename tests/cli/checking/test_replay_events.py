@@ -92,7 +92,6 @@ def read_released(name, release=V0_5_0):
     return (release / f"{RELEASED[name]}.elect").read_text(), (release / f"{name}.json").read_text()
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize(
     "file",
     [file for name in RELEASED for file in sorted(V0_5_0.parent.glob(f"*/{name}.json"))],
@@ -130,7 +129,6 @@ EDITS = {
 }
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize("name", EDITS)
 def test_safety_counterexample_after_an_edit(replay, record, tmp_path, name):
     status, *edits = EDITS[name]
@@ -167,7 +165,6 @@ TEMPORAL_EDITS = {
 }
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize("name", TEMPORAL_EDITS)
 def test_timed_or_liveness_counterexample_after_an_edit(replay, name):
     trace, status, *edits = TEMPORAL_EDITS[name]
@@ -189,7 +186,6 @@ def test_dead_end_is_fixed_only_if_the_goal_is_reached(replay, record):
 
 
 @needs_compiler
-@pytest.mark.all_cases
 @pytest.mark.parametrize("spin", ["pass", "odd := not odd"], ids=["stopped", "cycle"])
 @pytest.mark.parametrize(("statement", "status"), [("pass", FAILS), ("phase := done", PASSES)])
 def test_run_that_became_unfair_is_continued(replay, record, spin, statement, status):

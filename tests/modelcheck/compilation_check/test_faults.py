@@ -24,7 +24,6 @@ IN_THE_GATE = {
 }
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize(
     "fault",
     [
@@ -39,7 +38,6 @@ def test_fault_gives_no_verdict(fault):
     assert fault.reported in result.stderr
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize(
     ("name", "option"), [("others_invisible", "--without partial-order"), ("sum_keeps_order", "--given")]
 )

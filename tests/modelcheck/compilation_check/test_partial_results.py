@@ -41,14 +41,12 @@ def check_without_time_for_proofs(protocol):
     run_check(protocol, protocol.checks[0], OPTIONS, decide=decide)
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize("command", [compare, report])
 def test_safety_is_confirmed_beside_a_liveness_violation(command):
     with plant(FAULTS["property-not-evaluated"]), pytest.raises(SourceMismatchError):
         command(load("chain", STUCK))
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize("command", [compare, compare_with_lower_bounds, check_without_time_for_proofs])
 def test_choice_of_constants_is_confirmed(command):
     protocol = load("ranked", "invariant sent: forall hello(r) from a to b: a != b\n")

@@ -52,7 +52,6 @@ def list_matches(recording, layout, folder):
 
 
 @pytest.mark.parametrize("recording", RECORDINGS)
-@pytest.mark.all_cases
 def test_wrapped_lines_have_the_same_meaning(recording, tmp_path):
     expected = list_matches(recording, str, tmp_path)
     for name, wrapper in WRAPPERS.items():

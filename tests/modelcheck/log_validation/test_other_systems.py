@@ -35,7 +35,6 @@ def drop_debug_lines(logs):
 
 
 @pytest.mark.parametrize("system", RECORDINGS)
-@pytest.mark.all_cases
 def test_recording_is_explained_with_and_without_gaps(system, tmp_path):
     logs = read_recording(RECORDINGS[system])
     assert_explained(system, logs, tmp_path)

@@ -114,7 +114,6 @@ def test_removed_member_returns_repeatedly(follow):
     follow(procedure, "production_members")
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize("file", ["empty", "older"])
 def test_removed_member_returns_only_with_its_own_file(follow, file):
     async def procedure(hosts):

@@ -16,7 +16,6 @@ from tests.runtime.lease.cluster_support import open_cluster
 MARGIN = 1_000_000
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize(
     ("name", "rejoins"), [("production", True), ("priority", True), ("prevote", True), ("raft", True), ("raft", False)]
 )

@@ -56,7 +56,6 @@ def list_examples(names):
     }
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize("spec", TABLE)
 def test_pairs_of_settings_are_accepted_or_refused_as_listed(spec):
     cells = TABLE[spec]

@@ -149,7 +149,6 @@ def test_edited_spec_has_its_inputs_outputs_and_hand_over(package):
     asyncio.run(run())
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize(
     ("spec", "names"),
     [(spec, NAMES) for spec in ("raft", "prevote", "production_members")]

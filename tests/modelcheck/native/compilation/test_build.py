@@ -130,7 +130,6 @@ def test_model_cross_compiles_without_warnings(target: str, tmp_path: Path) -> N
 
 @needs_compiler
 @pytest.mark.parametrize("sanitizer", ["address,undefined", "thread"])
-@pytest.mark.all_cases
 def test_safety_search_passes_sanitizers(sanitizer: str) -> None:
     reduced = with_partial_order(RAFT.with_name("raft_log.elect"))
     for name, text in (("reduced", reduced.text), *((name, text_of(of)) for name, of in every_feature())):
@@ -153,7 +152,6 @@ def test_liveness_and_election_searches_pass_sanitizers() -> None:
     ("sanitizer", "driver"),
     [("address,undefined", "driver.c"), ("thread", "driver.c"), ("address,undefined", "driver_future.c")],
 )
-@pytest.mark.all_cases
 def test_separate_engine_passes_sanitizers_and_matches_single_unit(sanitizer: str, driver: str) -> None:
     main = DRIVER.with_name(driver).read_text(encoding="utf-8")
     for of in (model(RAFT, "3 nodes, term <= 2"), CASES["lock"]):
