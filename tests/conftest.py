@@ -12,11 +12,13 @@ from importlib import import_module
 import pytest
 
 from oneleader.cli.main import GC_THRESHOLD_OBJECTS
+from oneleader.modelcheck.base import earlier_runs
 from oneleader.modelcheck.compilation_check import requests
 from oneleader.modelcheck.native.compilation import build
 from tests.paths import ROOT
 from tests.support.machine_cache import MACHINE_CACHE
 from tests.support.profiles import register_profiles
+from tests.support.self_checks import CHECKED_IN_FULL, shorten_self_checks
 
 # The commands print annotations in GitHub Actions, where these tests run too.
 os.environ.pop("GITHUB_ACTIONS", None)
@@ -71,6 +73,14 @@ def freeze_surviving_objects() -> Iterator[None]:
     gc.freeze()
 
 
+@pytest.fixture(scope="module", autouse=True)
+def brief_self_checks(request: pytest.FixtureRequest) -> Iterator[None]:
+    with pytest.MonkeyPatch.context() as patch:
+        if not request.config.getoption("exhaustive") and not request.node.nodeid.startswith(CHECKED_IN_FULL):
+            shorten_self_checks(patch)
+        yield
+
+
 @pytest.fixture(scope="module")
 def quickly_compiled() -> Iterator[None]:
     """Compile without optimization, for modules whose searches take less time than the compiler does."""
@@ -79,6 +89,14 @@ def quickly_compiled() -> Iterator[None]:
         patch.setattr(build, "MAX_LEVEL", build.UNOPTIMISED)
         patch.setenv("ONELEADER_CACHE", str(MACHINE_CACHE / "quickly-compiled"))
         yield
+
+
+@pytest.fixture
+def reused_results(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory) -> None:
+    """Let the commands of one test share their results, as a user's commands do. This applies only in this process."""
+    directory = tmp_path_factory.mktemp("results")
+    monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "1")
+    monkeypatch.setattr(earlier_runs, "cache_directory", lambda: directory)
 
 
 @pytest.fixture(autouse=True)
