@@ -63,34 +63,33 @@ def test_every_source_directory_is_a_package():
     assert [directory for directory in directories if not (directory / "__init__.py").exists()] == []
 
 
-@pytest.mark.parametrize(
-    ("importer", "imported"),
-    [
-        (None, None),
-        ("modelcheck/search/checks.py", "oneleader.cli.output.console"),
-        ("modelcheck/semantics/model.py", "oneleader.modelcheck.search.checks"),
-        ("codegen/tla/module.py", "oneleader.runtime.node"),
-        ("modelcheck/source_check/text/expressions.py", "oneleader.spec.protocol"),
-        ("modelcheck/proof/trusted/encode/logic.py", "oneleader.modelcheck.proof.search.inference.atom"),
-        ("modelcheck/proof/trusted/certificate/recheck.py", "oneleader.modelcheck.proof.explain.wording"),
-        ("modelcheck/proof/explain/recheck_text.py", "oneleader.modelcheck.proof.search.attempts"),
-        ("modelcheck/source_check/compare.py", "oneleader.spec.typechecking.flatten"),
-    ],
+FORBIDDEN_IMPORTS = (
+    ("modelcheck/search/checks.py", "oneleader.cli.output.console"),
+    ("modelcheck/semantics/model.py", "oneleader.modelcheck.search.checks"),
+    ("codegen/tla/module.py", "oneleader.runtime.node"),
+    ("modelcheck/source_check/text/expressions.py", "oneleader.spec.protocol"),
+    ("modelcheck/proof/trusted/encode/logic.py", "oneleader.modelcheck.proof.search.inference.atom"),
+    ("modelcheck/proof/trusted/certificate/recheck.py", "oneleader.modelcheck.proof.explain.wording"),
+    ("modelcheck/proof/explain/recheck_text.py", "oneleader.modelcheck.proof.search.attempts"),
+    ("modelcheck/source_check/compare.py", "oneleader.spec.typechecking.flatten"),
 )
-def test_import_contracts_reject_a_forbidden_import(importer, imported, tmp_path):
+
+
+def test_import_contracts_reject_forbidden_imports(tmp_path):
     ignored = shutil.ignore_patterns("__pycache__")
     shutil.copytree(ROOT / "oneleader", tmp_path / "oneleader", symlinks=True, ignore=ignored)
     for package in CORE_PACKAGES:
         (tmp_path / "oneleader" / package).unlink(missing_ok=True)
         shutil.copytree(ROOT / package, tmp_path / "oneleader" / package, ignore=ignored)
     shutil.copy(ROOT / ".importlinter", tmp_path)
-    if importer is not None:
+    for importer, imported in FORBIDDEN_IMPORTS:
         with (tmp_path / "oneleader" / importer).open("a", encoding="utf-8") as file:
             file.write(f"import {imported}\n")
     command = [sys.executable, "-c", "from importlinter.cli import lint_imports_command as lint; lint()", "--no-cache"]
     run = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert run.returncode == (importer is not None), run.stdout
-    assert imported is None or f"-> {imported}" in " ".join(run.stdout.split())
+    assert run.returncode == 1, run.stdout
+    for importer, imported in FORBIDDEN_IMPORTS:
+        assert f"{importer.removesuffix('.py').replace('/', '.')} -> {imported}" in " ".join(run.stdout.split())
 
 
 def test_every_released_module_path_still_imports():

@@ -45,7 +45,7 @@ def test_obstacle_is_the_reason_that_the_generator_gives(tmp_path):
     assert str(refusal.value).endswith(find_generation_obstacle(protocol))
 
 
-def test_proof_and_certificate_omit_the_guarantees(tmp_path):
+def test_proof_and_certificate_omit_the_guarantees(tmp_path, reused_results):
     status, output = answer("prove", str(CHOOSER), "--sizes", "3", "--json", "--out", str(tmp_path / "proof"))
     assert status == 0
     assert [entry["proved"] for entry in json.loads(output)["guarantees"]] == [False, False]

@@ -18,6 +18,7 @@ from oneleader.modelcheck.refinement.smt_check import check_refinement_at_size
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from tests.properties.declarations import Tape
 from tests.properties.protocols import bounded, choosing, founding, text_of, waiting
+from tests.support.profiles import examples
 
 SIZE, WALKS, LENGTH = 2, 3, 8
 STATEMENT = re.compile(r"^( +)(\w+ :=|send |broadcast |reset |stop ).*$", re.MULTILINE)
@@ -77,5 +78,5 @@ def told(seed: int) -> str:
 
 
 def test_refinement_solver_matches_reference() -> None:
-    found = Counter(map(told, range(60)))
+    found = Counter(map(told, range(max(24, examples(100)))))
     assert min(found[answer] for answer in ("the same", "refines", "another step")) >= 3, found

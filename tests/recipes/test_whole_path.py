@@ -44,7 +44,7 @@ def await_guaranteed_leader(cluster, above=-1):
 
 
 @pytest.mark.parametrize("recipe", RECIPES)
-def test_recipe_is_verified_deployed_and_upgraded(tmp_path, recipe):
+def test_recipe_is_verified_deployed_and_upgraded(tmp_path, recipe, reused_results):
     following = (recipe, "witness" if recipe == "tenure" else "tenure")
     (tmp_path / "my.elect").write_text(edit_production(recipe))
     (tmp_path / "next.elect").write_text(edit_production(*following))

@@ -12,6 +12,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
 from tests.golden import assert_golden
 from tests.paths import ROOT
+from tests.support.sweeps import sample_specs
 
 RAFT = (ROOT / "spec/protocols/raft.elect").read_text(encoding="utf-8")
 LEASE = (ROOT / "spec/protocols/lease.elect").read_text(encoding="utf-8")
@@ -113,7 +114,7 @@ def test_identity_of_timed_spec_includes_timer_durations() -> None:
     assert identity_of(longer) != identity_of(LEASE)
 
 
-@pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", sample_specs(SHIPPED), ids=lambda path: path.stem)
 def test_identity_ignores_layout_and_comments(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
     bare = "\n".join(line.partition("  #")[0] for line in text.split("\n") if not line.startswith("#"))

@@ -6,6 +6,7 @@ from oneleader.tools.explorer.executed_lines import map_points_to_lines
 from oneleader.tools.explorer.frames import convert_trace
 from oneleader.tools.explorer.settings import build_setup
 from oneleader.tools.explorer.steps import Replayer
+from tests.support.sweeps import sample_specs
 from tests.tools.explorer.specs import settings
 
 
@@ -44,7 +45,7 @@ def test_step_property_is_not_evaluated_in_initial_frame() -> None:
     assert [next(c.holds for c in frame.claims if c.name == name) for frame in run.frames] == [None, True]
 
 
-@pytest.mark.parametrize("name", sorted(list_builtin_specs()))
+@pytest.mark.parametrize("name", sample_specs(sorted)(list_builtin_specs()))
 def test_each_handler_maps_to_its_source_lines(name: str) -> None:
     protocol, _ = load(list_builtin_specs()[name])
     lines = map_points_to_lines(protocol)

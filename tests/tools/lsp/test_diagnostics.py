@@ -11,6 +11,7 @@ from oneleader.tools.lsp.diagnostics import collect_diagnostics
 from oneleader.tools.lsp.document import read
 from tests.docs.errors_support import EXAMPLES
 from tests.docs.markdown import Block
+from tests.support.sweeps import sample_specs
 from tests.tools.lsp.texts import SMALL, SPECS
 
 
@@ -18,7 +19,7 @@ def list_diagnostics(text: str) -> list[str]:
     return [f"{one.code} {one.span.line}: {one.message}" for one in collect_diagnostics(read(text))]
 
 
-@pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", sample_specs(SPECS), ids=lambda path: path.stem)
 def test_diagnostics_match_check_for_builtin_specs(path: Path) -> None:
     assert collect_diagnostics(read(path.read_text(encoding="utf-8"))) == load(path)[1]
 

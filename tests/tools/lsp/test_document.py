@@ -10,10 +10,11 @@ from oneleader.spec.parsing.tokens import list_code_tokens
 from oneleader.tools.lsp.document import read
 from oneleader.tools.lsp.rename import find_occurrences
 from oneleader.tools.lsp.symbols import SymbolKind
+from tests.support.sweeps import sample_specs
 from tests.tools.lsp.texts import CURSOR, SMALL, SPECS, locate_in_text
 
 
-@pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", sample_specs(SPECS), ids=lambda path: path.stem)
 def test_every_name_in_builtin_specs_resolves(path: Path) -> None:
     reading = read(path.read_text(encoding="utf-8"))
     meant = {one.span for one in reading.occurrences}

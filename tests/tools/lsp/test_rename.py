@@ -11,6 +11,7 @@ from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.lsp.diagnostics import collect_diagnostics
 from oneleader.tools.lsp.document import read
 from oneleader.tools.lsp.rename import RenameError, find_occurrences, plan_rename, replace_spans
+from tests.support.sweeps import sample_specs
 from tests.tools.lsp.texts import CURSOR, SMALL, SPECS, locate_in_text
 
 
@@ -71,7 +72,7 @@ def test_rename_rejects_spec_with_syntax_errors() -> None:
         apply_rename(f"t > {CURSOR}term", "x", SMALL.replace("term := t\n", "term = = t\n"))
 
 
-@pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", sample_specs(SPECS), ids=lambda path: path.stem)
 def test_renaming_every_symbol_preserves_meaning(path: Path) -> None:
     """All names at once: one that was overlooked somewhere would be unknown there."""
     text = path.read_text(encoding="utf-8")

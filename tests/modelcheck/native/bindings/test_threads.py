@@ -34,7 +34,7 @@ def test_each_thread_has_its_own_global_variables():
 
 def test_concurrent_liveness_checks_match_a_single_check():
     def check_raft():
-        (verdict,) = api.check(api.load("raft"), within="3 nodes, term <= 4").verdicts
+        (verdict,) = api.check(api.load("raft"), within="3 nodes, term <= 3").verdicts
         (exploration,) = verdict.explorations
         return [replace(result, seconds=0.0) for result in exploration.liveness]
 

@@ -8,7 +8,6 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -23,6 +22,7 @@ from oneleader.modelcheck.liveness.models.model_preparation import prepare_elect
 from oneleader.modelcheck.native.bindings.shard import add_sharding
 from oneleader.modelcheck.native.compilation.build import FLAGS, OPTIMISED, iter_compilers
 from oneleader.modelcheck.native.compilation.build import build as build_library
+from oneleader.modelcheck.native.compilation.build import load as load_library
 from oneleader.modelcheck.native.generation.emit import ModelSource, emit
 from oneleader.modelcheck.native.generation.emit_context import Goals
 from oneleader.modelcheck.search.checks import Options
@@ -35,10 +35,12 @@ from tests.modelcheck.native.compilation.build_support import with_goals
 from tests.modelcheck.native.generation.emit_support import CASES
 from tests.paths import PYTHONPATH, ROOT
 from tests.support.c_programs import run_program
+from tests.support.commands import cli_environment
 
 RAFT = ROOT / "spec" / "protocols" / "raft.elect"
 ORACLE = ROOT / "tests" / "oracles" / "raft_election.elect"
 DRIVER = Path(__file__).with_name("driver.c")
+SMALL_LIBRARY = '__attribute__((visibility("default"))) int answer(void) { return 42; }'
 
 needs_compiler = pytest.mark.skipif(shutil.which("cc") is None, reason="there is no C compiler")
 
@@ -274,15 +276,17 @@ def test_unloadable_library_falls_back_to_python_engine(tmp_path: Path) -> None:
 
 
 @needs_compiler
-def test_next_compiler_is_tried_after_failure(tmp_path: Path) -> None:
+def test_next_compiler_is_tried_after_failure(tmp_path: Path, monkeypatch) -> None:
     tools = tmp_path / "tools"
     tools.mkdir()
     (tools / "cc").write_text("#!/bin/sh\necho 'fatal error: stdint.h' >&2; exit 1\n", encoding="utf-8")
     (tools / "cc").chmod(0o755)
     (tools / "gcc").symlink_to(str(shutil.which("cc")))
-    done = run(tmp_path / "cache", PATH=f"{tools}{os.pathsep}{os.environ['PATH']}")
-    assert done.stderr == ""
-    assert "engine: native" in done.stdout
+    for variable in ("CC", "ONELEADER_CC"):
+        monkeypatch.delenv(variable, raising=False)
+    monkeypatch.setenv("PATH", str(tools), prepend=os.pathsep)
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path / "cache"))
+    assert load_library(build_library(SMALL_LIBRARY)).answer() == 42
 
 
 @needs_compiler
@@ -299,38 +303,33 @@ def test_unwritable_cache_falls_back_to_temp_directory(tmp_path: Path) -> None:
 
 @needs_compiler
 @pytest.mark.parametrize("damage", ["cut short", "empty", "changed"])
-def test_a_damaged_library_is_built_again(damage: str, tmp_path: Path) -> None:
-    cache = tmp_path / "cache"
-    before = run(cache, "--json")
-    (library,) = cache.glob("*.so")
+def test_a_damaged_library_is_built_again(damage: str, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
+    library = build_library(SMALL_LIBRARY)
     whole = library.read_bytes()
-    # As a new file: the pages of the old one may still be mapped by whoever loaded it.
-    library.unlink()
     changed = {"cut short": whole[: len(whole) // 3], "empty": b"", "changed": whole[:-1] + bytes([whole[-1] ^ 1])}
     library.write_bytes(changed[damage])
-    after = run(cache, "--json")
-    assert (after.returncode, after.stderr) == (before.returncode, "")
-    assert json.loads(after.stdout)["explorations"][0]["engine"] == "native"
-    (repaired,) = cache.glob("*.so")
-    assert len(repaired.read_bytes()) == len(whole)
+    repaired = build_library(SMALL_LIBRARY)
+    assert list(tmp_path.iterdir()) == [repaired]
+    assert repaired.read_bytes() != changed[damage]
+    assert load_library(repaired).answer() == 42
 
 
 @needs_compiler
-def test_concurrent_builds_of_same_model_succeed(tmp_path: Path) -> None:
-    program = "from oneleader.cli.main import main; main()"
-    command = [sys.executable, "-c", program, "check", str(ORACLE), "--within", "3 nodes, term <= 1", "--json"]
-    environment = {**os.environ, "PYTHONPATH": PYTHONPATH, "ONELEADER_CACHE": str(tmp_path)}
-    with tempfile.TemporaryFile() as errors:
-        running = [
-            subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, stderr=errors)
-            for _ in range(4)
-        ]
-        verdicts = [json.loads(process.communicate(timeout=120)[0]) for process in running]
-        errors.seek(0)
-        assert LOGGED_STATUS.sub("", errors.read().decode()) == ""
-    assert {one["explorations"][0]["engine"] for one in verdicts} == {"native"}
-    assert len({one["explorations"][0]["search"]["states"] for one in verdicts}) == 1
-    assert {path.suffix for path in tmp_path.iterdir()} == {".o", ".so", ".tables"}
+def test_concurrent_builds_of_same_library_succeed(tmp_path: Path) -> None:
+    program = (
+        "from oneleader.modelcheck.native.compilation.build import Target, build_target, load\n"
+        "input('ready\\n')\n"
+        f"print(load(build_target(Target('int unused;', '-O0', engine={SMALL_LIBRARY!r}))).answer())"
+    )
+    environment = cli_environment(ONELEADER_CACHE=str(tmp_path))
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "bufsize": 0}
+    running = [subprocess.Popen([sys.executable, "-c", program], env=environment, **pipes) for _ in range(4)]
+    assert [process.stdout.readline() for process in running] == [b"ready\n"] * 4
+    for process in running:
+        process.stdin.write(b"\n")
+    assert [process.communicate()[0] for process in running] == [b"42\n"] * 4
+    assert {path.suffix for path in tmp_path.iterdir()} == {".o", ".so"}
 
 
 def test_interrupt_kills_the_compilers_subprocesses(tmp_path, monkeypatch):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from itertools import permutations, product
 from math import factorial, prod
 
@@ -15,14 +16,21 @@ from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, Proc
 from oneleader.spec.types import MapType, OptionType, ProcessType, SetType, Type, Value
 from tests.modelcheck.native.generation.emit_support import CASES
 
+pytestmark = pytest.mark.usefixtures("quickly_compiled")
+
 LIMIT = 600
+
+
+@cache
+def explore_case(name):
+    return explore_reachable(CASES[name], LIMIT)
 
 
 @pytest.mark.parametrize("name", CASES)
 def test_native_states_and_steps_match_reference(name: str) -> None:
     model = CASES[name]
     native = build_explorer(model, Reductions())
-    graph = explore_reachable(model, LIMIT)
+    graph = explore_case(name)
     for state, successors in graph.successors.items():
         packed = native.encode(state)
         assert native.decode(packed) == state
@@ -57,7 +65,7 @@ def test_canonical_form_is_unique_per_orbit(name: str) -> None:
 @pytest.mark.parametrize("name", CASES)
 def test_orbit_counts_match_for_any_thread_count(name: str) -> None:
     model = CASES[name]
-    graph = explore_reachable(model, LIMIT)
+    graph = explore_case(name)
     native = build_explorer(model, Reductions(symmetry=True))
     orbits = [len({native.canonicalise(native.encode(s)) for s in level}) for level in graph.levels]
     outcomes = []
@@ -80,7 +88,7 @@ def test_orbit_counts_match_for_any_thread_count(name: str) -> None:
 def test_bounds_and_runtime_errors_match_reference(name: str) -> None:
     """What stops a step is found where the reference finds it, and at the same depth."""
     model = CASES[name]
-    graph = explore_reachable(model, LIMIT)
+    graph = explore_case(name)
     beyond = {s.beyond for found in graph.successors.values() for s in found if s.beyond is not None}
     failures = [
         depth + 1
@@ -107,7 +115,7 @@ def test_bounds_and_runtime_errors_match_reference(name: str) -> None:
 def test_reductions_change_no_verdict(name: str, symmetry: bool) -> None:
     """With all reductions the same is found at the same depth, and the states are those of the reference, reduced."""
     model = CASES[name]
-    graph = explore_reachable(model, LIMIT)
+    graph = explore_case(name)
     native = build_explorer(model, compute_reductions(model, ALL if symmetry else ALL - {SYMMETRY}))
     limits = Limits(stop_at_violation=False, max_depth=len(graph.levels) - 1)
     with NativeSearch(native, limits) as search, NativeSearch(build_explorer(model, Reductions()), limits) as plain:
