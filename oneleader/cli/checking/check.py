@@ -26,6 +26,7 @@ from oneleader.cli.output.console import (
     print_verdict,
     read,
     save_trace,
+    save_witness,
     show_context,
     show_last_state,
     show_trace,
@@ -129,7 +130,7 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
         if result.counterexample and request.trace is not None:
             save_trace(result.counterexample.trace, request.trace, request.spec)
         elif witness is not None and request.trace is not None:
-            save_trace(witness, request.trace, request.spec, f"the run that reaches {witness.witness}")
+            save_witness(witness, request.trace, request.spec, f"the run that reaches {witness.witness}")
         if any(verdict.is_interrupted for verdict in result.verdicts) or (result.beyond and result.beyond.interrupted):
             raise BatchInterruptedError(result.exit_status)
         outcomes = (exploration.outcome for verdict in result.verdicts for exploration in verdict.explorations)

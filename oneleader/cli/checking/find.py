@@ -16,7 +16,7 @@ from oneleader.cli.output.console import (
     make_remark_printer,
     measure_width,
     print_verdict,
-    save_trace,
+    save_witness,
     show_context,
     show_last_state,
     show_trace,
@@ -44,7 +44,7 @@ def show_goal(goal: str, plan: CheckPlan, request: CheckOptions, deadline: float
             show_last_state(trace)
         print_verdict(summary.conclusion)
     if trace is not None and request.trace is not None:
-        save_trace(trace, request.trace, request.spec, "the run")
+        save_witness(trace, request.trace, request.spec, "the run")
     raise Exit(result.exit_status)
 
 

@@ -268,6 +268,21 @@ def save_trace(trace: Trace, file: Path, spec: Path, what: str = "the counterexa
         print_prose(f"  saved {what}; to view it, run: oneleader replay {spec} {file}", file=sys.stderr)
 
 
+def save_witness(trace: Trace, file: Path, spec: Path, what: str) -> None:
+    """Save a run that violates nothing, unless `file` holds a counterexample, which a fixed spec cannot reproduce."""
+    if _holds_counterexample(file):
+        print_prose(f"  kept the counterexample in {file}; to save {what}, name another file", file=sys.stderr)
+    else:
+        save_trace(trace, file, spec, what)
+
+
+def _holds_counterexample(file: Path) -> bool:
+    try:
+        return file.is_file() and json.loads(file.read_bytes())["shows"]["result"] == "violated"
+    except (OSError, ValueError, KeyError, TypeError, RecursionError):
+        return False
+
+
 def write(path: Path, text: str) -> None:
     """Write text as UTF-8 with `write_bytes`."""
     write_bytes(path, text.encode())

@@ -48,6 +48,20 @@ def check(tmp_path):
     return run
 
 
+@pytest.mark.parametrize("option", ["--property", "--find"])
+def test_passing_check_replaces_any_file_but_a_counterexample(option, check, tmp_path):
+    saved, fixed = tmp_path / "run.json", SPEC.replace("h != 1", "h != 9")
+    assert check("--trace", saved.name).returncode == 1
+    counterexample = saved.read_text()
+    result = check(option, "high", "--trace", saved.name, text=fixed)
+    assert (result.returncode, saved.read_text()) == (0, counterexample)
+    assert saved.name in result.stderr
+    for earlier in ("", "[]", counterexample.replace('"violated"', '"witnessed"')):
+        saved.write_text(earlier)
+        assert check(option, "high", "--trace", saved.name, text=fixed).returncode == 0
+        assert saved.read_text() != earlier
+
+
 @pytest.mark.parametrize(
     ("arguments", "status", "length"),
     [
