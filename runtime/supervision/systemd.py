@@ -7,6 +7,7 @@ import contextlib
 import os
 import socket
 from collections.abc import AsyncIterator
+from pathlib import Path
 
 from oneleader.runtime.node import Node
 from oneleader.runtime.observability.readiness import completes_quorum
@@ -22,7 +23,8 @@ async def notify_systemd(node: Node) -> AsyncIterator[None]:
     """Send notifications during an `async with` block, if the environment asks for them."""
     with contextlib.ExitStack() as stack:
         if address := os.environ.get("NOTIFY_SOCKET"):
-            stack.callback(_send, address, "STOPPING=1")
+            if _is_main_process():  # With `NotifyAccess=all`, a child would stop its parent's whole unit.
+                stack.callback(_send, address, "STOPPING=1")
             stack.callback(node.tasks.start("notifies systemd", lambda: _report_start(node, address)).cancel)
             if seconds := _read_watchdog_seconds():
                 stack.callback(node.tasks.start("feeds the watchdog", lambda: _feed_watchdog(address, seconds)).cancel)
@@ -59,6 +61,16 @@ async def _feed_watchdog(address: str, seconds: float) -> None:
     while True:
         _send(address, "WATCHDOG=1")
         await asyncio.sleep(seconds / 4)
+
+
+def _is_main_process() -> bool:
+    """Return whether systemd itself started this process. Before version 248, it may not name that process."""
+    if named := {os.environ.get(name) for name in ("SYSTEMD_EXEC_PID", "WATCHDOG_PID")} - {None, ""}:
+        return named == {str(os.getpid())}
+    try:
+        return Path(f"/proc/{os.getppid()}/comm").read_bytes() == b"systemd\n"
+    except OSError:
+        return False
 
 
 def _read_watchdog_seconds() -> float:

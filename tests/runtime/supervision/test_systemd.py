@@ -1,10 +1,12 @@
 """The notifications of a node, with a socket of the test in the place of systemd's."""
 
 import asyncio
+import os
 import socket
 import subprocess
 import sys
 import time
+from unittest.mock import Mock
 
 import pytest
 
@@ -21,6 +23,7 @@ WORKER = 'trap "echo signalled" HUP; echo started; read line; exit 2'
 def manager(tmp_path_factory, monkeypatch):
     monkeypatch.setenv("NOTIFY_SOCKET", path := str(tmp_path_factory.mktemp("systemd") / "notify"))
     monkeypatch.delenv("WATCHDOG_PID", raising=False)
+    monkeypatch.delenv("SYSTEMD_EXEC_PID", raising=False)
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as receiver:
         receiver.bind(path)
         yield receiver
@@ -74,3 +77,20 @@ def test_run_feeds_the_watchdog_and_reloads_without_a_signal(manager, tmp_path, 
             assert process.returncode == 2
         finally:
             process.kill()
+
+
+@pytest.mark.parametrize(
+    ("variable", "is_main"),
+    [(name, is_main) for name in ("SYSTEMD_EXEC_PID", "WATCHDOG_PID") for is_main in (True, False)] + [(None, False)],
+)
+def test_only_the_main_process_reports_that_the_unit_stops(variable, is_main, manager, monkeypatch):
+    async def start_and_stop():
+        async with notify_systemd(Mock()):
+            pass
+
+    if variable is not None:
+        monkeypatch.setenv(variable, str(os.getpid() if is_main else os.getppid()))
+    monkeypatch.setattr(os, "getppid", os.getpid)  # systemd itself may have started pytest.
+    asyncio.run(start_and_stop())
+    manager.sendto(b"nothing", manager.getsockname())
+    assert manager.recv(100) == (b"STOPPING=1" if is_main else b"nothing")
