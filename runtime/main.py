@@ -172,7 +172,7 @@ def _ask_node(
     elif request.leader is not None and not can_choose_successor(process):
         obstacle = describe_missing_transfer(process.protocol, process.kind)
     else:
-        return ask(Path(settings.config.state), request)
+        return ask(Path(settings.config.state), request, is_strict=request.remove is not None and options.strict)
     print_fitted(f"{name}: {obstacle}", sys.stderr)
     return BAD_CONFIG
 

@@ -29,6 +29,8 @@ from oneleader.runtime.services.reloading import reload_and_wait
 from oneleader.runtime.storage import StorageError
 
 DONE, FAILED, REFUSED, INTERRUPTED = 0, 1, 2, 130
+WARNING_PREFIX = "warning: "
+"""Marks a line of a reply as a warning. It is part of the protocol, because the node may run another release."""
 
 
 class MembersRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -93,7 +95,7 @@ async def handle_request(node: Node, line: bytes, reply: Callable[[str, int | No
             if await electorate.remove(request.remove, report):
                 report(f"{request.remove} was removed: stop it if it is still running")
             else:
-                report(f"warning: nothing was removed, because this cluster has never had a {request.remove}")
+                report(f"{WARNING_PREFIX}nothing was removed, because this cluster has never had a {request.remove}")
         is_query = request.add is None and request.remove is None
         reply(_format_members(node, electorate, await electorate.find_unreachable() if is_query else set()), DONE)
     except (MembershipChangeError, InitRefusedError, MoveRefusedError, msgspec.MsgspecError) as problem:
@@ -149,9 +151,11 @@ def parse_members(name: str, line: list[str]) -> tuple[argparse.Namespace, Membe
         prog=f"{name} members",
         description="List or change the members through the node that runs on this host. It is safe to interrupt the "
         "command.",
-        usage=f"{name} members [--node NAME] [CONFIG] [add NODE HOST:PORT | remove NODE | replace OLD NEW HOST:PORT]",
+        usage=f"{name} members [--node NAME] [--strict] [CONFIG] "
+        "[add NODE HOST:PORT | remove NODE | replace OLD NEW HOST:PORT]",
     )
     add_node_arguments(parser)
+    parser.add_argument("--strict", action="store_true", help="exit with status 2 if the node to remove is unknown")
     parser.add_argument("change", nargs="*", help=argparse.SUPPRESS)
     options = parser.parse_intermixed_args(line)
     if str(options.config) in ("add", "remove", "replace") and not options.config.is_file():
@@ -248,8 +252,11 @@ def add_node_arguments(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def ask(state: Path, request: MembersRequest) -> int:
-    """Send a request to the node that owns `state`, print its reply, and return the exit status."""
+def ask(state: Path, request: MembersRequest, *, is_strict: bool = False) -> int:
+    """Send a request to the node that owns `state`, print its reply, and return the exit status.
+
+    If `is_strict`, a warning counts as a refusal.
+    """
     try:
         connection = connect_to_node(state)
     except OSError as problem:
@@ -263,7 +270,10 @@ def ask(state: Path, request: MembersRequest) -> int:
                 if reply.status == REFUSED and "unknown field `" in reply.text:
                     command = request.subcommand
                     reply = MembersReply(f"the running node is older than `{command}`: restart it first", REFUSED)
-                print_fitted(reply.text, sys.stderr if reply.status else sys.stdout)
+                is_warning = reply.text.startswith(WARNING_PREFIX)
+                if is_warning and is_strict:
+                    reply = MembersReply(reply.text.removeprefix(WARNING_PREFIX), REFUSED)
+                print_fitted(reply.text, sys.stderr if reply.status or is_warning else sys.stdout)
                 if reply.status is not None:
                     return reply.status
         except KeyboardInterrupt:

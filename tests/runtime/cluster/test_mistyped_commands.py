@@ -113,3 +113,15 @@ def test_running_member_is_not_removed_while_another_hangs(follow, monkeypatch):
         assert len(electorate.members()) == 3
 
     follow(procedure, "production_members")
+
+
+def test_removal_of_an_unknown_node_warns_and_fails_only_if_strict(follow, capsys):
+    async def procedure(hosts):
+        leader, _, member = await hosts.found()
+        for options, status in (((), 0), (("--strict",), 2)):
+            assert await hosts.run("members", leader, "remove", "node7", *options) == status
+            assert "node7" in capsys.readouterr().err
+        for _ in range(2):
+            assert await hosts.run("members", leader, "--strict", "remove", member) == 0
+
+    follow(procedure, "production_members")
