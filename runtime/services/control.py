@@ -6,7 +6,8 @@ import asyncio
 import contextlib
 import logging
 import os
-from collections.abc import AsyncIterator, Coroutine
+from collections.abc import AsyncIterator, Callable, Coroutine
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -39,14 +40,14 @@ async def serve_control(node: Node, state: Path) -> AsyncIterator[None]:
         clients[task] = writer
         task.add_done_callback(lambda _: clients.pop(task).transport.abort())
 
-    async with contextlib.AsyncExitStack() as stack:
-        servers = []
+    with contextlib.ExitStack() as resources, contextlib.ExitStack() as listening:
         try:
-            endpoint = ControlEndpoint(state, stack.enter_context(contextlib.ExitStack()))
+            endpoint = ControlEndpoint(state, resources)
             for listener in endpoint.listeners:
-                servers.append(await asyncio.start_unix_server(on_connect, sock=listener))
-                stack.callback(servers[-1].close)
-            stack.callback(node.tasks.start("writes the control file", lambda: _keep_published(node, endpoint)).cancel)
+                server = await asyncio.start_unix_server(on_connect, sock=listener)
+                listening.callback(server.close)
+            polling = node.tasks.start("writes the control file", lambda: _poll_endpoint(node, endpoint, on_connect))
+            listening.callback(polling.cancel)
             endpoint.publish()
         except OSError as problem:
             level = logging.INFO if node.electorate is None and not node.replica.process.outputs else logging.WARNING
@@ -54,22 +55,24 @@ async def serve_control(node: Node, state: Path) -> AsyncIterator[None]:
         try:
             yield
         finally:
-            for server in servers:
-                server.close()
+            listening.close()
             while clients:  # Waiting clients must not delay the shutdown.
                 for task in clients:
                     task.cancel()
                 await asyncio.wait(clients)
 
 
-async def _keep_published(node: Node, endpoint: ControlEndpoint) -> None:
-    """Write the control file again whenever it is lost, for as long as the node owns its state file."""
+async def _poll_endpoint(
+    node: Node, endpoint: ControlEndpoint, on_connect: Callable[[asyncio.StreamReader, asyncio.StreamWriter], None]
+) -> None:
+    """Accept commands from other containers, and restore a lost control file while the node owns its state file."""
+    owns_state = True
     while True:
         await asyncio.sleep(PUBLISH_INTERVAL_SECONDS)
-        if isinstance(node.replica.failure, StorageError):
-            return
+        owns_state = owns_state and not isinstance(node.replica.failure, StorageError)
         with contextlib.suppress(OSError, RuntimeError):  # The directory is missing, or no thread can be started.
-            await run_in_daemon_thread(endpoint.publish, "oneleader control file")
+            for connection in await run_in_daemon_thread(partial(endpoint.poll, owns_state), "oneleader control file"):
+                on_connect(*await asyncio.open_unix_connection(sock=connection))
 
 
 async def _serve_client(

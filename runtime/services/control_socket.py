@@ -6,7 +6,8 @@ client proves that it could read the file by sending the secret in it.
 
 On Linux, the socket has an abstract name, which needs no directory that a sandbox shares with the host. Such a name is
 not visible from another network namespace, so a second socket, whose file is deleted, can be reached through `/proc`.
-Other systems use a socket in a private temporary directory.
+A command that cannot see the process either uses `volume_socket`. Other systems use a socket in a private temporary
+directory.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ from typing import Final
 import msgspec
 
 from oneleader.runtime.base.private_sockets import close_on_fork
+from oneleader.runtime.services.volume_socket import accept_through_volume, connect_through_volume, locate_volume_socket
 
 IS_LINUX = sys.platform == "linux"
 TEMPORARY_DIRECTORIES: Final = ("/tmp", "/dev/shm")
@@ -44,6 +46,8 @@ class Contact(msgspec.Struct, frozen=True):
     """The node's descriptor of the second socket's file, and that file's device and inode."""
     directory: int = 0
     """The inode of the data directory, so that a copy of it does not lead to this node."""
+    network: int | None = None
+    """The node's network namespace, or 0 if that is unknown. None if it offers no socket in the data directory."""
 
 
 def socket_of(state: Path) -> Path:
@@ -63,13 +67,15 @@ class ControlEndpoint:
         self._path, self._stack = locate_control_file(state.absolute()), stack
         self._is_closed = threading.Event()
         with contextlib.suppress(OSError):  # The state is locked, so only a killed node can have left a socket.
+            locate_volume_socket(self._path).unlink(missing_ok=True)
             if socket_of(state).is_socket():
                 socket_of(state).unlink()
         if IS_LINUX:
             self._bind(address := f"\0oneleader-{secrets.token_hex(16)}")
         else:
             address = str(self._bind_privately(TEMPORARY_DIRECTORIES[0], stack))
-        self._contact = Contact(address, secrets.token_hex(16), self._bind_deleted() if IS_LINUX else None)
+        deleted_socket, network = (self._bind_deleted(), _identify_network()) if IS_LINUX else (None, None)
+        self._contact = Contact(address, secrets.token_hex(16), deleted_socket, network=network)
         stack.callback(self._withdraw)
 
     def publish(self) -> None:
@@ -80,6 +86,12 @@ class ControlEndpoint:
             self._path.unlink(missing_ok=True)
             with os.fdopen(os.open(self._path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
                 file.write(self._encode())
+
+    def poll(self, may_publish: bool) -> list[socket.socket]:
+        """Restore the control file, and accept the commands that wait at the data directory. May raise `OSError`."""
+        if may_publish:
+            self.publish()
+        return accept_through_volume(self._path) if IS_LINUX and self._is_published() else []
 
     def is_secret(self, line: bytes) -> bool:
         """Return whether a client's first line has the secret."""
@@ -99,6 +111,7 @@ class ControlEndpoint:
         if self._is_published():
             with contextlib.suppress(OSError):  # The disk may have failed.
                 self._path.unlink()
+                locate_volume_socket(self._path).unlink(missing_ok=True)
 
     def _bind(self, address: str) -> None:
         listener = self._stack.enter_context(socket.socket(socket.AF_UNIX))
@@ -137,16 +150,32 @@ def connect_to_node(state: Path) -> socket.socket:
     with contextlib.suppress(FileNotFoundError, msgspec.DecodeError):
         contact = msgspec.json.decode(path.read_bytes(), type=Contact)
         users = path.stat().st_uid, os.geteuid()  # A network volume may give all files one owner.
-        for address in _iter_addresses(contact) if contact.directory == path.parent.stat().st_ino else ():
-            with contextlib.suppress(OSError), _connect(address) as connection:
+        for connection in _iter_connections(contact, path) if contact.directory == path.parent.stat().st_ino else ():
+            with contextlib.suppress(OSError), connection:
                 # Anyone can take the address of a node that was killed.
-                if is_trusted(connection, *users) and (IS_LINUX or Path(address).lstat().st_uid in users):
+                if is_trusted(connection, *users) and (IS_LINUX or Path(contact.address).lstat().st_uid in users):
                     connection.sendall(f"{contact.secret}\n".encode())
                     return connection.dup()
     if not socket_of(state).exists():
         raise OSError(errno.ENOENT, "no node answers. If it runs in a container, run this command there too")
-    with _connect(str(socket_of(state))) as connection:
-        return connection.dup()
+    return _connect(str(socket_of(state)))
+
+
+def _iter_connections(contact: Contact, control_file: Path) -> Iterator[socket.socket]:
+    for address in _iter_addresses(contact):
+        with contextlib.suppress(OSError):
+            yield _connect(address)
+    # A running node in this namespace would have answered, so waiting for it is pointless.
+    if IS_LINUX and contact.network is not None and (not contact.network or contact.network != _identify_network()):
+        with contextlib.suppress(OSError):
+            yield connect_through_volume(control_file)
+
+
+def _identify_network() -> int:
+    try:
+        return Path("/proc/self/ns/net").stat().st_ino
+    except OSError:
+        return 0
 
 
 def _iter_addresses(contact: Contact) -> Iterator[str]:
@@ -161,8 +190,7 @@ def _iter_addresses(contact: Contact) -> Iterator[str]:
                     yield str(link)
 
 
-@contextlib.contextmanager
-def _connect(address: str) -> Iterator[socket.socket]:
+def _connect(address: str) -> socket.socket:
     with socket.socket(socket.AF_UNIX) as connection:
         connection.connect(address)
-        yield connection
+        return connection.dup()

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from oneleader import Election
-from oneleader.runtime.services import control, control_socket
+from oneleader.runtime.services import control, control_socket, volume_socket
 from oneleader.runtime.services.control_socket import locate_control_file, socket_of
 from oneleader.runtime.services.members import MembersRequest, ask
 from tests.support.ports import free_ports
@@ -83,3 +83,37 @@ def test_node_is_reached_on_a_volume_that_gives_files_another_owner(tmp_path, mo
         monkeypatch.setattr(os, "geteuid", lambda: user)
         monkeypatch.setattr(control_socket, "CREDENTIALS", SimpleNamespace(size=12, unpack=lambda _: (1, user, user)))
         assert answers(state)
+
+
+@pytest.fixture
+def other_container(monkeypatch):
+    """Leave a command nothing but the data directory."""
+    monkeypatch.setattr(control, "PUBLISH_INTERVAL_SECONDS", 0.01)
+    monkeypatch.setattr(control_socket, "_iter_addresses", lambda _: ())
+    monkeypatch.setattr(control_socket, "_identify_network", lambda: 0)
+    monkeypatch.setattr(volume_socket, "CONNECT_TIMEOUT_SECONDS", 120.0)
+
+
+@linux_only
+@pytest.mark.parametrize("name", ["s", "s" * 200], ids=["short", "long"])
+def test_node_is_reached_through_its_volume_which_keeps_no_socket(name, tmp_path_factory, other_container, answers):
+    state = tmp_path_factory.mktemp(name) / name
+    with create_election(state), control_socket.connect_to_node(state) as watcher:
+        watcher.sendall(b'{"watch": true}\n')
+        assert b"run_id" in watcher.recv(1000)
+        assert answers(state)
+        assert not any(path.is_socket() for path in state.parent.iterdir())
+
+
+@linux_only
+def test_killed_node_in_another_container_is_reported_and_its_socket_deleted(tmp_path, other_container, monkeypatch):
+    monkeypatch.setattr(volume_socket, "CONNECT_TIMEOUT_SECONDS", 0.02)
+    path = locate_control_file(state := tmp_path / "state")
+    with create_election(state):
+        contact = path.read_bytes()
+    path.write_bytes(contact)
+    (leftover := volume_socket.locate_volume_socket(path)).touch()
+    with pytest.raises(FileNotFoundError):
+        control_socket.connect_to_node(state)
+    with create_election(state):
+        assert not leftover.exists()
