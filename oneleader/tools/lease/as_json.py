@@ -110,7 +110,7 @@ class ProgramPart(Part):
     ]
     exit_status: Annotated[
         ExitStatus,
-        with_description("3 instead of 0 if an unread source may replace a default, or a setting is unused."),
+        with_description("3 instead of 0 if an unread source may replace a default, or an unused setting may apply."),
     ]
     analysis: AnalysisPart | None
     error: str | None

@@ -33,9 +33,11 @@ def format_sources(report: ProgramReport, settings: Settings) -> Iterator[str]:
         yield f"  {_format_setting(name, settings)}: {origins[source.kind]}"
     for unread in report.unread:
         yield f"  not read: {unread.description}, {report.file}:{unread.line}"
+    doubts = set(report.doubts)
     for unused in report.unused:
         if UnreadSource(f"`{unused.text}`", unused.line) not in report.unread:
-            yield f"  not used: `{unused.text}`, {report.file}:{unused.line}"
+            remark = "" if unused in doubts else " (unrelated to this election)"
+            yield f"  not used: `{unused.text}`, {report.file}:{unused.line}{remark}"
 
 
 def _format_setting(name: str, settings: Settings) -> str:
@@ -51,7 +53,7 @@ def _format_guesses(names: Sequence[str], settings: Settings) -> str:
 
 def format_condition(report: ProgramReport) -> Iterator[str]:
     """Yield the closing lines for a program whose verdict depends on unread sources."""
-    if report.unused and report.exit_status == EXIT_UNDECIDED:
+    if report.doubts and report.exit_status == EXIT_UNDECIDED:
         yield "  UNKNOWN: some settings were not used or not read; render the file, or pass the values as options"
     elif report.uncertain_defaults:
         options = " ".join(f"--{name} TIME" for name in report.uncertain_defaults)

@@ -46,6 +46,14 @@ class ProgramReport:
     error: str | None = None
     unread: Sequence[UnreadSource] = ()
     unused: Sequence[Mention] = ()
+    related: Sequence[Mention] = ()
+
+    @property
+    def doubts(self) -> list[Mention]:
+        """The unused mentions that could belong to the election, or supply a value that the file omits."""
+        omitted = {name for name, source in self.sources.items() if source.kind == "default"}
+        related = set(self.related)
+        return [item for item in self.unused if item in related or item.setting in omitted]
 
     @property
     def guesses(self) -> list[str]:
@@ -59,8 +67,8 @@ class ProgramReport:
         return [name for name in defaults if name != "release_on_cancel"] if self.unread else []
 
     def with_analysis(self, analysis: Analysis) -> ProgramReport:
-        """Add the analysis. A good result that rests on uncertain defaults or on unused settings is undecided."""
-        status = analysis.exit_status or (EXIT_UNDECIDED if self.uncertain_defaults or self.unused else 0)
+        """Add the analysis. A good result that rests on uncertain defaults or has doubts is undecided."""
+        status = analysis.exit_status or (EXIT_UNDECIDED if self.uncertain_defaults or self.doubts else 0)
         return replace(self, exit_status=status, analysis=analysis)
 
 

@@ -36,6 +36,7 @@ _COMMAND_KEYS = ("entrypoint", "command", "args")
 """In the order in which Compose and Kubernetes join them."""
 _LOOKS_LIKE_YAML = re.compile(r"(?m)\A\s*\{|^ *- |^ *[\w.-]+: *$")
 _LOOKS_LIKE_TEXT = re.compile(r"(?m)\A#!|^\[+[\w.-]+\]+$|^[\w.-]+ ?=")
+_NAME = re.compile(r"[\w.-]+")
 _HELM_SOURCE = re.compile(r"(?m)^# Source: (\S+)")
 
 
@@ -172,7 +173,10 @@ class _Reader:
             position = _Position(position.source, self.add_block(label), namespace=namespace)
             position.skip_description(node if kind == "Lease" else fields["metadata"])
             if kind == "ConfigMap":
+                first = len(self.blocks) - 1
                 self.config_maps[namespace, name] = self.read_config_map(fields.get("data"), position)
+                for block in self.blocks[first:]:
+                    block.owner = name if _NAME.fullmatch(name) else None
                 return
         if "containers" in fields:
             volumes = {get_text(volume, "name"): volume for volume in get_items(fields.get("volumes"))}
@@ -351,6 +355,11 @@ class _Reader:
             node, position = self.containers.pop(0)
             label = join_labels(position.block.label, f"container {get_text(node, 'name')}".strip())
             position = replace(position, block=self.add_block(label, is_container=True), path=())
+            mounts = get_items(get_node(node, "volumeMounts"))
+            volumes = [position.volumes.get(get_text(mount, "name")) for mount in mounts]
+            position.block.references = frozenset(word for part in (node, *volumes) for word in _iter_names(part))
+            if get_text(node, "image") and None not in volumes:  # Otherwise it is a patch, or lacks one.
+                position.block.owner = label
             environment = Environment()
             for source in get_items(get_node(node, "envFrom")):
                 if config_map := self.find_config_map(get_node(source, "configMapRef"), position):
@@ -400,6 +409,13 @@ class _Reader:
             position.block.entries = [entry for entry in position.block.entries if entry not in options]
             position.block.entries += (entry for block in blocks for entry in block.entries)
             self.used_files += blocks
+
+
+def _iter_names(node: yaml.Node | None) -> Iterator[str]:
+    """Yield the words in all values below a node."""
+    yield from _NAME.findall(get_text(node))
+    for child in (*get_items(node), *get_fields(node).values()):
+        yield from _iter_names(child)
 
 
 def _skip_descriptions(node: yaml.Node | None, position: _Position) -> None:

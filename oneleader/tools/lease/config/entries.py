@@ -51,6 +51,10 @@ class Block:
     entries: list[Entry] = field(default_factory=list)
     descriptions: list[range] = field(default_factory=list)
     """The lines of schemas, examples and other parts that describe settings without setting them."""
+    owner: str | None = None
+    """The name of the ConfigMap, or the label of the complete container, that the block belongs to."""
+    references: frozenset[str] = frozenset()
+    """The words in a container and its volumes, any of which may name a ConfigMap that it reads."""
 
 
 def join_labels(*labels: str) -> str:

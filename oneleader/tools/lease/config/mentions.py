@@ -16,7 +16,7 @@ from oneleader.tools.lease.config.documents import read_blocks
 from oneleader.tools.lease.config.entries import Block
 from oneleader.tools.lease.config.grouping import group_entries
 from oneleader.tools.lease.config.limits import StructureError
-from oneleader.tools.lease.config.names import Candidate
+from oneleader.tools.lease.config.names import Candidate, classify
 
 MAX_REREAD_CHARACTERS = 5_000_000
 """The limit on all repeated readings together. The remaining doubtful mentions count as unused."""
@@ -37,24 +37,40 @@ _REFERENCE = re.compile(
 )
 _DEPLOYMENT_COMMAND = re.compile(r"(?i)\b(?:helm|kubectl)\w*\}?\"?[ \t](?:\\\r?\n|[^\n;|&])*")
 _FILE_OPTION = re.compile(r"(?<=\s)(?:-[fk]|--filename|--kustomize)[= ]*(?:\\\s+)?(?:[^-=\s]\S*|-(?!\S))")
+_SEPARATE_OBJECTS = re.compile(
+    r"(?is)kubectl(?!.*(?:helm|patch|replace|overlay|overrid|leader|(?<!s)elect|\blease|\s(?:set|edit)\s))"
+)
+"""A command that takes whole objects from its files, with no sign that they change an election."""
 
 
 @immutable
 class Mention:
-    """A piece of the file. `setting` is the field of `Settings` that it names, or None if it may affect any."""
+    """A piece of the file.
+
+    Attributes:
+        setting: The field of `Settings` that it names, or None if it may affect any.
+        is_separate: Whether it refers to other objects, and not to values for those in this file.
+        readings: The entries that the readers have made of it, each with its block.
+    """
 
     text: str
     line: int
     setting: str | None = None
+    is_separate: bool = False
+    readings: tuple[tuple[Block, Candidate], ...] = ()
 
 
 def find_references(text: str) -> list[Mention]:
     """Return the options and keys with which deployment tools take values from other files."""
     code = _blank_comments(text)
-    matches = list(_REFERENCE.finditer(code))
+    matches = [(match, False) for match in _REFERENCE.finditer(code)]
     for command in _DEPLOYMENT_COMMAND.finditer(code):
-        matches += _FILE_OPTION.finditer(code, *command.span())
-    return [Mention(" ".join(match[0].split()), code.count("\n", 0, match.start()) + 1) for match in matches]
+        is_separate = _SEPARATE_OBJECTS.match(command[0]) is not None
+        matches += ((match, is_separate) for match in _FILE_OPTION.finditer(code, *command.span()))
+    return [
+        Mention(" ".join(match[0].split()), code.count("\n", 0, match.start()) + 1, is_separate=is_separate)
+        for match, is_separate in matches
+    ]
 
 
 def find_unused_mentions(text: str, blocks: Sequence[Block]) -> Iterator[Mention]:
@@ -71,9 +87,31 @@ def find_unused_mentions(text: str, blocks: Sequence[Block]) -> Iterator[Mention
         if len(matches) > 1 or any(match[0] not in " ".join(names.get(number, ())) for match in matches):
             for match in matches:
                 is_affordable, budget = budget > 0, budget - len(text)
-                if not is_affordable or not _has_effect(text, match.start(), match[0], members):
+                try:
+                    without = read_blocks(_hide(text, match)) if is_affordable else None
+                except StructureError:  # It was the name of a YAML anchor.
+                    continue
+                if without is None or not _has_effect(match[0], members, without):
                     start = re.split(r"[^\w.-]", code[max(0, match.start() - 60) : match.start()])[-1]
-                    yield Mention(start + match[0], number, match.lastgroup)
+                    readings = () if without is None else tuple(_find_readings(blocks, without))
+                    yield Mention(start + match[0], number, match.lastgroup, readings=readings)
+
+
+def _hide(text: str, match: re.Match[str]) -> str:
+    return text[: match.start()] + _HIDDEN + text[match.end() :]
+
+
+def _find_readings(blocks: Sequence[Block], without: Sequence[Block]) -> Iterator[tuple[Block, Candidate]]:
+    """Yield the possible settings that disappear if a mention is hidden."""
+
+    def count_names(found: Sequence[Block]) -> Counter[object]:
+        return Counter((entry.line, entry.path, entry.name) for block in found for entry in block.entries)
+
+    missing = count_names(blocks) - count_names(without)
+    for block in blocks:
+        for entry in block.entries:
+            if (entry.line, entry.path, entry.name) in missing and (candidate := classify(entry)):
+                yield block, candidate
 
 
 def _blank_comments(text: str) -> str:
@@ -86,12 +124,8 @@ def _list_members(blocks: Sequence[Block]) -> list[Candidate]:
     return [member for group in groups for member in group.members if group.is_election or member.names_other_lease]
 
 
-def _has_effect(text: str, start: int, word: str, members: Sequence[Candidate]) -> bool:
+def _has_effect(word: str, members: Sequence[Candidate], without: Sequence[Block]) -> bool:
     def summarize(found: Sequence[Candidate]) -> Counter[object]:
         return Counter((item.role, item.entry.line, (item.entry.value or "").replace(_HIDDEN, word)) for item in found)
 
-    try:
-        without = _list_members(read_blocks(text[:start] + _HIDDEN + text[start + len(word) :]))
-    except StructureError:  # It was the name of a YAML anchor.
-        return True
-    return summarize(without) != summarize(members)
+    return summarize(_list_members(without)) != summarize(members)

@@ -22,6 +22,7 @@ from oneleader.tools.lease.config.names import (
     classify,
     describe_unread_source,
 )
+from oneleader.tools.lease.config.relevance import may_belong
 from oneleader.tools.lease.settings import SettingsError, format_duration, parse_milliseconds
 
 _TRUE, _FALSE = ("true", "yes", "on", "1", "t", "y"), ("false", "no", "off", "0", "f", "n")
@@ -63,6 +64,7 @@ class Program:
         notes: Remarks that do not prevent an answer.
         unread: The sources of further settings.
         defaults: The defaults of the program, if it was recognized.
+        related: The unused mentions that could belong to its election.
     """
 
     name: str
@@ -72,6 +74,7 @@ class Program:
     notes: list[str] = field(default_factory=list)
     unread: list[UnreadSource] = field(default_factory=list)
     defaults: KnownDefaults | None = None
+    related: list[Mention] = field(default_factory=list)
 
 
 @immutable
@@ -82,7 +85,7 @@ class FileSettings:
     notes: list[str]
     hint: str | None
     unused: list[Mention]
-    """The settings and the files of values that the file names, and that may belong to any program."""
+    """The settings and the files of values that the file names, and that no program has used."""
 
 
 def find_programs(text: str, file: str) -> FileSettings:
@@ -98,8 +101,8 @@ def find_programs(text: str, file: str) -> FileSettings:
         blocks = read_blocks(masked)
     except StructureError as error:
         raise SettingsError(f"{file}:{error.line}: {error}; {hint or 'fix the file'}") from None
-    groups = [group for block in blocks for group in group_entries(block)]
-    for group in groups:
+    groups = [(group, block) for block in blocks for group in group_entries(block)]
+    for group, _ in groups:
         group.label = _unmask(group.label, actions)
         for index, member in enumerate(group.members):
             entry = replace(member.entry, value=member.entry.value and _unmask(member.entry.value, actions))
@@ -107,6 +110,8 @@ def find_programs(text: str, file: str) -> FileSettings:
 
     programs, disabled = [], []
     references = [replace(item, text=_unmask(item.text, actions)) for item in find_references(masked)]
+    described = {line for block in blocks for lines in block.descriptions for line in lines}
+    sources = [item for item in references if not (item.is_separate and item.line in described)]
     unused = list(dict.fromkeys(find_unused_mentions(masked, blocks)))
     ignored = [
         f"{file}:{entry.line}: ignored `{entry.name}`: it follows the script of `sh -c`, which does not pass it on"
@@ -114,7 +119,7 @@ def find_programs(text: str, file: str) -> FileSettings:
         for entry in block.entries
         if entry.origin is Origin.DISCARDED and classify(replace(entry, origin=Origin.FLAG))
     ]
-    for group in sorted(groups, key=_find_first_line):
+    for group, home in sorted(groups, key=lambda pair: _find_first_line(pair[0])):
         if not group.is_election:
             ignored += [
                 f"{_locate(file, member)}: ignored `{member.entry.name}`: nothing ties it to a leader election"
@@ -128,7 +133,8 @@ def find_programs(text: str, file: str) -> FileSettings:
         else:
             programs.append(_make_program(group, file, is_template))
             programs[-1].unread = _list_unread(group, text, actions)
-            programs[-1].unread += (UnreadSource(f"`{item.text}`", item.line) for item in references)
+            programs[-1].unread += (UnreadSource(f"`{item.text}`", item.line) for item in sources)
+            programs[-1].related = [item for item in unused + sources if may_belong(item, group, home, blocks)]
     if not programs:
         ignored = ignored or [f"{file}:{item.line}: cannot read `{item.text}`" for item in unused]
         raise SettingsError(disabled[0] if disabled else _explain_no_election(text, file, ignored, hint))

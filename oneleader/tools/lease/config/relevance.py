@@ -1,0 +1,95 @@
+"""Decide whether an unused mention could belong to an election. In doubt, it could."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from oneleader.tools.lease.config.entries import Block, Entry, Origin
+from oneleader.tools.lease.config.grouping import Group
+from oneleader.tools.lease.config.mentions import Mention
+from oneleader.tools.lease.config.names import Candidate, Role, classify, split_words
+
+# These patterns apply to names that `split_words` has normalized.
+_OTHER_PURPOSE = re.compile(
+    r"\b(?:db|database|sql|mysql|postgres(?:ql)?|redis|kafka|s3|dns\d*|https?|grpc|smtp|e?mail|webhooks?|cache|queue"
+    r"|backups?|upload|download|metrics|check|probe|connect(?:ion)?)$"
+)
+_COORDINATION = re.compile(r"\b(?:lead|elect|lease|lock|coordinat|failover|standby|(?:le|ha)\b)")
+_WHOLE_PROGRAM = re.compile(
+    r"\b(?:app|controller|manager|operator|k8s|kube|kubernetes|global|common|defaults?|overrides?|values)$"
+)
+_CONFIGURING_COMMAND = re.compile(r"\$|\b(?:helm\w*|kubectl|kustomize|oc|docker|set|echo|printf|cat|tee|sed|yq|jq)\b")
+
+
+def may_belong(mention: Mention, election: Group, home: Block, blocks: Sequence[Block]) -> bool:
+    """Return whether a mention could override a value of `election`, which is in `home`, or configure another one."""
+    if mention.setting is None:
+        return not mention.is_separate
+    if not mention.readings:  # Only its name is known.
+        guess = classify(Entry(mention.text, None, mention.line, Origin.KEY))
+        return guess is None or not _has_other_purpose(guess, election)
+    return not all(
+        _has_other_purpose(candidate, election) or _is_other_retry(candidate, block, election, home, blocks)
+        for block, candidate in mention.readings
+    )
+
+
+def _has_other_purpose(candidate: Candidate, election: Group) -> bool:
+    """Return whether the name says what else it is for, as `DB_RETRY_PERIOD` does."""
+    return (
+        not _suggests_election(candidate)
+        and not _names_program(candidate, election)
+        and _OTHER_PURPOSE.search(_get_qualifier(candidate)) is not None
+    )
+
+
+def _is_other_retry(candidate: Candidate, block: Block, election: Group, home: Block, blocks: Sequence[Block]) -> bool:
+    """Return whether a retry period is another option, or goes to another program. Alone, it implies no election."""
+    if candidate.role is not Role.RETRY or _suggests_election(candidate):
+        return False
+    if _are_unconnected(block, home, blocks) or _is_other_command(candidate, election):
+        return True
+    if _names_program(candidate, election):
+        return False
+    # `ACME_RETRY_PERIOD` can stand for the option `retryPeriod`, but not for `leaderElection.retryPeriod`.
+    is_named_flag = candidate.entry.origin is Origin.FLAG and bool(candidate.prefix)
+    return all(
+        own.is_evidence or (is_named_flag and own.entry.origin is Origin.FLAG) for own in election.select(Role.RETRY)
+    )
+
+
+def _get_qualifier(candidate: Candidate) -> str:
+    return f"{candidate.scope} {candidate.prefix}".strip()
+
+
+def _suggests_election(candidate: Candidate) -> bool:
+    name = split_words(" ".join((*candidate.entry.path, candidate.entry.name))).replace("lease duration", "")
+    return candidate.is_evidence or _COORDINATION.search(name) is not None
+
+
+def _names_program(candidate: Candidate, election: Group) -> bool:
+    """Return whether the last word before the setting's name, if there is one, may stand for the electing program."""
+    qualifier = _get_qualifier(candidate)
+    own_words = split_words(" ".join([election.label, *election.images, *map(_get_qualifier, election.members)]))
+    return not qualifier or qualifier.split()[-1] in own_words.split() or _WHOLE_PROGRAM.search(qualifier) is not None
+
+
+def _are_unconnected(first: Block, second: Block, blocks: Sequence[Block]) -> bool:
+    """Return whether two blocks are different containers or ConfigMaps, and no container involves both."""
+    if first.owner is None or second.owner is None:
+        return False
+    return not any({first.owner, second.owner} <= {block.owner, *block.references} for block in (first, *blocks))
+
+
+def _is_other_command(candidate: Candidate, election: Group) -> bool:
+    """Return whether a flag goes to a command that neither runs nor configures the electing program."""
+    own = {_get_executable(member.entry) for member in election.members} - {None}
+    other = _get_executable(candidate.entry)
+    if candidate.entry.origin is not Origin.FLAG or not own or not other:
+        return False
+    return other not in own and _CONFIGURING_COMMAND.search(other) is None
+
+
+def _get_executable(entry: Entry) -> str | None:
+    return entry.command and entry.command.split(" ")[1]
