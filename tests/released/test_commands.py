@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 
 import pytest
 
@@ -72,15 +73,35 @@ def test_options_keep_their_types_and_defaults(release, name, command):
         assert before["required"] or not now["required"], spellings
 
 
-@pytest.mark.parametrize(("release", "command", "before"), load_recordings("answers.json"))
-@pytest.mark.all_cases
-def test_json_output_keeps_its_status_and_keys(release, command, before, monkeypatch):
-    monkeypatch.chdir(release)
+def identify_argument(word, release):
+    """Return what an argument means in a release's directory. The comments of a spec do not count."""
+    path = (release / word).resolve()
+    if path.suffix == ".elect":
+        return tuple(filter(None, (line.partition("#")[0].rstrip() for line in path.read_text("utf-8").splitlines())))
+    if path.is_file():
+        return path.read_bytes()
+    return path if path.name == "certificate" else word
+
+
+def group_answers():
+    """Return each distinct command and input as pytest parameters: directory, command and answers by release."""
+    groups = {}
+    for recording in load_recordings("answers.json"):
+        release, command, before = recording.values
+        key = tuple(identify_argument(word, release) for word in shlex.split(command))
+        _, _, answers = groups.setdefault(key, pytest.param(release, command, {}, id=recording.id)).values
+        answers[release.name] = before
+    return list(groups.values())
+
+
+@pytest.mark.parametrize(("directory", "command", "answers"), group_answers())
+def test_json_output_keeps_its_status_and_keys(directory, command, answers, monkeypatch):
+    monkeypatch.chdir(directory)
     status, text = answer(command)
     now = keys_of(json.loads(text))
-    assert status == before["status"]
-    expected = {path: NOW_PRESENT.get((command.split()[0], path), kind) for path, kind in before["keys"].items()}
-    assert {path: now.get(path) for path in expected} == expected
+    for release, before in answers.items():
+        expected = {path: NOW_PRESENT.get((command.split()[0], path), kind) for path, kind in before["keys"].items()}
+        assert (status, {path: now.get(path) for path in expected}) == (before["status"], expected), release
 
 
 def test_upgrade_json_keeps_its_keys_when_a_proof_replaces_the_search(monkeypatch):
