@@ -14,7 +14,8 @@ V0_2_0 = Path(__file__).parent / "5a99942a"
 V0_3_0 = Path(__file__).parent / "b9ec1d80"
 V0_4_0 = Path(__file__).parent / "9adcd0a1"
 V0_5_0 = Path(__file__).parent / "155e2718"
-RELEASES = (AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0)
+V0_6_0 = Path(__file__).parent / "86365778"
+RELEASES = (AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0)
 
 
 @cache

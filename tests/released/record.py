@@ -15,6 +15,7 @@ import time
 from contextlib import chdir
 from importlib import import_module
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from questions import ANSWERS, describe_interface, keys_of, names_of_metrics, public_names, schema_keys, told
 from record_stores import add_client, record_stores
@@ -33,12 +34,9 @@ FILE_COMMANDS = (
     "check shift.elect --trace timed.json",
     "check restless.elect --trace stays.json",
     "check sluggish.elect --trace bounded-response.json",
-    "prove raft.elect --sizes 3,any --out certificate --invariant raft.invariant",
-    "prove counted.elect --sizes any --out certificate-counters",
-    "prove commits.elect --sizes 3,any --out certificate-learned",
-    "report raft.elect --out raft-report.html",
-    "report vote_forgotten.elect --out vote_forgotten-report.html",
+    "prove replica.elect --sizes 2,any --out certificate",
     "report eldest.elect --out eldest-report.html --with refutations",
+    "report vote_forgotten.elect --out vote_forgotten-report.html",
 )
 JSON_COMMANDS = (
     *(command for command in ANSWERS if not command.startswith(("recheck", "validate-trace"))),
@@ -131,6 +129,19 @@ def remove_member():
             path.unlink()
 
 
+def run_application():
+    """Leave a state file with application data in `replica`, and return the output of a run that continues from it."""
+    print(answer("bundle replica.elect --out .")[0], "replica")
+    (wheel,) = Path.cwd().glob("replica_election-*.whl")
+    command = [sys.executable, Path("application.py").resolve(), "7101"]
+    environment = {**os.environ, "PYTHONPATH": str(wheel)}
+    Path("replica").mkdir(exist_ok=True)
+    subprocess.run(command, cwd="replica", env=environment, check=True)
+    with TemporaryDirectory() as copy:
+        shutil.copytree("replica", copy, dirs_exist_ok=True)
+        return json.loads(subprocess.check_output(command, cwd=copy, env=environment))
+
+
 def compress_large_files():
     for directory in [path for path in Path().glob("certificate*") if path.is_dir()]:
         with tarfile.open(f"{directory}.tar.xz", "w:xz") as archive:
@@ -158,6 +169,7 @@ def record_files(checkout):
 
 
 def record_nodes(checkout):
+    save("application", run_application())
     for protocol in PROTOCOLS:
         print(answer(f"bundle {protocol}.elect --out .")[0], protocol)
     save("served", {protocol: run_cluster(protocol) for protocol in PROTOCOLS})
@@ -171,7 +183,7 @@ def record_nodes(checkout):
 
 
 def record_answers(checkout):
-    """Record the answers that differ from every earlier recording, because each one costs a run in the tests."""
+    """Record the answers that differ from every earlier recording."""
     paths = [path for path in Path.cwd().parent.glob("*/answers.json") if path.parent != Path.cwd()]
     earlier = [json.loads(path.read_text(encoding="utf-8")) for path in paths]
     answers = {command: record_answer(command) for command in JSON_COMMANDS}

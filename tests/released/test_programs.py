@@ -16,12 +16,12 @@ from oneleader.spec.typechecking.typecheck import load
 from tests.cli.nodes.nodes_support import PATIENCE
 from tests.paths import ROOT
 from tests.released.nodes import cluster
-from tests.released.places import DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, locate_programs
+from tests.released.places import DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, locate_programs
 from tests.released.questions import describe_interface, keys_of, names_of_metrics, told
 from tests.released.today import answer
 from tests.support.ports import free_ports
 
-RELEASES = (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0)
+RELEASES = (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0)
 with_each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 
 
@@ -56,11 +56,11 @@ def current_package(tmp_path_factory):
     return bundle
 
 
-@with_each_release
-@pytest.mark.all_cases
-def test_built_in_specs_keep_their_identities(release):
-    released = read_recording("identities", release)
-    assert {name: spec_names(load(list_builtin_specs()[name])[0])[0] for name in released} == released
+def test_built_in_specs_keep_their_identities():
+    current = {name: spec_names(load(path)[0])[0] for name, path in list_builtin_specs().items()}
+    for release in RELEASES:
+        released = read_recording("identities", release)
+        assert {name: current.get(name) for name in released} == released, release.name
 
 
 @with_each_release
@@ -76,7 +76,7 @@ def test_documented_runtime_modules_keep_their_public_names(release):
     ("release", "path"),
     [
         pytest.param(release, path, id=f"{release.name} {path}")
-        for release in (V0_2_0, V0_3_0, V0_4_0, V0_5_0)
+        for release in (V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0)
         for path in read_recording("api", release)
     ],
 )
@@ -108,7 +108,7 @@ def test_saved_counterexample_replays(spec, trace, release):
 
 
 @pytest.mark.parametrize(("spec", "trace", "version"), [("restless", "stays", 2), ("sluggish", "bounded-response", 3)])
-@pytest.mark.parametrize("release", [V0_2_0, V0_3_0, V0_4_0, V0_5_0], ids=lambda release: release.name)
+@pytest.mark.parametrize("release", [V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0], ids=lambda release: release.name)
 def test_saved_counterexample_in_a_later_format_replays(release, spec, trace, version):
     assert read_recording(trace, release)["version"] == version
     assert answer("replay", str(release / f"{spec}.elect"), str(release / f"{trace}.json"))[0] == 0
@@ -135,6 +135,22 @@ def test_service_runs_on_the_documented_api(runtime, current_package, tmp_path):
     assert observed["tokens"][0] != observed["tokens"][1]
     assert observed["status"]["node"] == "node1"
     assert observed["simulated_leaders"] == 1
+
+
+def test_application_continues_from_its_released_data_and_rolls_back(tmp_path):
+    def run_application(path):
+        command = [sys.executable, V0_6_0 / "application.py", str(free_ports(1)[0])]
+        return json.loads(subprocess.check_output(command, cwd=data, env={**os.environ, "PYTHONPATH": path}))
+
+    data = shutil.copytree(locate_programs(V0_6_0) / "replica", tmp_path / "data")
+    assert answer("generate", str(V0_6_0 / "replica.elect"), "--out", str(tmp_path / "replica_election"))[0] == 0
+    expected, upgraded = read_recording("application", V0_6_0), run_application(str(tmp_path))
+    rolled_back = run_application(released_package("replica", V0_6_0)[1])
+    assert rolled_back["node"]["stored"] == upgraded["node"]["watched"]["outputs"]["lsn"]
+    assert rolled_back["node"]["token"] > upgraded["node"]["token"] >= expected["node"]["token"]
+    # A slow disk can cost an election, and so raise the token.
+    expected["node"]["token"] = expected["node"]["watched"]["token"] = upgraded["node"]["token"]
+    assert upgraded == expected
 
 
 @pytest.mark.parametrize(

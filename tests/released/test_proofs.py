@@ -9,7 +9,7 @@ from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
 from oneleader.tools.report.verify import ASSET, TOTAL_SECONDS, parse_report
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
-from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0
+from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 from tests.released.today import answer
 
@@ -50,6 +50,13 @@ def test_released_certificate_with_learned_clauses_holds(tmp_path):
     status, result = recheck(certificate)
     assert (status, result["wrong"], result["open"]) == (0, [], [])
     assert result["claimed_for"][0].startswith("3 nodes")
+
+
+def test_released_certificate_with_a_nat_input_holds(tmp_path):
+    status, result = recheck(unpack(V0_6_0 / "certificate.tar.xz", tmp_path))
+    assert (status, result["wrong"], result["open"]) == (0, [], [])
+    assert [size.split()[0] for size in result["claimed_for"][:2]] == ["2", "any"]
+    assert [entry["name"] for entry in result["guarantees"] if entry["proved"]] == ["rejoin"]
 
 
 def test_released_file_of_clauses_completes_a_proof():
@@ -119,8 +126,15 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
     assert result["wrong"]
 
 
-@pytest.mark.parametrize("name", ["eldest", "vote_forgotten", "raft"])
-@pytest.mark.parametrize("release", [DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0], ids=lambda release: release.name)
+@pytest.mark.parametrize(
+    ("release", "name"),
+    [
+        pytest.param(release, name, id=f"{release.name}-{name}")
+        for release in (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0)
+        for name in ("eldest", "vote_forgotten", "raft")
+        if (release, name) != (V0_6_0, "raft")
+    ],
+)
 @pytest.mark.all_cases
 def test_released_report_holds(release, name, tmp_path):
     status, output = check_report(read_report(name, release), tmp_path)
