@@ -7,8 +7,8 @@ import signal
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ProcessPoolExecutor
-from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
-from functools import partial
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
+from functools import cache, partial
 from itertools import islice
 from multiprocessing import get_context, parent_process
 from multiprocessing.process import BaseProcess
@@ -19,6 +19,8 @@ from oneleader.modelcheck.base.ray_cluster import connect_to_cluster
 from oneleader.modelcheck.base.ray_executor import map_on_cluster
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.signals import defer_interrupts, ignore_ctrl_c
+from oneleader.modelcheck.base.spawned_workers import SpawnedWorkers
+from oneleader.modelcheck.base.threads import allow_fork_beside_own_threads, is_fork_safe, mark_fork_safe
 
 T = TypeVar("T")
 
@@ -35,16 +37,22 @@ _worker: list[tuple[Callable[[Any], Any], ExitStack]] = []
 class ProcessPool:
     """Runs functions in worker processes. If a worker dies, its results raise BrokenProcessPool."""
 
-    def __init__(self, executor: ProcessPoolExecutor, run: RunContext) -> None:
+    def __init__(self, executor: ProcessPoolExecutor | SpawnedWorkers, run: RunContext) -> None:
         self._executor = executor
         self._run = run
 
     def submit(self, function: Callable[..., T], *arguments: object) -> Future[T]:
         """Schedule one call."""
         with defer_interrupts():  # The first call starts the executor, which cannot shut down if it is half started.
-            future = self._executor.submit(function, *arguments)
+            if isinstance(self._executor, SpawnedWorkers):
+                future = self._executor.submit(function, *arguments)
+                process_ids = [process.pid for process in self._executor.processes]
+            else:
+                with nullcontext() if self._executor._processes else allow_fork_beside_own_threads():
+                    future = self._executor.submit(function, *arguments)
+                process_ids = list(self._executor._processes)
         for budget in self._run.budgets:
-            for process_id in list(self._executor._processes):
+            for process_id in process_ids:
                 budget.add_worker(process_id)
         return future
 
@@ -74,8 +82,8 @@ def process_pool(
     """Provide a pool whose workers end with the block, or with this process if it is killed.
 
     Workers ignore Ctrl-C, so that only the caller decides what an interruption means. They are forked on every system,
-    and so see everything that this process has computed before its first call. A spawned worker would run the caller's
-    main script again.
+    and so see everything that this process has computed before its first call. Code that the API can reach must test
+    `is_fork_safe` first, or use `portable_pool`.
 
     Args:
         count: The number of workers.
@@ -97,6 +105,21 @@ def process_pool(
 
 
 @contextmanager
+def portable_pool(count: int, run: RunContext) -> Iterator[ProcessPool]:
+    """Provide a pool for calls that need nothing but their arguments. Its workers are forked only if that is safe."""
+    if is_fork_safe():
+        with process_pool(count, run=run) as pool:
+            yield pool
+        return
+    workers = SpawnedWorkers(count)
+    try:
+        yield ProcessPool(workers, run)
+    finally:
+        with defer_interrupts():
+            workers.close()
+
+
+@contextmanager
 def open_workers(
     open_worker: OpenWorker, run: RunContext, cluster: str | None = None
 ) -> Iterator[Callable[[Iterable[Any]], Iterator[Any]]]:
@@ -111,8 +134,16 @@ def open_workers(
         with open_worker() as work:
             yield partial(map, work)
     else:
-        with process_pool(run.jobs, open_worker, run=run) as pool:
-            yield partial(pool.map, call_worker)
+        with ExitStack() as cleanup:
+
+            @cache  # A progress callback may start a thread before the first items arrive.
+            def open_pool() -> Callable[[Iterable[Any]], Iterator[Any]]:
+                if is_fork_safe():
+                    return partial(cleanup.enter_context(process_pool(run.jobs, open_worker, run=run)).map, call_worker)
+                pool = cleanup.enter_context(portable_pool(run.jobs, run))
+                return partial(pool.map, partial(_call_remote_worker, open_worker))
+
+            yield lambda items: open_pool()(items)
 
 
 def _list_live_workers(executor: ProcessPoolExecutor) -> list[BaseProcess]:
@@ -131,7 +162,7 @@ def _close_result_writer(executor: ProcessPoolExecutor) -> None:
 def _start_worker(open_worker: OpenWorker | None) -> None:
     ignore_ctrl_c()
     signal.signal(signal.SIGTERM, signal.SIG_DFL)  # An inherited handler would act for the parent.
-    Thread(target=_exit_with_parent, daemon=True).start()
+    mark_fork_safe(Thread(target=_exit_with_parent, daemon=True)).start()
     if open_worker is not None:
         _open_worker(open_worker)
 
@@ -147,7 +178,7 @@ def call_worker(item: object) -> Any:
 
 
 def _call_remote_worker(open_worker: OpenWorker, item: object) -> Any:
-    if not _worker:  # A worker of Ray serves only one connection.
+    if not _worker:  # A spawned worker serves only one pool, and a worker of Ray only one connection.
         _open_worker(open_worker)
     return call_worker(item)
 

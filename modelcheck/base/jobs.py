@@ -20,6 +20,7 @@ from typing import Any, Generic, NoReturn, TypeVar
 
 from oneleader.modelcheck.base.run import RunContext, is_only_thread
 from oneleader.modelcheck.base.signals import defer_interrupts, ignore_ctrl_c, unwind_on_sigterm
+from oneleader.modelcheck.base.threads import allow_fork_beside_own_threads, is_fork_safe, mark_fork_safe
 
 T = TypeVar("T")
 
@@ -135,7 +136,7 @@ class Job(Generic[T]):
 
 def can_fork(run: RunContext) -> bool:
     """Return whether the user allows a second process, and no other thread could hold a lock during a fork."""
-    return run.jobs > 1 and is_only_thread()
+    return run.jobs > 1 and is_only_thread() and is_fork_safe()
 
 
 def has_free_core(run: RunContext) -> bool:
@@ -159,10 +160,13 @@ def start_on_free_core(work: Work[T], run: RunContext, *, unwinds: bool = False)
 
 @contextmanager
 def start_job(work: Work[T], run: RunContext, *, unwinds: bool = False) -> Iterator[Job[T] | None]:
-    """Provide a job that shares the cores with all other work, or None if the system refuses. Test `can_fork` first.
+    """Provide a job that shares the cores with all other work, or None if it cannot be forked. Test `can_fork` first.
 
     A job that `unwinds` may clean up when it is stopped, which it must if it starts compilers.
     """
+    if not is_fork_safe():
+        yield None
+        return
     job: Job[T] | None = None
     for stream in (sys.stdout, sys.stderr):  # Otherwise a pool in the child would write the pending output again.
         with suppress(AttributeError, OSError, ValueError):
@@ -170,7 +174,9 @@ def start_job(work: Work[T], run: RunContext, *, unwinds: bool = False) -> Itera
     with ExitStack() as cleanup:
         with suppress(OSError), defer_interrupts():
             mailbox, parent = cleanup.enter_context(closing(Mailbox[tuple[_Kind, Any]]())), os.getpid()
-            if (child := os.fork()) == 0:
+            with allow_fork_beside_own_threads():
+                child = os.fork()
+            if child == 0:
                 _run_child(work, mailbox, parent, run)
             job = Job(child, mailbox, run.report)
             cleanup.callback(job.stop, UNWIND_SECONDS if unwinds else 0.0)
@@ -181,7 +187,7 @@ def _run_child(work: Work[T], mailbox: Mailbox[tuple[_Kind, Any]], parent: int, 
     try:
         ignore_ctrl_c()
         signal.signal(signal.SIGTERM, signal.SIG_DFL)  # An inherited handler would act for the parent.
-        Thread(target=_exit_with_parent, args=(parent,), daemon=True).start()
+        mark_fork_safe(Thread(target=_exit_with_parent, args=(parent,), daemon=True)).start()
         own = replace(run, report=lambda line: mailbox.put((_Kind.PROGRESS, line)), on_poll=None, lookahead=None)
         with unwind_on_sigterm():
             work(lambda result: mailbox.put((_Kind.RESULT, result)), own)

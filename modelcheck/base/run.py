@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from oneleader.modelcheck.base.cores import count_usable_cores
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.signals import defer_interrupts, intercept_interrupts
+from oneleader.modelcheck.base.threads import mark_fork_safe
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, ResultCache
 from oneleader.spec.immutable import immutable
 
@@ -200,7 +201,8 @@ class RunContext:
                 ended.set()
 
         with intercept_interrupts(cancel):
-            threading.Thread(target=work, daemon=True).start()
+            thread = mark_fork_safe(threading.Thread(target=work, daemon=True))
+            thread.start()
             try:
                 while not ended.wait(POLL_INTERVAL_SECONDS):
                     if self.is_cancelled or self.is_expired:
@@ -211,7 +213,7 @@ class RunContext:
             finally:
                 if not ended.is_set():
                     cancel()
-                ended.wait()
+                thread.join()
         if errors:
             raise errors[0]
         return results[0]
@@ -233,7 +235,7 @@ def wait_briefly(futures: Collection[Future[T]], seconds: float = POLL_INTERVAL_
 
 
 def is_only_thread() -> bool:
-    """Return whether no thread of an embedding program makes forking unsafe.
+    """Return whether no other thread is at work, such as that of a solver or a pool.
 
     The searches and the status line use daemon threads, which do not count.
     """

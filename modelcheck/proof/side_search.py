@@ -19,6 +19,7 @@ from oneleader.modelcheck.base.earlier_runs import may_reuse
 from oneleader.modelcheck.base.jobs import Job, start_on_free_core
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, is_only_thread
 from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.base.threads import is_fork_safe
 from oneleader.modelcheck.proof.explain.counterexamples import Refutation, describe_violation, make_refutation
 from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver, News, find_relating_properties
 from oneleader.modelcheck.proof.search.attempts import (
@@ -123,7 +124,7 @@ class SideSearch:
 
     def _start_if_due(self, spent: float) -> None:
         run, is_due = self._run, self._attempts.blamed is not None or spent > self._start_after
-        if is_due and run.jobs > 1 and not run.cache.is_active and not run.is_on_cluster:
+        if is_due and run.jobs > 1 and not run.cache.is_active and not run.is_on_cluster and is_fork_safe():
             self._notify(True)  # The examination of the unfinished proof then gives up its core.
             self._worker = self._cleanup.enter_context(start_on_free_core(self._search, run))
             self._is_started = self._worker is not None

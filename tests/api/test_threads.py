@@ -64,7 +64,6 @@ def test_compiler_is_stopped_outside_the_main_thread(ending, threads, tmp_path, 
         compiler.assert_stopped(pipe)
 
 
-@pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")
 def test_cancelled_proof_ends_its_workers_while_another_proof_finishes(threads):
     cancel, children = Event(), set(active_children())
 

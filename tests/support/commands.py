@@ -27,7 +27,6 @@ DEPRECATION_FILTERS = (
     "error::DeprecationWarning",
     "error::PendingDeprecationWarning",
     "error::FutureWarning",
-    "ignore:This process:DeprecationWarning",  # Python warns about a fork beside any thread, even a solver's idle one.
 )
 """The warning filters of a new interpreter, to which those of pytest do not apply."""
 

@@ -260,7 +260,7 @@ def _build_refutations(
     named = {name: (title, obligation) for name, title, obligation in goals}
     about = "a refutation", setting, proof.clauses, size.uses, contents.clauses
     results = map_forked(
-        lambda name: _refute_goal(setting, *named[name], contents), [name for name, _, _ in goals], run, about
+        lambda name: _refute_goal(setting, *named[name], contents, run), [name for name, _, _ in goals], run, about
     )
     for (name, _, _), result in zip(goals, results, strict=True):
         if isinstance(result, str):
@@ -277,7 +277,7 @@ def _build_refutations(
 
 
 def _refute_goal(
-    setting: Setting, title: str, obligation: Obligation, contents: CertificateOptions
+    setting: Setting, title: str, obligation: Obligation, contents: CertificateOptions, run: RunContext
 ) -> tuple[str, bytes, bytes] | str:
     """Return a goal's CNF hash, its CNF (if requested) and its refutation, or the reason why it has none."""
     # A SAT proof that weighted sets intersect has to go through the cases, and takes minutes for five nodes.
@@ -288,7 +288,7 @@ def _refute_goal(
         clauses, meaning = obligation_to_cnf(setting, obligation, MAX_REFUTED_CONGRUENCES)
     except UnprovableError as problem:
         return problem.reason
-    steps = refute(clauses)
+    steps = refute(clauses, run)
     if steps is None:
         return "the propositional encoding is satisfiable; it would need more instances of numbers"
     text = write_dimacs(clauses, (title, *meaning)).encode()

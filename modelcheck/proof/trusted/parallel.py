@@ -10,6 +10,7 @@ from typing import TypeVar
 from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.threads import is_fork_safe
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, always
 
 ItemT = TypeVar("ItemT")
@@ -26,9 +27,17 @@ def map_forked(
     """Apply `work` to each item in up to `run.jobs` forked processes, and return the results in order.
 
     `work` is inherited in the fork, so it need not be picklable. If `key` is given, the results that satisfy
-    `is_final` are cached under that key and the item.
+    `is_final` are cached under that key and the item. If a fork is not safe, the work runs in this process, so long
+    work must call `run.check`.
     """
+
+    def work_here(item: ItemT) -> ResultT:
+        run.check()
+        return work(item)
+
     cache = NO_CACHE if key is None else run.cache
+    if not is_fork_safe():
+        return list(cache.map(key, items, partial(map, work_here), is_final))
     with process_pool(max(min(run.jobs, len(items)), 1), lambda: nullcontext(work), run=run) as pool:
         return list(cache.map(key, items, partial(pool.map, call_worker), is_final))
 

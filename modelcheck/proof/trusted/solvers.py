@@ -15,9 +15,11 @@ from typing import Any, TypeVar
 from oneleader.modelcheck.base.cpu_limit import CpuLimitError, NoResultError, call_in_child, limit_cpu
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.signals import defer_interrupts
+from oneleader.modelcheck.base.threads import mark_fork_safe
 from oneleader.modelcheck.proof.trusted.earlier_answers import recall_or_solve
 from oneleader.modelcheck.proof.trusted.solver_packages import MissingSolverError as MissingSolverError
 from oneleader.modelcheck.proof.trusted.solver_packages import import_solver
+from oneleader.modelcheck.proof.trusted.z3_parameters import borrow_z3_parameters
 from oneleader.spec.immutable import immutable
 
 T = TypeVar("T")
@@ -163,30 +165,29 @@ def open_z3_pool(run: RunContext = DEFAULT_RUN) -> Iterator[Z3Pool]:
 
     def register() -> None:
         _thread.running, _thread.stopped = running, stopped
-        threads.append(threading.current_thread())
+        threads.append(mark_fork_safe(threading.current_thread()))
 
     executor = ThreadPoolExecutor(run.jobs, initializer=register)
-    _set_z3_handles_ctrl_c(False)
-    try:
-        yield Z3Pool(executor, run)
-    except BaseException:
-        stopped.set()
-        executor.shutdown(wait=False, cancel_futures=True)
-        while any(thread.is_alive() for thread in threads):  # Each query of a script must be interrupted.
-            for context in tuple(running):
-                with suppress(Z3Exception):  # The call also raises the error of the context's latest script.
-                    z3core.Z3_interrupt(context.ref())
-            time.sleep(0.01)
-        raise
-    finally:
-        executor.shutdown()
-        _set_z3_handles_ctrl_c(True)
+    with borrow_z3_parameters(ctrl_c=False):  # Z3's own handler would abandon only the current query.
+        try:
+            yield Z3Pool(executor, run)
+        except BaseException:
+            stopped.set()
+            executor.shutdown(wait=False, cancel_futures=True)
+            while any(thread.is_alive() for thread in threads):  # Each query of a script must be interrupted.
+                for context in tuple(running):
+                    with suppress(Z3Exception):  # The call also raises the error of the context's latest script.
+                        z3core.Z3_interrupt(context.ref())
+                time.sleep(0.01)
+            raise
+        finally:
+            executor.shutdown()
 
 
 def set_z3_timeout(solver: Any, seconds: float | None) -> None:
     """Set or remove the time limit of a `z3.Solver`.
 
-    Every solver needs this call, because the limit of the latest script is the default for the whole process.
+    Every solver needs this call, because the default is the limit of the embedding program or of a running script.
     """
     solver.set("timeout", Z3_NO_TIMEOUT if seconds is None else max(int(min(seconds * 1000, Z3_NO_TIMEOUT)), 1))
 
@@ -211,14 +212,6 @@ def _retain_freed_memory() -> None:
     bytes(31 * 2**20)
 
 
-def _set_z3_handles_ctrl_c(enabled: bool) -> None:
-    """Set whether Z3 handles SIGINT. By default it does, and abandons only the current query."""
-    import z3
-
-    with suppress(z3.Z3Exception):  # Older versions lack this parameter.
-        z3.set_param("ctrl_c", enabled)
-
-
 def _run_z3(text: str, seconds: float, reuses_context: bool = False) -> str:
     """Return Z3's output for an SMT-LIB script, with a time limit for each query. Raises MissingSolverError."""
     z3 = import_solver("z3-solver")
@@ -229,7 +222,8 @@ def _run_z3(text: str, seconds: float, reuses_context: bool = False) -> str:
     _thread.running.append(context)
     limited = f"(set-option :timeout {max(int(seconds * 1000), 1)})\n{text}"
     try:
-        output = str(z3.Z3_eval_smtlib2_string(context.ref(), limited if idle is None else f"(reset)\n{limited}"))
+        with borrow_z3_parameters():
+            output = str(z3.Z3_eval_smtlib2_string(context.ref(), limited if idle is None else f"(reset)\n{limited}"))
         # Discard the context after an error or an interruption.
         if reuses_context and output and set(output.split()) <= {UNSAT, "sat"}:
             _thread.idle = context

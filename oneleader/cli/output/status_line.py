@@ -17,6 +17,7 @@ from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdo
 from typing import Any, TextIO, cast
 
 from oneleader.cli.output.terminal import FilteredStream, unwrap_stream
+from oneleader.modelcheck.base.threads import mark_fork_safe
 from oneleader.spec.control_characters import to_single_line
 
 SLOW_SECONDS = 1.5
@@ -173,7 +174,7 @@ def show_status_when_slow(title: str) -> Iterator[None]:
         return
     status = _make_status(title)
     finished = threading.Event()
-    refresher = threading.Thread(target=_refresh_until, args=(finished, status), daemon=True)
+    refresher = mark_fork_safe(threading.Thread(target=_refresh_until, args=(finished, status), daemon=True))
     with ExitStack() as stack:
         if isinstance(status, StatusLine):
             # Standard output may reach the terminal through a pipe, so it erases the line even if it is redirected.

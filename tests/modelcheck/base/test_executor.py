@@ -15,6 +15,7 @@ import pytest
 from oneleader.modelcheck.base import executor
 from oneleader.modelcheck.base.executor import process_pool
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.base.threads import allow_fork_beside_own_threads
 from oneleader.modelcheck.proof.trusted.parallel import map_forked
 from tests.paths import ROOT
 
@@ -100,7 +101,8 @@ def test_pool_spares_a_child_that_the_program_started_meanwhile():
     child = get_context("fork").Process(target=time.sleep, args=(600,))
     try:
         with process_pool(1) as pool:
-            child.start()
+            with allow_fork_beside_own_threads():
+                child.start()
             assert pool.submit(abs, -1).result() == 1
         child.terminate()
         child.join()

@@ -18,8 +18,6 @@ from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.overrides import check_from
 from oneleader.spec.typechecking.typecheck import load
 
-pytestmark = pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")
-
 OPTIONS = Options(Limits(threads=2), EngineOptions(EngineKind.PYTHON), only=frozenset({"one_leader_per_token"}))
 
 

@@ -11,6 +11,7 @@ import sys
 
 import pytest
 
+from oneleader.modelcheck.base.threads import allow_fork_beside_own_threads
 from oneleader.runtime.persistence import file_lock
 from oneleader.runtime.process import Name
 from oneleader.runtime.storage import Identity, Storage, StorageInUseError
@@ -79,7 +80,9 @@ def test_forked_child_does_not_keep_the_lock_of_its_dead_parent(tmp_path):
 @pytest.mark.parametrize("fork", [os.fork, ctypes.PyDLL(None).fork], ids=["with hooks", "without hooks"])
 def test_forked_child_does_not_release_the_lock(tmp_path, fork):
     with Storage.open(tmp_path / "state", IDENTITY) as storage:
-        if (pid := fork()) == 0:
+        with allow_fork_beside_own_threads():
+            pid = fork()
+        if pid == 0:
             storage._file_lock.release()
             os._exit(0)
         os.waitpid(pid, 0)

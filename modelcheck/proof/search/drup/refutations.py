@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.search.drup.trim import trim
 from oneleader.modelcheck.proof.trusted.certificate.drup import Clause, ProofError, ProofStep, read_drup
 from oneleader.modelcheck.proof.trusted.solvers import create_sat_solver, is_satisfiable
 
 
-def refute(clauses: Iterable[Clause]) -> tuple[ProofStep, ...] | None:
+def refute(clauses: Iterable[Clause], run: RunContext = DEFAULT_RUN) -> tuple[ProofStep, ...] | None:
     """Return a refutation that the checker accepts, or None if the clauses are satisfiable.
 
     Raises:
@@ -25,7 +26,7 @@ def refute(clauses: Iterable[Clause]) -> tuple[ProofStep, ...] | None:
     numbers |= {-name: -number for name, number in numbers.items()}
     numbered = [[numbers[literal] for literal in clause] for clause in formula]
     with create_sat_solver(numbered, with_proof=True) as solver:
-        if is_satisfiable(solver):
+        if is_satisfiable(solver, run=run):
             return None
         lines: list[str] = solver.get_proof()
     text = "".join(f"{line}\n" for line in lines)

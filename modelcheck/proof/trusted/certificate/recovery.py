@@ -11,7 +11,7 @@ from itertools import repeat
 from pathlib import Path
 
 from oneleader.build_id import is_this_build
-from oneleader.modelcheck.base.executor import process_pool
+from oneleader.modelcheck.base.executor import portable_pool
 from oneleader.modelcheck.proof.trusted.certificate.layout import RECOVERY
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents
 from oneleader.modelcheck.proof.trusted.certificate.query_core import answer_with_core
@@ -55,7 +55,7 @@ def check_recovery(
     differences = list(
         _compare_queries(folder, [path for path in manifest.files if path.startswith(RECOVERY)], queries)
     )
-    with process_pool(solving.run.jobs, run=solving.run) as pool:
+    with portable_pool(solving.run.jobs, solving.run) as pool:
         answers = dict(zip(queries, pool.map(answer_with_core, queries.values(), repeat(solving.seconds)), strict=True))
     wrong += differences if is_this_build(manifest.made_by) else []
     wrong += [f"{path}: cvc5 found a state from which all schedules fail" for path in answers if answers[path] == "sat"]

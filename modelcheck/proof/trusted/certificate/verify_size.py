@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from oneleader.build_id import is_this_build
-from oneleader.modelcheck.base.executor import process_pool
+from oneleader.modelcheck.base.executor import portable_pool
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.trusted.accounting.outline import reject_omissions
 from oneleader.modelcheck.proof.trusted.accounting.safety import SafetyClaim, find_safety_gaps
@@ -287,7 +287,7 @@ def _solve(obligations: Sequence[ObligationFile], solving: Cvc5Options) -> list[
     """Give the obligations to cvc5."""
     ask = _solve_without_proofs if solving.proofs is None else cvc5_proofs
     about, texts = (cvc5_version(), solving.proofs is None), [obligation.text for obligation in obligations]
-    with process_pool(max(min(solving.run.jobs, len(texts)), 1), run=solving.run) as pool:
+    with portable_pool(max(min(solving.run.jobs, len(texts)), 1), solving.run) as pool:
         return list(
             solving.run.cache.map(
                 about, texts, lambda remaining: pool.map(ask, remaining, repeat(solving.seconds)), _is_decided

@@ -186,7 +186,10 @@ def _solve_with_all_hypotheses(
         named = {(obligation.name, goal.name): (obligation, goal) for obligation, goal in undecided}
         cache_key = "needed hypotheses", size.setting, size.clauses
         sat_cores = map_forked(
-            lambda name: find_needed_hypotheses(size.setting, *named[name]), list(named), queue.pool.run, cache_key
+            lambda name: find_needed_hypotheses(size.setting, *named[name], queue.pool.run),
+            list(named),
+            queue.pool.run,
+            cache_key,
         )
         for (obligation, goal), names in zip(undecided, sat_cores, strict=True):
             if names is not None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.grounding.cnf import instantiate_obligation
 from oneleader.modelcheck.proof.trusted.encode.grounding.propositional import CnfBuilder
@@ -15,7 +16,9 @@ from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.solvers import create_sat_solver, is_satisfiable
 
 
-def find_needed_hypotheses(setting: Setting, obligation: Obligation, goal: Goal) -> tuple[str, ...] | None:
+def find_needed_hypotheses(
+    setting: Setting, obligation: Obligation, goal: Goal, run: RunContext = DEFAULT_RUN
+) -> tuple[str, ...] | None:
     """Return the names of sufficient hypotheses, or None if the SAT encoding cannot prove the goal from all of them."""
     try:
         negated_goal, instances = instantiate_obligation(setting, replace(obligation, goals=(goal,)))
@@ -32,11 +35,11 @@ def find_needed_hypotheses(setting: Setting, obligation: Obligation, goal: Goal)
     except UnprovableError:
         return None
     with create_sat_solver(clauses.clauses) as solver:
-        if is_satisfiable(solver, tuple(names)):
+        if is_satisfiable(solver, tuple(names), run):
             return None
         core = list(solver.get_core() or ())
         for candidate in tuple(core):
             others = [other for other in core if other != candidate]
-            if len(others) < len(core) and not is_satisfiable(solver, others):
+            if len(others) < len(core) and not is_satisfiable(solver, others, run):
                 core = list(solver.get_core() or ())
     return tuple(name for selector, name in names.items() if selector in core)

@@ -11,6 +11,7 @@ from contextlib import ExitStack, suppress
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, STOP_ERRORS
+from oneleader.modelcheck.base.threads import allow_fork_beside_own_threads
 from oneleader.modelcheck.native.compilation import build, precompile, tiers
 from oneleader.modelcheck.native.compilation.build import UNOPTIMISED, CompilationError, Target
 from oneleader.modelcheck.native.compilation.precompile import (
@@ -105,14 +106,15 @@ def test_ctrl_c_while_the_compiler_is_starting_stops_it(tmp_path, monkeypatch):
         compiler.assert_stopped(pipes[0])
 
 
-@pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")
 def test_forked_child_leaves_the_parents_compiler_alone(tmp_path, monkeypatch):
     compiler = BlockedCompiler(tmp_path, monkeypatch)
     with ExitStack() as stack, ExitStack() as scope:
         run = scope.enter_context(allow_precompilation(DEFAULT_RUN))
         start_build(TARGET, run)
         pipe = stack.enter_context(compiler.started())
-        if (child := os.fork()) == 0:
+        with allow_fork_beside_own_threads():
+            child = os.fork()
+        if child == 0:
             status = 1
             try:
                 scope.close()
