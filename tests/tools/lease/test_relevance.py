@@ -55,6 +55,7 @@ RELATED = {
     + CONFIG_MAP
     + FILE,
     "named ConfigMap": write_pod(f"{FLAGS} --settings=default/tuning") + CONFIG_MAP + "retryPeriod: 9s",
+    "ConfigMap of an election": write_pod() + CONFIG_MAP.replace("tuning", "leader-election") + "retryPeriod: 9s",
     "patch": write_pod() + "---\n" + write_pod("--retry-period=9s"),
     "second document": VALUES + "---\nretryPeriod: 9s",
     "global key": VALUES + "global: {retryPeriod: 9s}",

@@ -48,6 +48,8 @@ def _is_other_retry(candidate: Candidate, block: Block, election: Group, home: B
     """Return whether a retry period is another option, or goes to another program. Alone, it implies no election."""
     if candidate.role is not Role.RETRY or _suggests_election(candidate):
         return False
+    if block is not home and _COORDINATION.search(split_words(block.label)):
+        return False  # A program can read a ConfigMap through the API, as Knative does with `config-leader-election`.
     if _are_unconnected(block, home, blocks) or _is_other_command(candidate, election):
         return True
     if _names_program(candidate, election):
