@@ -26,6 +26,15 @@ SERVED = json.loads((AB86A01 / "served.json").read_text(encoding="utf-8"))
 
 
 COMMENT = "\n# Another comment than before.\n"
+ON_IDLE_CLOCK = """
+import asyncio, runpy, sys
+from duty.runtime.lifecycle import node_disk, wiring
+from tests.support.idle_clock import run_at_once, run_on_idle_clock
+
+asyncio.run, node_disk._start_disk_thread, wiring.get_suspended_seconds = run_on_idle_clock, run_at_once, lambda: 0.0
+runpy.run_path(sys.argv.pop(1))
+"""
+"""Runs the released service, which asks for a second token if the first takes more than 50 ms."""
 
 
 def emitted(spec: str, folder: Path, package: str, more: str = "") -> None:
@@ -99,8 +108,8 @@ def test_service_resumes_with_regenerated_package(tmp_path: Path, monkeypatch: p
             f'roster1 = "127.0.0.1:{roster}"\nworker1 = "127.0.0.1:{worker}"\n',
             encoding="utf-8",
         )
-    command = [sys.executable, str(AB86A01 / "service.py"), "roster1.toml", "worker1.toml"]
-    environment = {**os.environ, "PYTHONPATH": str(tmp_path)}
+    command = [sys.executable, "-c", ON_IDLE_CLOCK, str(AB86A01 / "service.py"), "roster1.toml", "worker1.toml"]
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(tmp_path), str(ROOT)])}
     tokens = [41]
     for more in ("", COMMENT):
         emitted("duty.elect", tmp_path, "duty", more)
