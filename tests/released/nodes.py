@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
@@ -13,7 +12,7 @@ from typing import Any
 
 from tests.cli.nodes.nodes_support import PATIENCE
 from tests.paths import ROOT
-from tests.released.places import AB86A01
+from tests.released.places import AB86A01, make_environment
 from tests.released.questions import told
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually
@@ -44,7 +43,7 @@ class Cluster:
         command = [sys.executable, "-m", package, f"{name}.toml", "--node", name]
         with (self.folder / f"{name}.log").open("ab") as log:
             self.running[name] = subprocess.Popen(
-                command, cwd=self.folder, env={**os.environ, "PYTHONPATH": where}, stdout=log, stderr=log
+                command, cwd=self.folder, env=make_environment(where), stdout=log, stderr=log
             )
 
     def stop(self, name: str) -> int:

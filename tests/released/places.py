@@ -1,6 +1,7 @@
 """The directories that hold the fixtures of each release."""
 
 import atexit
+import os
 import shutil
 import tempfile
 from functools import cache
@@ -18,22 +19,30 @@ V0_6_0 = Path(__file__).parent / "86365778"
 RELEASES = (AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0)
 
 
-@cache
 def locate_programs(release):
     """Return the directory with a release's wheels, and the state files and traces that their nodes wrote."""
     archive = release / "programs.tar.xz"
     return extract(archive) if archive.exists() else release
 
 
-@cache
 def locate_client(release):
     """Return the directory from which a release's `Lock` and `Once` can be imported."""
     archive = release / "client.tar.xz"
     return extract(archive) if archive.exists() else locate_programs(release)
 
 
+def make_environment(path):
+    """Return the environment for a program that imports from `path`. Compiling would take most of its time."""
+    unpacked = extract(Path(path)) if path.endswith(".whl") else path  # Python keeps no bytecode for a wheel.
+    return {**os.environ, "PYTHONPATH": str(unpacked), "PYTHONDONTWRITEBYTECODE": ""}
+
+
+@cache
 def extract(archive):
     directory = Path(tempfile.mkdtemp(prefix="released-"))
     atexit.register(shutil.rmtree, directory, ignore_errors=True)
-    unpack_tar(archive, directory)
+    if archive.suffix == ".whl":
+        shutil.unpack_archive(archive, directory, "zip")
+    else:
+        unpack_tar(archive, directory)
     return directory

@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import secrets
 import subprocess
 import sys
@@ -16,7 +15,7 @@ import pytest
 from bench.servers import RedisServer
 from oneleader import Lock, Once, __version__
 from tests.paths import PYTHONPATH
-from tests.released.places import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, locate_client
+from tests.released.places import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, locate_client, make_environment
 from tests.runtime.coordination.servers import started
 from tests.support.postgresql import run_postgresql
 
@@ -68,10 +67,7 @@ def start_client(store, released_version):
 
     def start(version, name):
         release = RELEASES[released_version]
-        environment = {
-            **os.environ,
-            "PYTHONPATH": PYTHONPATH if version == __version__ else str(locate_client(release)),
-        }
+        environment = make_environment(PYTHONPATH if version == __version__ else str(locate_client(release)))
         command = [sys.executable, str(release / "lock_client.py"), store.url, name]
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment)
         processes.enter_context(process)
