@@ -17,6 +17,7 @@ COMMANDS = {
     "bmc": ("bmc duty.elect --depth 2", "bmc vote_forgotten.elect --within '3 nodes' --depth 7"),
     "compare": ("compare raft.elect --nodes 2 --bounds 'term <= 1' --trials 2 --samples 10 --time 100",),
     "diff": (f"diff raft.elect vote_forgotten.elect {SMALL}",),
+    "find": ("check eldest.elect --find 'begun == 2'",),
     "lease": ("lease kubernetes",),
     "mutate": ("mutate eldest.elect",),
     "proof": ("prove eldest.elect --sizes 2",),
