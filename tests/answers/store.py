@@ -1,4 +1,4 @@
-"""Wrap the two functions that run a solver on a script, so that they store its answers and reuse them.
+"""Wrap the functions that run a solver on a script, so that they store its answers and reuse them.
 
 The store is a folder with one file for each key, and one line for each answer. Lines are only appended, so processes
 need no lock. A file's modification time is that of its last use.
@@ -9,6 +9,7 @@ Child processes load this file by its path, so it must not import the package `t
 from __future__ import annotations
 
 import hashlib
+import inspect
 import json
 import math
 import os
@@ -146,6 +147,31 @@ def wrap_solvers(solvers: ModuleType) -> None:
 
     if run_z3.__name__ != recall_z3.__name__:
         solvers._run_z3, solvers._run_cvc5 = recall_z3, recall_cvc5
+        solvers.cvc5_answers = _recall_decided(solvers)
+
+
+def _recall_decided(solvers: ModuleType) -> Callable[[str, float], list[str]]:
+    """Wrap `cvc5_answers`. Which of its brief attempts time out depends on the load, but a decided result does not."""
+    solve, run_cvc5 = solvers.cvc5_answers, solvers._run_cvc5
+    source = inspect.getsource(solve)
+
+    def recall_answers(text: str, seconds: float) -> list[str]:
+        if not (directory := os.environ.get(STORE_VARIABLE)) or solvers._run_cvc5 is not run_cvc5:
+            return solve(text, seconds)
+        # With the source in the key, a stored result cannot hide a new fault in that function.
+        query = f"{solvers.cvc5_version()}\n{source}\n{solvers.CVC5_STRATEGIES}\n{seconds}\n{text}"
+        path = Path(directory, hashlib.sha256(query.encode()).hexdigest()[:KEY_HEX_DIGITS])
+        if known := read_answers(path):
+            with suppress(OSError):
+                os.utime(path)
+            _log("reused", 0)
+            return known[-1].output.splitlines()
+        answers = solve(text, seconds)
+        if set(answers) <= {"sat", "unsat"}:
+            add_answer(path, Answer(0, math.inf, "\n".join(answers)))
+        return answers
+
+    return recall_answers
 
 
 def _escape(answer: str) -> str:
