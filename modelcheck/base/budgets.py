@@ -1,6 +1,6 @@
 """The budgets with which the commands divide their effort between the engines.
 
-They count states or CPU seconds, so the load on a machine does not change an answer. Apply a time with
+They count states, steps or CPU seconds, so the load on a machine does not change an answer. Apply a time with
 `RunContext.within_cpu`. Wall time is only for the user's own limits, and for the moments at which progress is shown.
 The limit of a single solver query is beside that query.
 """
@@ -21,8 +21,6 @@ LEASE_SEARCH_SECONDS = 5.0
 """One kind of search for a lease without an invariant. Searches with clocks rarely finish."""
 BMC_SECONDS = 20.0
 """The bounded model checking that runs if the spec's checks find no violation."""
-SHRINK_SECONDS = 1.0
-"""The shortening of a violation that the search without templates has found."""
 
 # The searches for an invariant
 
@@ -83,8 +81,13 @@ STANDARD_VIOLATION_SECONDS = 5.0
 """The search for a violation of a standard property after one of the spec's own."""
 PROOF_INVARIANT_SECONDS = 5.0
 """Each thread in a search of proof-only invariants, unless twice the time of the check so far is longer."""
-SHORTENING_SECONDS = 5.0
-"""Each attempt to shorten a counterexample that did not come from a breadth-first search."""
+SHORTENING_WORDS = 2_000_000
+"""The states of the search for the shortest counterexample, after a reduced search has found another.
+
+A state counts once for each of its 64-bit words, because a larger state takes longer.
+"""
+WALK_SHORTENING_WORDS = 400_000
+"""The same after random walks, whose build is not optimized."""
 
 # `compare` and `report`
 

@@ -11,6 +11,7 @@ from oneleader.modelcheck.render.columns import Column, describe_columns, descri
 from oneleader.modelcheck.render.environment import state_model
 from oneleader.modelcheck.render.facts import Summary, format_briefly
 from oneleader.modelcheck.render.layout import count, format_heading, format_section
+from oneleader.modelcheck.render.next_steps import SHORTEST_RUN_ADVICE
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.search.goal import Goal, GoalSearch
@@ -89,7 +90,15 @@ def summarize_goal(goal: Goal, searches: Sequence[GoalSearch], width: int) -> Su
         detail = "the search did not finish" if limits else "; ".join(empty)
     if chosen := describe_fixed_constants(last.model):
         detail += f"; only for {chosen}"
-    return Summary(context, (f"{goal.original.name}: {decide_goal(searches)} ({detail})",))
+    advice = [f"{SHORTEST_RUN_ADVICE}."] if last.trace is not None and not last.is_shortest else []
+    next_step = format_section("Next step", advice, width)
+    return Summary(
+        context,
+        (
+            *next_step,
+            f"{goal.original.name}: {decide_goal(searches)} ({detail})",
+        ),
+    )
 
 
 def _make_column(model: Model, models: Sequence[Model]) -> Column:

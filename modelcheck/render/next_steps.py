@@ -12,6 +12,7 @@ from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Ver
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.time_assumptions import suggest_smaller_tick
 
+SHORTEST_RUN_ADVICE = "To search for the shortest run, which may take long, pass --without partial-order"
 NEXT_STEPS = {
     Status.TIME: "Allow more time with --time or --total-time, or check less with --within or --property.",
     Status.MEMORY: "Allow more memory with --memory, spill to disk with --disk, or lower the bounds with --within.",
@@ -60,6 +61,8 @@ def _suggest_next_steps(exploration: Exploration) -> Iterator[str]:
             )
     if exploration.answer is Answer.VIOLATED and exploration.trace is not None:
         yield from suggest_smaller_tick(exploration.model.protocol, exploration.model.faults)
+        if outcome is not None and not exploration.has_shortest_run:
+            yield f"{SHORTEST_RUN_ADVICE}{'' if outcome.sampled is None else ' instead of --sample'}."
     if exploration.answer is not Answer.UNKNOWN:
         return
     if outcome is None:

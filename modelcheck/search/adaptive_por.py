@@ -1,7 +1,7 @@
 """Run a plain search, and switch to partial-order reduction (POR) if the state space turns out to be large.
 
 The plain search runs first because it finds shortest counterexamples, and because most models finish before a second
-build would. If the POR search finds a violation, the plain search runs again to find a shortest counterexample.
+build would. If the POR search finds a violation, `shortening` looks for a shorter counterexample.
 """
 
 from __future__ import annotations
@@ -12,12 +12,16 @@ from contextlib import AbstractContextManager, ExitStack
 from dataclasses import replace
 from typing import Self
 
-from oneleader.modelcheck.base.budgets import SHORTENING_SECONDS
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Status, Watch
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.native.bindings.engine import SHORT_SEARCH_STATES
 from oneleader.modelcheck.native.generation.partial_order import TOO_MUCH
-from oneleader.modelcheck.traces.shrink import shrink_trace
+from oneleader.modelcheck.search.shortening import (
+    TracedOutcome,
+    announce_violation,
+    recover_trace,
+    shorten_counterexample,
+)
 from oneleader.modelcheck.traces.trace import Trace
 
 Search = Callable[[Limits], AbstractContextManager[RunningSearch]]
@@ -62,9 +66,8 @@ class SearchSequence:
         remaining = self._limits.seconds and max(
             self._limits.seconds - self._elapsed_seconds, min(self._limits.seconds, 1e-3)
         )
-        self._last = self._exit_stack.enter_context(
-            search(replace(self._limits, seconds=remaining, max_states=max_states or self._limits.max_states))
-        )
+        limits = replace(self._limits, seconds=remaining, max_states=max_states or self._limits.max_states)
+        self._last = self._exit_stack.enter_context(search(limits))
         start = time.monotonic()
         outcome = self._last.run(watch)
         self._elapsed_seconds += time.monotonic() - start
@@ -93,16 +96,23 @@ class ReducingSearch(SearchSequence):
     """A search that switches to partial-order reduction after `after` states. Use it as a context manager.
 
     `reduced` compiles the POR search. It receives the names of the properties that already have a witness, and omits
-    them, and whether the search will probably be long.
+    them, and whether the search will probably be long. `shortening_states` limits the search for the shortest
+    counterexample, unless it is 0.
     """
 
     def __init__(
-        self, plain: Search, reduced: Callable[[frozenset[str], bool], Search], after: int, limits: Limits
+        self,
+        plain: Search,
+        reduced: Callable[[frozenset[str], bool], Search],
+        after: int,
+        shortening_states: int,
+        limits: Limits,
     ) -> None:
         super().__init__(limits)
         self._plain = plain
         self._reduced = reduced
         self._after = after
+        self._shortening_states = shortening_states
 
     def run(self, watch: Watch | None = None) -> Outcome:
         first = self._run_first_search(self._plain, watch, self._after)
@@ -113,7 +123,7 @@ class ReducingSearch(SearchSequence):
             self._remarks = (ABANDONED_REMARK,)
             outcome = self._run_search(self._plain, watch)
         elif outcome.violations:
-            outcome = self._minimize_counterexample(outcome, watch)
+            outcome = self._shorten(first, outcome, watch)
         else:
             self.resume_remarks = self._get_last().resume_remarks
         return replace(outcome, seconds=self._elapsed_seconds)
@@ -140,26 +150,17 @@ class ReducingSearch(SearchSequence):
                 return None
             witnesses += hits
 
-    def _minimize_counterexample(self, outcome: Outcome, watch: Watch | None) -> Outcome:
-        """Return the result of a plain search if it reaches a violation, or else shrink the known counterexample.
+    def _shorten(self, first: Outcome, reduced: Outcome, watch: Watch | None) -> Outcome:
+        """Shorten the counterexample of the POR search, unless a limit or Ctrl-C prevents its reconstruction."""
+        watch = announce_violation(watch, reduced.violations[0])
 
-        If a limit or Ctrl-C prevented reconstructing the known counterexample, the larger plain search is not
-        attempted.
-        """
-        hit = outcome.violations[0]
-        if (trace := self._get_last().trace(hit)) is None:
-            self._traces[hit] = None
-            return outcome
-        about = f"{hit.checked.name} (violated; looking for a shorter run)"
-        plain = self._run_search(
-            self._plain, None if watch is None else lambda progress: watch(replace(progress, about=about))
-        )
-        for shortest in plain.violations[:1]:
-            self._traces[shortest] = self._get_last().trace(shortest)
-            if self._traces[shortest] is not None:
-                return plain
-        trace = shrink_trace(trace, hit.checked, SHORTENING_SECONDS)
-        hit = replace(hit, length=len(trace))
-        self._traces[hit] = trace
-        status = Status.VIOLATION if plain.status is Status.EXHAUSTED else plain.status
-        return replace(outcome, status=status, hits=(*outcome.witnesses, hit))
+        def search() -> TracedOutcome:
+            if 0 < self._shortening_states < first.states:
+                return TracedOutcome(first, None)
+            return recover_trace(self._run_search(self._plain, watch, self._shortening_states), self._get_last().trace)
+
+        outcome, trace = recover_trace(reduced, self._get_last().trace)
+        if trace is not None:
+            outcome, trace = shorten_counterexample(outcome, trace, search, self._limits.run)
+        self._traces[outcome.violations[0]] = trace
+        return outcome

@@ -149,4 +149,4 @@ def _is_final(exploration: Exploration) -> bool:
     if outcome is None or not (exploration.is_proved or outcome.status in (Status.EXHAUSTED, Status.VIOLATION)):
         return False
     has_all_liveness = not any(result.reached_limit for result in exploration.liveness)
-    return has_all_liveness and (exploration.answer is not Answer.VIOLATED or exploration.has_shortest_run)
+    return has_all_liveness and (exploration.answer is not Answer.VIOLATED or exploration.has_final_run)

@@ -137,7 +137,9 @@ def prepare_native_engine(model: Model, options: Options, *, is_long: bool = Fal
     seconds = options.limits.seconds if options.checkpoint_directory is None else 0.0
     reductions = find_reductions(_drop_unselected_properties(model), choice.reductions, seconds, options.run)
     spent = time.monotonic() - start
-    if Layout(model, reductions.armed).words > 1:  # A one-word state is no larger than its fingerprint.
+    words = Layout(model, reductions.armed).words
+    shortening_states = math.ceil(choice.shortening_words / words)
+    if words > 1:  # A one-word state is no larger than its fingerprint.
         reductions = replace(reductions, fingerprints=choice.fingerprints)
     plain = _compile_search(model, reductions, options, is_long=is_long)
     after = choice.reduced_after if choice.reductions == ALL else None
@@ -163,7 +165,7 @@ def prepare_native_engine(model: Model, options: Options, *, is_long: bool = Fal
         may_abstract = not limits.max_states and _find_native_option(options) is None
         if may_abstract and (abstraction := find_abstraction(model)) is not None:
             return AbstractingSearch(plain, abstract, abstraction, after, left)
-        return ReducingSearch(plain, reduced, after, left) if steps_commute(model) else plain(left)
+        return ReducingSearch(plain, reduced, after, shortening_states, left) if steps_commute(model) else plain(left)
 
     active_reductions = tuple(sorted(reductions.names - {SYMMETRY}))
     return Engine(

@@ -33,6 +33,7 @@ from oneleader.modelcheck.search.lookahead import LARGE_SEARCH_STATES, SHORT_SEA
 from oneleader.modelcheck.search.options import EngineKind, Options
 from oneleader.modelcheck.search.reuse import recall_or_prove
 from oneleader.modelcheck.search.sampling import prepare_sampling_engine
+from oneleader.modelcheck.search.shortening import recover_trace
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.initial_states import bounds_of_given
 from oneleader.modelcheck.semantics.model import Model
@@ -139,8 +140,7 @@ def _run_search(model: Model, engine: Engine, options: Options) -> SearchResult:
     if options.race is not None and engine.name == "native":
         run, watch = options.race.enter(model, run, watch)
     with engine.search(replace(limits, run=run)) as search:
-        outcome = search.run(watch)
-        trace = search.trace(outcome.violations[0]) if outcome.violations else None
+        outcome, trace = recover_trace(search.run(watch), search.trace)
     if is_saved and outcome.status is Status.EXHAUSTED:
         wait_for_checks(options.run)
         entry.save((outcome, trace, search.remarks))

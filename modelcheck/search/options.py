@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from oneleader.modelcheck.analysis.reductions import ALL
+from oneleader.modelcheck.base.budgets import SHORTENING_WORDS
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.checkpoint.serialization import TRANSIENT
@@ -48,12 +49,14 @@ class EngineOptions:
         reduced_after: The number of states after which to switch to partial-order reduction or an abstraction, or
             None for never. It applies only if all reductions are enabled.
         fingerprints: The seed for hash compaction, or None to store full states.
+        shortening_words: The budget of the search for the shortest counterexample, or 0 for no limit.
     """
 
     engine: EngineKind = EngineKind.AUTO
     reductions: frozenset[str] = ALL
     reduced_after: int | None = POR_THRESHOLD_STATES
     fingerprints: int | None = None
+    shortening_words: int = SHORTENING_WORDS
 
 
 @immutable

@@ -39,5 +39,5 @@ class ExplorationCheckpoint:
             self._unknown.save(exploration)
         elif exploration.tested:
             self._tested.save(exploration)
-        elif exploration.answer is Answer.HOLDS or exploration.has_shortest_run:
+        elif exploration.answer is Answer.HOLDS or exploration.has_final_run:
             self._decided.save(exploration)

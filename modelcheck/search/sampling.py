@@ -8,9 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import SYMMETRY
-from oneleader.modelcheck.base.budgets import SHORTENING_SECONDS
+from oneleader.modelcheck.base.budgets import WALK_SHORTENING_WORDS
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Status, Watch
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, NumberOverflowError
@@ -21,8 +22,13 @@ from oneleader.modelcheck.native.compilation.precompile import find_reductions
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.engines import Engine, EngineUnavailableError, describe_symmetry
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Sampling
+from oneleader.modelcheck.search.shortening import (
+    TracedOutcome,
+    announce_violation,
+    recover_trace,
+    shorten_counterexample,
+)
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.traces.shrink import shrink_trace
 from oneleader.modelcheck.traces.trace import Trace
 
 ANALYSIS_SECONDS = 10.0
@@ -72,26 +78,23 @@ class _RandomWalkSearch:
             raise EngineUnavailableError(
                 f"{problem}, which --sample does not support; use --engine python instead"
             ) from problem
-        hit = next(iter(result.outcome.violations), None)
-        if hit is None:
-            return result.outcome
-        seconds = min(SHORTENING_SECONDS, self._limits.run.seconds_left)
-        trace = shrink_trace(reconstruct_trace(self._explorer, result.way, hit), hit.checked, seconds)
-        hit, self._trace = self._find_shorter_trace(replace(hit, length=len(trace)), trace, watch)
-        return replace(result.outcome, hits=(*result.outcome.witnesses, hit))
+        outcome, trace = recover_trace(result.outcome, partial(reconstruct_trace, self._explorer, result.way))
+        if trace is None:
+            return outcome
+        search = partial(self._search_breadth_first, announce_violation(watch, outcome.violations[0]), len(trace))
+        best, self._trace = shorten_counterexample(outcome, trace, search, self._limits.run)
+        status = best.status if best.status is Status.CANCELLED else outcome.status
+        return replace(outcome, status=status, hits=(*outcome.witnesses, best.violations[0]))
 
     def trace(self, hit: Hit) -> Trace | None:
         return self._trace
 
-    def _find_shorter_trace(self, hit: Hit, trace: Trace, watch: Watch | None) -> tuple[Hit, Trace]:
-        """Search breadth-first for a shorter counterexample, for at most `SHORTENING_SECONDS`."""
-        if len(trace) == 0:
-            return replace(hit, is_shortest=True), trace
-        run = self._limits.run.within_cpu(SHORTENING_SECONDS)
-        limits = replace(self._limits, seconds=0.0, run=run, max_depth=len(trace) - 1)
+    def _search_breadth_first(self, watch: Watch | None, length: int) -> TracedOutcome:
+        def reconstruct(hit: Hit) -> Trace | None:
+            path = search.trace(hit)
+            return None if path is None else reconstruct_trace(self._explorer, path, hit)
+
+        max_states = WALK_SHORTENING_WORDS // self._explorer.emitted.layout.words
+        limits = replace(self._limits, seconds=0.0, max_states=max_states, max_depth=max(length - 1, 0))
         with NativeSearch(self._explorer, limits) as search:
-            outcome = search.run(watch)
-            for shorter in outcome.violations[:1]:
-                if (path := search.trace(shorter)) is not None:
-                    return shorter, reconstruct_trace(self._explorer, path, shorter)
-        return replace(hit, is_shortest=outcome.status in (Status.EXHAUSTED, Status.DEPTH)), trace
+            return recover_trace(search.run(watch), reconstruct)

@@ -103,9 +103,15 @@ class Exploration:
 
     @property
     def has_shortest_run(self) -> bool:
-        """Whether there is a counterexample, and more time or memory would find no better one."""
+        """Whether there is a counterexample, and the safety search has ruled out a shorter one."""
         violations = () if self.outcome is None else self.outcome.violations
         return self.trace is not None and all(hit.is_shortest for hit in violations)
+
+    @property
+    def has_final_run(self) -> bool:
+        """Whether there is a counterexample, and more time or memory would find no better one."""
+        is_finished = self.outcome is not None and self.outcome.status is Status.VIOLATION
+        return self.has_shortest_run or (is_finished and self.trace is not None)
 
     @property
     def is_safe(self) -> bool:

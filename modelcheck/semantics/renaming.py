@@ -110,7 +110,7 @@ def permute_successor(model: Model, successor: Successor, to: Renaming) -> Succe
     for each receiver is the same.
     """
     return successor._replace(
-        step=_rename_step(model, successor.step, to),
+        step=rename_step(model, successor.step, to),
         state=None if successor.state is None else permute_state(model, successor.state, to),
         sent=tuple(rename_packet(model, packet, to) for packet in successor.sent),
     )
@@ -217,7 +217,7 @@ def _rename_sides(model: Model, sides: tuple[tuple[bool, ...], ...], to: Renamin
     return tuple(tuple(side != moved[0][0] for side in of_kind) for of_kind in moved)
 
 
-def _rename_step(model: Model, step: Step, to: Renaming) -> Step:
+def rename_step(model: Model, step: Step, to: Renaming) -> Step:
     types: list[Type] = []
     if step.kind is StepKind.INPUT and step.process is not None:
         inputs = [event for event in model.spontaneous[step.process.kind] if isinstance(event, OnInput)]

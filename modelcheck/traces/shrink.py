@@ -1,15 +1,26 @@
-"""Shrink a counterexample or witness by deleting steps and replaying the rest, as in delta debugging."""
+"""Shrink a counterexample or witness by editing its steps and replaying the result.
+
+Delta debugging first deletes what it can. A local search then deletes, moves and redirects steps at random, and accepts
+every run that is no longer, because a step often becomes unnecessary only after others have changed.
+"""
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Iterator, Sequence
-from itertools import combinations
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from random import Random
 
 from oneleader.modelcheck.semantics.model import Model, State, Step, Successor
 from oneleader.modelcheck.semantics.properties import FAILURE, CheckedProperty, is_hit_in_state, is_hit_in_step
-from oneleader.modelcheck.semantics.reference import iter_candidate_steps, repeat_arguments
-from oneleader.modelcheck.traces.trace import Trace
+from oneleader.modelcheck.semantics.renaming import rename_step
+from oneleader.modelcheck.traces.step_cache import EVALUATION_COST, StepCache, list_similar_packets
+from oneleader.modelcheck.traces.trace import Trace, is_behaviour
+
+SHRINKING_STEPS = 200_000
+"""The budget of replayed steps, which take about two seconds."""
+EDITS_PER_PAIR = 20
+"""The local search ends after this many edits without progress for each pair of steps, so a short run takes no time."""
 
 
 def is_hit(model: Model, checked: CheckedProperty, state: State, successor: Successor) -> bool:
@@ -23,87 +34,109 @@ def is_hit(model: Model, checked: CheckedProperty, state: State, successor: Succ
     return is_hit_in_state(model, checked, successor.state)
 
 
-def shrink_trace(trace: Trace, checked: CheckedProperty, seconds: float) -> Trace:
-    """Remove as many steps as possible in `seconds` of CPU time. Ctrl-C returns the shortest trace so far."""
-    deadline = time.thread_time() + seconds
-    best = trace.steps
-    max_size = len(best) // 2
-    try:
-        while time.thread_time() < deadline:
-            for deleted in _deletion_candidates(len(best), max_size):
-                prefix_length = deleted[0]
-                remaining = [
-                    successor.step
-                    for number, successor in enumerate(best[prefix_length:], prefix_length)
-                    if number not in deleted
-                ]
-                replayed = _replay(
-                    trace.model, checked, Trace(trace.model, trace.start, best).states[prefix_length], remaining
-                )
-                if replayed is not None and prefix_length + len(replayed) < len(best):
-                    best = (*best[:prefix_length], *replayed)
-                    max_size = len(deleted)
+def shrink_trace(trace: Trace, checked: CheckedProperty) -> Trace:
+    """Return a run that ends in a hit of the same property, and is no longer. Ctrl-C returns the best one so far."""
+    shrinker = Shrinker(trace, checked)
+    with suppress(KeyboardInterrupt):
+        shrinker.shrink()
+    return shrinker.get_trace()
+
+
+class Shrinker:
+    """The best run so far, which remains available if `shrink` is interrupted."""
+
+    def __init__(self, trace: Trace, checked: CheckedProperty) -> None:
+        self._original = trace
+        self._checked = checked
+        self._cache = StepCache(trace.model)
+        self._random = Random(0)
+        # Only a shorter run replaces the best one, because moving steps at random makes a run harder to read.
+        self._best = self._current = trace.steps
+        self._hits: dict[object, bool] = {}
+
+    def get_trace(self) -> Trace:
+        trace = replace(self._original, steps=self._best)
+        assert trace.steps is self._original.steps or is_behaviour(trace), "the step cache has produced no real run"
+        return trace
+
+    def shrink(self, check_stop: Callable[[], None] = lambda: None) -> None:
+        """Edit the run within a budget of steps. After the quick deletions, `check_stop` may raise to end the work."""
+        self._delete_ranges()
+        failures = 0
+        while failures < EDITS_PER_PAIR * len(self._best) ** 2 and self._cache.cost < SHRINKING_STEPS:
+            check_stop()
+            steps = [successor.step for successor in self._current]
+            for _ in range(1 + self._draw(2)):
+                steps = self._edit(steps)
+            failures = 0 if self._try_steps(steps) else failures + 1
+
+    def _delete_ranges(self) -> None:
+        size = len(self._current)
+        while size := size // 2:
+            for start in range(len(self._current) - size, -1, -size):
+                if self._cache.cost < SHRINKING_STEPS:
+                    self._try_steps([item.step for item in self._current[:start] + self._current[start + size :]])
+
+    def _draw(self, count: int) -> int:
+        """Return a number below `count`. Only `random()` has the same results in every version of Python."""
+        return int(self._random.random() * count)
+
+    def _edit(self, steps: list[Step]) -> list[Step]:
+        """Delete some steps, move one, or give some to another process."""
+        if not steps:
+            return steps
+        at, choice = self._draw(len(steps)), self._draw(8)
+        if choice < 4:
+            size = 1 if choice < 3 else 1 + self._draw(1 + self._draw(len(steps) // 2))
+            return steps[:at] + steps[at + size :]
+        if choice < 6 or (actor := steps[at].process) is None:
+            others, to = steps[:at] + steps[at + 1 :], self._draw(len(steps))
+            return [*others[:to], steps[at], *others[to:]]
+        model = self._original.model
+        numbers = list(range(model.size(actor.kind)))
+        other = (actor.number + 1 + self._draw(len(numbers) - 1)) % len(numbers)
+        numbers[actor.number], numbers[other] = other, actor.number
+        renaming = {kind: tuple(range(model.size(kind))) for kind in model.kinds} | {actor.kind: tuple(numbers)}
+        end = at + 1 + self._draw(4 if choice == 6 else 2 * len(steps))
+        is_mutual = self._draw(2)
+
+        def redirect(step: Step) -> Step:
+            involves_actor = step.process == actor or (step.packet is not None and step.packet.sender == actor)
+            return rename_step(model, step, renaming) if is_mutual or involves_actor else step
+
+        return [*steps[:at], *map(redirect, steps[at:end]), *steps[end:]]
+
+    def _try_steps(self, steps: Sequence[Step]) -> bool:
+        """Replay the steps that are possible, and adopt the run if it ends in a hit. Return whether it is shorter."""
+        taken: list[Successor] = []
+        before = state = self._original.start
+        is_unchanged = True
+        for step, known in zip(steps, self._current, strict=False):
+            is_unchanged = is_unchanged and step is known.step
+            if (successor := known if is_unchanged else self._take_similar(state, step)) is not None:
+                taken.append(successor)
+                if successor.state is None:
                     break
-                if time.thread_time() >= deadline:
-                    break
-            else:
-                break
-    except KeyboardInterrupt:
-        pass
-    return Trace(trace.model, trace.start, best)
+                before, state = state, successor.state
+        if not taken or not self._is_hit(before, taken[-1]):
+            return False
+        self._current = tuple(taken)
+        if is_shorter := len(taken) < len(self._best):
+            self._best = self._current
+        return is_shorter
 
+    def _take_similar(self, state: State, step: Step) -> Successor | None:
+        """Take `step`, or else the same step with other contents of its message, which an edit may have changed."""
+        successor = self._cache.take(state, step)
+        if successor is None and step.packet is not None:
+            packets = list_similar_packets(state, step.packet)
+            while successor is None and packets:
+                successor = self._cache.take(state, step._replace(packet=packets.pop(self._draw(len(packets)))))
+        return successor
 
-def _deletion_candidates(length: int, max_size: int) -> Iterator[Sequence[int]]:
-    """Yield the step indices to try deleting: contiguous ranges, longest first, and then all pairs.
-
-    Pairs are needed because two steps may have advanced counters equally, so that neither can be removed alone.
-    """
-    size = min(max_size, length)
-    while size:
-        yield from (range(start, start + size) for start in range(length - size, -1, -size))
-        size //= 2
-    yield from combinations(range(length), 2)
-
-
-def _replay(
-    model: Model, checked: CheckedProperty, state: State, steps: Sequence[Step]
-) -> tuple[Successor, ...] | None:
-    """Replay steps from `state`, skipping those that are no longer enabled.
-
-    Return None unless the last step violates (or witnesses) the property.
-    """
-    taken: list[Successor] = []
-    before = state
-    for step in steps:
-        successor = _take_matching_step(model, state, step)
-        if successor is None:
-            continue
-        taken.append(successor)
-        if successor.state is None:
-            break
-        before, state = state, successor.state
-    return tuple(taken) if taken and is_hit(model, checked, before, taken[-1]) else None
-
-
-def _take_matching_step(model: Model, state: State, step: Step) -> Successor | None:
-    """Take `step`, or else a similar enabled step, because a message's contents may have changed.
-
-    Return None if there is no such step, or if it exceeds a bound or leaves the state unchanged.
-    """
-    fallback: Callable[[], Successor] | None = None
-    for offer in iter_candidate_steps(model, state, repeat_arguments(model, step)):
-        if offer.step == step:
-            return _filter_effective(offer.taken(), state)
-        if fallback is None and _similarity_key(offer.step) == _similarity_key(step):
-            fallback = offer.taken
-    return None if fallback is None else _filter_effective(fallback(), state)
-
-
-def _filter_effective(successor: Successor, state: State) -> Successor | None:
-    return None if successor.beyond is not None or successor.state == state else successor
-
-
-def _similarity_key(step: Step) -> tuple[object, ...]:
-    packet = step.packet
-    ends = None if packet is None else (packet.message, packet.sender, packet.receiver)
-    return step.kind, step.process, step.name, step.chosen, step.sides, ends
+    def _is_hit(self, before: State, last: Successor) -> bool:
+        key = before if self._checked.in_step else None, last.state
+        if (result := self._hits.get(key)) is None:
+            self._cache.cost += EVALUATION_COST
+            result = self._hits[key] = is_hit(self._original.model, self._checked, before, last)
+        return result

@@ -61,7 +61,7 @@ class CheckResult(Result):
 
     @property
     def counterexample(self) -> Counterexample | None:
-        """The shortest run that violates a property. Disjoint quorums and dead code are violations without one."""
+        """A run that violates a property. Disjoint quorums and dead code are violations without one."""
         return next(
             (
                 counterexample
@@ -145,7 +145,7 @@ def check(
     cancel: Event | None = None,
     progress: Progress = ignore,
 ) -> CheckResult:
-    """Explore every reachable state within the spec's bounds, and return the shortest counterexample if there is one.
+    """Explore every reachable state within the spec's bounds, and return a counterexample if there is one.
 
     A `recovers` property with too many states is only tested, unless you pass `properties` or `seconds`.
 

@@ -70,9 +70,9 @@ def find(
     cancel: Event | None = None,
     progress: Progress = ignore,
 ) -> FindResult:
-    """Return the shortest run to a state that meets `goal`, for the first size and bounds that have one.
+    """Return a run to a state that meets `goal`, for the first size and bounds that have one.
 
-    The spec's other properties are not checked.
+    The run is the shortest, unless the result says otherwise. The spec's other properties are not checked.
 
     Args:
         protocol: The spec, from `load` or `parse`.

@@ -219,10 +219,16 @@ class NativeSearch:
         """
         call = partial(self.explorer.core.search_run, self._search)
         report = None if watch is None else lambda: watch(self.progress())
-        code = run_cancellable(call, self.cancel, self._run, self.explorer.optimizer, report, every)
+        try:
+            code = run_cancellable(call, self.cancel, self._run, self.explorer.optimizer, report, every)
+            status = Status.from_native(code, self._run)
+        except KeyboardInterrupt:
+            status = Status.CANCELLED
+            if not self._outcome(status).violations:
+                raise
         if self.explorer.core.search_too_large():
             raise NumberOverflowError("a computation in this spec overflows 64 bits")
-        return self._outcome(Status.from_native(code, self._run))
+        return self._outcome(status)
 
     def cancel(self) -> None:
         """Stop the search. This may be called from any thread while the search runs."""

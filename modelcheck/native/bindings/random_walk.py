@@ -104,7 +104,13 @@ def walk(
 
     try:
         call, cancel = partial(library.walks_run, handle), partial(library.walks_cancel, handle)
-        code = run_cancellable(call, cancel, limits.run, explorer.optimizer, report_progress)
+        try:
+            code = run_cancellable(call, cancel, limits.run, explorer.optimizer, report_progress)
+            status = Status.from_native(code, limits.run)
+        except KeyboardInterrupt:
+            status = Status.CANCELLED
+            if not read_counters().length:  # No walk has found a violation.
+                raise
         if library.search_too_large():
             raise NumberOverflowError("a computation in this spec overflows 64 bits")
         counters = read_counters()
@@ -125,7 +131,7 @@ def walk(
                 Hit(emitted.checked[counters.property], len(path) - 1 + counters.in_step, path[-1], is_shortest=False)
             )
         outcome = Outcome(
-            Status.from_native(code, limits.run),
+            status,
             counters.states,
             counters.steps,
             tuple(levels),

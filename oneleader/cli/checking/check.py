@@ -133,7 +133,7 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
             save_witness(witness, request.trace, request.spec, f"the run that reaches {witness.witness}")
         if any(verdict.is_interrupted for verdict in result.verdicts) or (result.beyond and result.beyond.interrupted):
             raise BatchInterruptedError(result.exit_status)
-        outcomes = (exploration.outcome for verdict in result.verdicts for exploration in verdict.explorations)
+        outcomes = (search.outcome for search in result.findings.explorations if not search.has_final_run)
         may_be_shorter = any(not hit.is_shortest for outcome in filter(None, outcomes) for hit in outcome.violations)
         has_more_to_do = may_be_shorter or (request.beyond is not None and bool(result))
         raise (UnfinishedExit if has_more_to_do else Exit)(result.exit_status)

@@ -32,7 +32,7 @@ REDUCTIONS = ("symmetry", "dead-variables", "dead-messages", "always-armed", "pa
 
 @immutable
 class CheckOptions:
-    """Model-check a spec and show the shortest counterexample.
+    """Model-check a spec and show a counterexample if there is one.
 
     The command explores every reachable state within the bounds of the spec's `check` declarations. Exit status: 0
     holds within bounds, 1 violated, 2 bad input, 3 unknown.
@@ -60,7 +60,7 @@ class CheckOptions:
     find: Annotated[
         str | None,
         Option(
-            "Show the shortest run to a state in which this expression or `reachable` property is true, instead of "
+            "Show a run to a state in which this expression or `reachable` property is true, instead of "
             "checking the properties. Exit status: 0 found, 1 not found within bounds, 3 unknown. With --json, the "
             "result follows docs/schemas/find.schema.json.",
             metavar="EXPRESSION",

@@ -56,11 +56,12 @@ def build_report(
     *,
     predates_tests: bool = False,
     tests_small_sizes: bool = False,
+    needs_shortest_run: bool = False,
     restrict: Callable[[Evidence], Evidence] = lambda evidence: evidence,
 ) -> tuple[Report, bytes, tuple[StepDuration, ...]]:
     """Return a report, its certificate if any, and its timings. Exit on failure. `given` is as in `--given`.
 
-    `predates_tests` and `tests_small_sizes` are as in `collect_inputs`. `restrict` may discard results.
+    `restrict` may discard results. The other keyword arguments are as in `collect_inputs`.
 
     Raises:
         ConfigError: The author's settings are invalid for the spec.
@@ -91,6 +92,7 @@ def build_report(
                 context,
                 predates_tests=predates_tests,
                 tests_small_sizes=tests_small_sizes,
+                needs_shortest_run=needs_shortest_run,
             )
         except EngineUnavailableError as error:
             fail(str(error))

@@ -137,6 +137,7 @@ def _compute_again(
             stored.author_inputs if stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS,
             predates_tests=TESTED_REMARK not in received.wording.phrases,
             tests_small_sizes=received.version == "0.5.0",
+            needs_shortest_run=received.has_shortest_runs,
             restrict=partial(restrict_evidence, stored),
         )[0]
     except InvalidViolationError as problem:

@@ -171,7 +171,7 @@ def _find_goal(chosen: Setup, task: Task, notify: ProgressCallback) -> SearchRes
     steps = "1 step" if len(trace) == 1 else f"{len(trace)} steps"
     return SearchResult(
         answer="there",
-        headline=f"found: the shortest run has {steps}",
+        headline=f"found: the shortest run has {steps}" if search.is_shortest else f"found: a run of {steps}",
         run=convert_trace(trace),
         keys=keys_of(trace) if is_behaviour(trace) else None,  # A goal can wait longer than the spec's clocks count.
         within=format_sizes_field(trace.model, faults),

@@ -85,11 +85,13 @@ def collect_inputs(
     *,
     predates_tests: bool = False,
     tests_small_sizes: bool = False,
+    needs_shortest_run: bool = False,
 ) -> ReportInputs:
     """Run the checks, obtain the certificate and compute the optional sections.
 
     To verify a report that `predates_tests` of random states, every model is searched in full, as its author did.
     `tests_small_sizes` repeats the work of release 0.5.0, which did not always decide `recovers` for three nodes.
+    `needs_shortest_run` repeats that of the releases up to 0.6.0, which searched for it without a budget.
 
     Raises:
         SpecError: A check leaves a number unbounded.
@@ -108,6 +110,8 @@ def collect_inputs(
     )
     if tests_small_sizes:
         options = replace(options, min_tested_size=1)
+    if needs_shortest_run:
+        options = replace(options, choice=replace(options.choice, shortening_words=0))
     first, others = protocol.checks[:1], protocol.checks[1:]
     verdicts = list(_run_checks(protocol, first, options, measured))
     result = None if _has_safety_violation(verdicts) else certify(protocol, run)

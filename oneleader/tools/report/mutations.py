@@ -105,7 +105,7 @@ def _select_traces(protocol: Protocol, survey: Survey, options: Options) -> Iter
 
 
 def _find_counterexample(protocol: Protocol, result: MutantResult, name: str, options: Options) -> Trace | None:
-    """Return a shortest trace of the mutant that violates the property `name` in the spec's first check, if any."""
+    """Return a trace of the mutant that violates the property `name` in the spec's first check, if any."""
     options = replace(options, only=frozenset({name}))
     verdict = run_check(result.mutation.protocol, protocol.checks[0], options)
     verdict.raise_if_interrupted()

@@ -109,6 +109,12 @@ class ReceivedReport:
         author = MADE_BY.fullmatch(self.report.made_by)
         return None if author is None else author[1]
 
+    @property
+    def has_shortest_runs(self) -> bool:
+        """Whether its author searched for the shortest counterexample without a budget. A claim has its length."""
+        releases = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0")
+        return self.version in releases and not is_this_build(self.report.made_by)
+
 
 def parse_report(text: str) -> ReceivedReport:
     """Parse the data and the certificate of a report page, or raise `InvalidReportError` if that fails."""

@@ -34,6 +34,6 @@ def test_shrink_removes_interdependent_steps_together() -> None:
         taken.append(step)
         state = step.state
     item = next(one for one in list_checked_properties(model) if one.name == ONE_LEADER_PER_TOKEN)
-    found = shrink_trace(Trace(model, start, tuple(taken)), item, 60)
+    found = shrink_trace(Trace(model, start, tuple(taken)), item)
     assert is_behaviour(found)
     assert [step.step.name for step in found.steps] == ["claim", "claim"]

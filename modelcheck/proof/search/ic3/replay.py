@@ -8,7 +8,6 @@ from functools import partial
 from itertools import islice
 from typing import Any
 
-from oneleader.modelcheck.base.budgets import SHRINK_SECONDS
 from oneleader.modelcheck.proof.search.ic3.atoms import Slot
 from oneleader.modelcheck.proof.search.ic3.frames import Path
 from oneleader.modelcheck.proof.search.ic3.gates import TRUE
@@ -118,7 +117,7 @@ def _follow(system: System, model: Model, labels: Sequence[Label]) -> Trace | No
             offers = iter_candidate_steps(model, state, partial(combine_arguments, model, numbers))
             for step in (item.taken() for item in offers if label_step(item.step) == label):
                 if violated := next((item for item in claims if _violates(model, item, state, step.state)), None):
-                    trace = shrink_trace(Trace(model, start, (*steps, step)), violated, SHRINK_SECONDS)
+                    trace = shrink_trace(Trace(model, start, (*steps, step)), violated)
                     return replace(trace, violation=explain_violation(trace, violated))
                 if step.state is not None and step.state != state:
                     longer[step.state] = (*steps, step)
