@@ -89,6 +89,13 @@ A state counts once for each of its 64-bit words, because a larger state takes l
 WALK_SHORTENING_WORDS = 400_000
 """The same after random walks, whose build is not optimized."""
 
+# `replay`
+
+FIRST_CONDITION_SEARCH_STEPS = 50_000
+"""The search of all runs for a condition of a scenario, before a focused search is tried."""
+CONDITION_SEARCH_STEPS = 400_000
+"""Each focused search, and the search of all runs if they fail."""
+
 # `compare` and `report`
 
 REQUESTED_PROOF_SECONDS = 800.0

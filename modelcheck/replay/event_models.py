@@ -38,9 +38,7 @@ def build_event_model(file: File, protocol: Protocol) -> Model:
     liveness = {claim.name for claim in protocol.properties if claim.kind in LIVENESS_KINDS}
     if file.shows is None or file.shows.property not in liveness:  # The saved fairness may name a deleted step.
         file = msgspec.structs.replace(file, fairness=str(protocol.fairness or "") or None)
-    initial = {f"{kind}.{name}": 0 for kind, name in find_nat_parameters(protocol)}
-    for kind in protocol.kinds:
-        initial |= {f"{kind.name}.{item.name}": item.initial or 0 for item in kind.variables if is_nat(item.type)}
+    initial = {f"{kind}.{name}": value for (kind, name), value in list_initial_numbers(protocol).items()}
     declared = (bound for check in reversed(protocol.checks) for row in reversed(check.rows) for bound in row.bounds)
     known = {f"{bound.kind}.{bound.variable}": bound.limit for bound in declared} | file.bounds
 
@@ -60,6 +58,14 @@ def build_event_model(file: File, protocol: Protocol) -> Model:
                 raise TraceError(f"the trace does not record the initial members in `{variable.name}`")
             return build_trace_model(bounded, assign_founders(protocol, model.sizes, founders[0]))
     return model
+
+
+def list_initial_numbers(protocol: Protocol) -> dict[tuple[str, str], int]:
+    """Return the lowest possible bound of each `nat` variable and parameter of an input."""
+    initial = dict.fromkeys(find_nat_parameters(protocol), 0)
+    for kind in protocol.kinds:
+        initial |= {(kind.name, item.name): item.initial or 0 for item in kind.variables if is_nat(item.type)}
+    return initial
 
 
 def require_initial_start(file: File, model: Model, start: State) -> None:

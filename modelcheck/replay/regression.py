@@ -6,7 +6,7 @@ is therefore a real run of the spec. A run no longer fails only if the search is
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum
 from typing import NamedTuple
@@ -47,8 +47,12 @@ LIVENESS_VISITS = 200
 
 
 class ReplayAnswer(Enum):
+    """The first two answers are about a saved counterexample, and the next two about any other run."""
+
     FAILS = "still fails"
     PASSES = "this run no longer fails"
+    VIOLATED = "violated"
+    NO_VIOLATION = "no violation in this run"
     UNKNOWN = "unknown"
 
 
@@ -62,25 +66,37 @@ class Regression:
     notes: tuple[str, ...] = ()
     possible_events: int = 0
     """The number of events before the first that cannot happen. The run with the most explains a fix best."""
+    enabled: tuple[str, ...] | None = None
+    """If a line of a scenario cannot be played, the steps that are possible instead."""
 
 
 def replay_events(text: str, protocol: Protocol) -> Regression:
     """Replay the events in the contents of a trace file.
 
     Raises:
-        TraceError: The file is no counterexample, or names an event or a property that the spec does not have.
+        TraceError: The file is no trace, or names an event or a property that the spec does not have.
         ReplayError: The file was saved for this very spec, but does not match it.
     """
     file = decode_trace(text)
     validate_positions(file)
     if file.shows is None or file.shows.result != "violated":
-        raise TraceError("this run is not a counterexample, because it names no violated property")
+        result = _search_events(file, protocol, "")
+        if result.answer is ReplayAnswer.FAILS:
+            return replace(result, answer=ReplayAnswer.VIOLATED)
+        # This run never failed, so an event that cannot happen is no sign of a fix.
+        is_complete = result.answer is ReplayAnswer.PASSES and result.possible_events == len(file.steps)
+        return replace(result, answer=ReplayAnswer.NO_VIOLATION if is_complete else ReplayAnswer.UNKNOWN)
     if file.spec.sha256 == protocol.source.sha256:
         return _report_failure(replay(read_trace(text, protocol)))
-    name, model = file.shows.property, build_event_model(file, protocol)
+    return _search_events(file, protocol, file.shows.property)
+
+
+def _search_events(file: File, protocol: Protocol, name: str) -> Regression:
+    """Follow every reading of the events. `name` is the property that the saved run violated, if any."""
+    model = build_event_model(file, protocol)
     events = read_events(file, model)
-    checked = _list_applicable_properties(model, events)
-    if not is_about_the_future(model, name) and all(item.name != name for item in checked):
+    checked = list_applicable_properties(model, (event.outline.kind for event in events))
+    if name and not is_about_the_future(model, name) and all(item.name != name for item in checked):
         raise TraceError(f"the spec has no property `{name}` that this run could violate")
     search = _EventSearch(file, protocol, name, events, sorted(checked, key=lambda item: item.name != name))
     # If the spec now rules out the recorded constants, the same events may fail with others.
@@ -97,9 +113,9 @@ def replay_events(text: str, protocol: Protocol) -> Regression:
     raise TraceError("no values of the constants were found that the spec allows for the sizes of this trace")
 
 
-def _list_applicable_properties(model: Model, events: tuple[Event, ...]) -> list[CheckedProperty]:
+def list_applicable_properties(model: Model, steps: Iterable[StepKind]) -> list[CheckedProperty]:
     """Return the safety properties that exclude no fault of the run. A fault without a step, such as drift, counts."""
-    absent = {kind.value for kind in StepKind} - {event.outline.kind.value for event in events}
+    absent = {kind.value for kind in StepKind} - {kind.value for kind in steps}
     faults = {fault.kind for fault in model.faults if fault.up_to != 0 and fault.kind.value not in absent}
     return [
         item
@@ -140,7 +156,7 @@ class _EventSearch:
         for given in assignments:
             self.visits += 1
             for result in self._iter_results(replace(model, given=given)) if is_allowed(model, given) else ():
-                if result.trace.violation is not None and result.trace.violation.property == self.name:
+                if result.trace.violation is not None and self.name in ("", result.trace.violation.property):
                     return result
                 known = results.setdefault(result.answer, result)
                 if result.answer is ReplayAnswer.PASSES and result.possible_events > known.possible_events:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from itertools import groupby
+from itertools import chain, count, groupby
 
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Status
@@ -13,8 +13,10 @@ from oneleader.modelcheck.search.answers import decide_exploration, describe_sto
 from oneleader.modelcheck.search.engines import prepare_engine
 from oneleader.modelcheck.search.exploration import RemarkCallback, report_bad_initial_state, watch_search
 from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.named_processes import bind_names, find_process_names, format_binder, rename_witnesses
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.semantics.model import Model, Successor
+from oneleader.modelcheck.semantics.initial_states import Beginning
+from oneleader.modelcheck.semantics.model import Model, Name, Successor
 from oneleader.modelcheck.semantics.reference import attempt_step, take_initial_step
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
@@ -22,7 +24,7 @@ from oneleader.modelcheck.traces.describe import describe_trace
 from oneleader.modelcheck.traces.trace import Explanation, Trace
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Not, PropertyKind, Protocol
+from oneleader.spec.protocol import Not, Property, PropertyKind, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking import typecheck
 
@@ -35,6 +37,15 @@ class Goal:
     name: str
     original: Protocol
     extended: Protocol
+    processes: tuple[Name, ...] = ()
+    """The processes that the expression names."""
+
+    def get_property(self, model: Model) -> Property:
+        return next(claim for claim in model.protocol.properties if claim.name == self.name)
+
+    def bind(self, model: Model) -> Property:
+        """Return the goal in a model of `extended`, about exactly the processes that it names."""
+        return bind_names(self.get_property(model), self.processes)
 
 
 @immutable
@@ -54,8 +65,8 @@ class GoalSearch:
     has_errors: bool = False
 
 
-def parse_goal(protocol: Protocol, text: str, source_name: str) -> Goal:
-    """Parse an expression or the name of a `reachable` property.
+def parse_goal(protocol: Protocol, text: str, source_name: str, fixed: Beginning = ()) -> Goal:
+    """Parse an expression or the name of a `reachable` property. `fixed` has the constants that the user chose.
 
     Raises:
         ValueError: The text is empty, or names another kind of property.
@@ -68,10 +79,23 @@ def parse_goal(protocol: Protocol, text: str, source_name: str) -> Goal:
         raise ValueError(f"expected an expression or the name of a `reachable` property{problem}")
     if declared is not None:
         return Goal(text, text, protocol, protocol)
-    name = "the_goal"
-    while name in protocol.source.text + text:
-        name += "_2"
-    spec, head = f"{protocol.source.text.rstrip()}\n\n", f"reachable {name}: "
+    try:
+        return _extend_spec(protocol, text, source_name, (), fixed)
+    except SpecError:  # A word such as `node1` names a process only if it has no other meaning.
+        if not (processes := find_process_names(protocol, text)):
+            raise
+    return _extend_spec(protocol, text, source_name, processes, fixed)
+
+
+def _extend_spec(
+    protocol: Protocol, text: str, source_name: str, processes: tuple[Name, ...], fixed: Beginning
+) -> Goal:
+    names = chain(["the_goal"], (f"the_goal_{number}" for number in count(2)))
+    name = next(name for name in names if name not in protocol.source.text + text)
+    spec, head = (
+        f"{protocol.source.text.rstrip()}\n\n",
+        f"reachable {name}: {format_binder(protocol, processes, fixed)}",
+    )
     line = spec.count("\n") + 1
     try:
         extended, _ = typecheck.check(Source(protocol.source.name, f"{spec}{head}{text}\n"))
@@ -80,7 +104,7 @@ def parse_goal(protocol: Protocol, text: str, source_name: str) -> Goal:
         if not own:
             raise
         raise SpecError(Source(source_name, text), own) from None
-    return Goal(text, name, protocol, extended)
+    return Goal(text, name, protocol, extended, processes)
 
 
 def _relocate(diagnostic: Diagnostic, line: int, columns: int) -> Diagnostic:
@@ -137,7 +161,7 @@ def search_goal(
 def _search(
     goal: Goal, model: Model, options: Options, on_remark: RemarkCallback, *, is_depth_enough: bool
 ) -> GoalSearch:
-    claim = next(claim for claim in model.protocol.properties if claim.name == goal.name)
+    claim = goal.get_property(model)
     never = replace(claim, kind=PropertyKind.SAFETY, expression=Not(claim.expression))
     negated = replace(model, protocol=replace(model.protocol, properties=(never,)), only=frozenset({goal.name}))
     engine = prepare_engine(negated, options)
@@ -166,25 +190,33 @@ def _search(
 
 
 def _restore_spec(goal: Goal, trace: Trace) -> Trace:
-    """Repeat a run in the original spec, so that it shows that spec's properties and `replay` accepts it.
+    """Return a run of the original spec that explains why it reaches the goal."""
+    if goal.extended is goal.original:
+        return replace(trace, model=replace(trace.model, only=None))
+    if goal.processes:
+        trace = rename_witnesses(trace, goal.get_property(trace.model), goal.processes)
+    protocol = replace(trace.model.protocol, properties=(goal.bind(trace.model),))
+    ending = describe_trace(replace(trace, model=replace(trace.model, protocol=protocol))).ending
+    shows = Explanation(ending.verdict.replace(goal.name, "the goal"), goal.text, ending.clauses)
+    return replace(repeat_in_spec(trace, goal.original), shows=shows)
+
+
+def repeat_in_spec(trace: Trace, original: Protocol) -> Trace:
+    """Repeat a run in the spec without its goals, so that it shows that spec's properties and `replay` accepts it.
 
     The states can differ, because a goal that reads a clock makes it count further.
     """
     searched = trace.model
-    if goal.extended is goal.original:
-        return replace(trace, model=replace(searched, only=None))
     written = searched.protocol.written or searched.protocol
-    properties = tuple(claim for claim in goal.extended.properties if claim.name != goal.name)
-    protocol = replace(written, properties=properties, source=goal.original.source)
+    protocol = replace(original, kinds=written.kinds, timing=written.timing, fairness=written.fairness)
     model = replace(searched, protocol=with_time(protocol, searched.network, searched.faults), only=None)
     start = state = take_initial_step(model).state
     assert start is not None
     steps: list[Successor] = []
-    for taken, after in zip(trace.steps, trace.states[1:], strict=True):
+    for taken in trace.steps:
         assert state is not None
+        links = taken.state and taken.state.links
         results = attempt_step(model, state, taken.step)
-        steps.append(next(result for result in results if result.state and result.state.links == after.links))
+        steps.append(next(result for result in results if (result.state and result.state.links) == links))
         state = steps[-1].state
-    ending = describe_trace(trace).ending
-    shows = Explanation(ending.verdict.replace(goal.name, "the goal"), goal.text, ending.clauses)
-    return Trace(model, start, tuple(steps), shows=shows)
+    return Trace(model, start, tuple(steps))

@@ -1,10 +1,14 @@
 """Take steps of the reference semantics quickly, for searches that try the same ones in many states.
 
 With a monotonic message set, the result of a handler depends only on its own process, so it is computed once for each
-local state. Confirm a run that is built from these steps with `is_behaviour`.
+local state. Repeat a run that is built from these steps in the reference semantics before showing it.
 """
 
 from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import partial
+from itertools import chain
 
 from oneleader.modelcheck.semantics import reference
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, Step, StepKind, Successor, packet_order
@@ -39,8 +43,38 @@ class StepCache:
             results = self._results[key] = self._evaluate(alone, step)
         return self._transfer(results[0], state, name) if results else None
 
+    def list_process_steps(self, state: State, name: Name) -> list[Successor]:
+        """Return the deliveries to a process, the losses of messages to it, and its timeouts, actions and inputs."""
+        if not self._is_local:
+            return self._evaluate_offers(state, self._iter_offers(state, name))
+        inbox = frozenset([packet for packet in state.packets if packet.receiver == name])
+        key = name, reference.process_state(self.model, state, name), state.sides, inbox
+        if (results := self._results.get(key)) is None:
+            alone = state._replace(packets=inbox, led=frozenset())
+            steps = (self.take(alone, offer.step) for offer in self._iter_offers(alone, name))
+            results = self._results[key] = [step for step in steps if step is not None]
+        self.cost += 1 + len(results)
+        return [step for result in results if (step := self._transfer(result, state, name)) is not None]
+
+    def list_environment_steps(self, state: State) -> list[Successor]:
+        """Return the faults, the recoveries from them, and the passing of time."""
+        partitions = partial(reference.list_partitions, self.model)
+        return self._evaluate_offers(state, reference.iter_environment_steps(self.model, state, partitions))
+
+    def _iter_offers(self, state: State, name: Name) -> Iterable[reference.CandidateStep]:
+        model = self.model
+        deliveries = reference.iter_deliveries(model, state)
+        return chain(
+            (offer for offer in deliveries if offer.step.packet and offer.step.packet.receiver == name),
+            reference.iter_local_steps(model, state, [name], partial(reference.enumerate_arguments, model)),
+        )
+
+    def _evaluate_offers(self, state: State, offers: Iterable[reference.CandidateStep]) -> list[Successor]:
+        results = [offer.taken() for offer in offers]
+        self.cost += EVALUATION_COST * max(len(results), 1)
+        return [result for result in results if result.beyond is None and result.state != state]
+
     def _evaluate(self, state: State, step: Step) -> list[Successor]:
-        self.cost += EVALUATION_COST
         model = self.model
         if step.packet is not None:
             offers = reference.iter_deliveries(model, state)
@@ -48,8 +82,7 @@ class StepCache:
             offers = reference.iter_local_steps(model, state, [step.process], reference.repeat_arguments(model, step))
         else:
             offers = reference.iter_environment_steps(model, state, lambda: [step.sides] if step.sides else [])
-        results = (offer.taken() for offer in offers if offer.step == step)
-        return [result for result in results if result.beyond is None and result.state != state]
+        return self._evaluate_offers(state, (offer for offer in offers if offer.step == step))
 
     def _transfer(self, result: Successor, state: State, name: Name) -> Successor | None:
         """Apply a step of the process `name` to another state in which that process has the same local state."""

@@ -19,6 +19,7 @@ from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.goal import Goal, GoalSearch, parse_goal, search_goal, search_models
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions, Options
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.source_check.background import check_source_beside
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import Protocol
@@ -76,7 +77,7 @@ def find(
 
     Args:
         protocol: The spec, from `load` or `parse`.
-        goal: An expression in the spec language, or the name of a `reachable` property.
+        goal: An expression, which may name processes such as `node1`, or the name of a `reachable` property.
         checks: The names of the spec's `check` declarations to search. By default, all are searched.
         within: Sizes and bounds to explore instead of the spec's checks, such as `"5 nodes, term <= 2"`.
         network: A network to use instead of the spec's, such as `"loss, reordering"`.
@@ -103,9 +104,13 @@ def find(
 
 def run_find(plan: CheckPlan, text: str, run: RunContext, on_remark: Callable[[str], None] = ignore) -> FindResult:
     """Search the models of the planned checks for a goal. Raises InputError or SpecError."""
-    goal = _parse_goal(plan.protocol, text)
+    goal = _parse_goal(plan.protocol, text, plan.options.given)
     options = replace(plan.options, only=frozenset({goal.name}))
     by_check = [build_models(goal.extended, check, options, merges_orders=True) for check in plan.checks]
+    for name in goal.processes:
+        by_check = [fitting for group in by_check if (fitting := [m for m in group if name.number < m.size(name.kind)])]
+        if not by_check:
+            raise InputError(f"no selected check has a {name}; choose a larger cluster with --within", "goal")
     with check_source_beside(goal.extended, run), allow_precompilation(run) as compiling:
         try:
             models = [model for group in by_check for model in group]
@@ -117,9 +122,9 @@ def run_find(plan: CheckPlan, text: str, run: RunContext, on_remark: Callable[[s
     return FindResult(goal, searches)
 
 
-def _parse_goal(protocol: Protocol, text: str) -> Goal:
+def _parse_goal(protocol: Protocol, text: str, fixed: Beginning = ()) -> Goal:
     try:
-        return parse_goal(protocol, text, "<goal>")
+        return parse_goal(protocol, text, "<goal>", fixed)
     except ValueError as problem:
         raise InputError(str(problem), "goal") from None
 

@@ -1,4 +1,4 @@
-"""Use a saved counterexample as a regression test."""
+"""Use a saved counterexample as a regression test, or play a written scenario."""
 
 from __future__ import annotations
 
@@ -10,20 +10,33 @@ from oneleader.api.errors import InputError, public
 from oneleader.api.results import CHART_COLUMNS, Counterexample, Result
 from oneleader.modelcheck.render.environment import state_model
 from oneleader.modelcheck.render.facts import Summary, format_briefly
+from oneleader.modelcheck.render.last_state import format_last_state
 from oneleader.modelcheck.render.layout import format_heading, format_section, join_words
 from oneleader.modelcheck.replay import regression
 from oneleader.modelcheck.replay.regression import Regression, ReplayAnswer
 from oneleader.modelcheck.replay.run import ReplayError, find_differing_assumptions
 from oneleader.modelcheck.replay.trace_writer import TraceError
+from oneleader.modelcheck.scenario.parsing import is_scenario, parse_scenario
+from oneleader.modelcheck.scenario.play import play_scenario
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError, read_text
 
-EXIT_STATUS = {ReplayAnswer.PASSES: 0, ReplayAnswer.FAILS: 1, ReplayAnswer.UNKNOWN: 3}
+EXIT_STATUS = {
+    ReplayAnswer.PASSES: 0,
+    ReplayAnswer.FAILS: 1,
+    ReplayAnswer.NO_VIOLATION: 0,
+    ReplayAnswer.VIOLATED: 1,
+    ReplayAnswer.UNKNOWN: 3,
+}
 
 
 class ReplayResult(Result):
-    """The result of `replay_events`. Its `answer` is `"this run no longer fails"`, `"still fails"` or `"unknown"`."""
+    """The result of `replay_events`. Its `answer` is `"this run no longer fails"`, `"still fails"` or `"unknown"`.
+
+    For a run that is no saved counterexample, it is `"no violation in this run"`, `"violated"` or `"unknown"`.
+    """
 
     def __init__(self, protocol: Protocol, file: Path, outcome: Regression) -> None:
         self._protocol = protocol
@@ -46,7 +59,7 @@ class ReplayResult(Result):
     @property
     def counterexample(self) -> Counterexample | None:
         """The failing run of the current spec, if the events still fail."""
-        return Counterexample(self.outcome.trace) if self.outcome.answer is ReplayAnswer.FAILS else None
+        return Counterexample(self.outcome.trace) if self.exit_status == 1 else None
 
     def to_json(self) -> dict[str, Any]:
         """Return the `answer`, the `reason` and the `counterexample`."""
@@ -64,9 +77,14 @@ class ReplayResult(Result):
         if differences := join_words(find_differing_assumptions(model, self._protocol)):
             notes.append(f"The assumptions are those of the trace, and differ from the spec's in {differences}.")
         gaps = [] if self.counterexample else ["all other runs (use `oneleader check`)"]
+        blocked = []
+        if (enabled := self.outcome.enabled) is not None:
+            state = format_last_state(self.outcome.trace, width)
+            blocked = [*state, *format_section("Can happen", enabled or ["nothing"], width)]
         return Summary(
             (format_heading(self._protocol), *format_briefly("Assumptions", state_model(model), width)),
             (
+                *blocked,
                 *format_section("Notes", notes, width),
                 *format_section("Not covered", gaps, width),
                 f"{self._file}: {self.answer} ({self.reason})",
@@ -82,10 +100,12 @@ def replay_events(protocol: Protocol, trace: str | PathLike[str]) -> ReplayResul
 
     Args:
         protocol: The spec, which may have changed since the counterexample was saved.
-        trace: The path of a file that `check --trace` saved, or that holds `Counterexample.to_json()`.
+        trace: The path of a file that `check --trace` saved, that holds `Run.to_json()`, or that is a scenario:
+            the sizes, and then one step or one condition on each line.
 
     Raises:
-        InputError: The file is missing, is no counterexample, or names an event or a property that the spec lacks.
+        InputError: The file is missing, is no run, or names an event or a property that the spec lacks.
+        SpecError: A line of a scenario is mistyped.
         OSError: The file cannot be read.
     """
     if not isinstance(trace, str | PathLike):
@@ -93,7 +113,13 @@ def replay_events(protocol: Protocol, trace: str | PathLike[str]) -> ReplayResul
     file = Path(trace)
     check_source(protocol)
     try:
-        return ReplayResult(protocol, file, regression.replay_events(read_text(file), protocol))
+        text = read_text(file)
+        if is_scenario(text):
+            return ReplayResult(protocol, file, play_scenario(parse_scenario(Source(str(file), text), protocol)))
+        if not text.lstrip().startswith(("{", "[")):
+            sizes = ", ".join(f"3 {kind.name}s" for kind in protocol.kinds)
+            raise TraceError(f"expected a saved trace, or a scenario that starts with its sizes, such as `{sizes}`")
+        return ReplayResult(protocol, file, regression.replay_events(text, protocol))
     except (TraceError, ReplayError) as problem:
         raise InputError(f"{file}: {problem}") from None
     except FileNotFoundError as problem:

@@ -183,6 +183,8 @@ def _show_constant(expression: ir.Constant) -> tuple[str, int]:
         return "{}", POSTFIX
     if value is None:
         return "none", POSTFIX
+    if isinstance(expression.type, types.ProcessType):
+        return show_value(value, expression.type), POSTFIX
     if isinstance(value, bool):
         return ("true" if value else "false"), POSTFIX
     if isinstance(value, int) and value < 0:

@@ -26,6 +26,7 @@ from oneleader.modelcheck.render.report import describe_bounds, describe_model_f
 from oneleader.modelcheck.replay.run import ReplayError, find_differing_assumptions, is_about_the_future, replay
 from oneleader.modelcheck.replay.trace_file import EVENTS_HINT, read_trace
 from oneleader.modelcheck.replay.trace_writer import TraceError
+from oneleader.modelcheck.scenario.parsing import is_scenario
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.describe import describe_trace
 from oneleader.modelcheck.traces.trace import Trace
@@ -41,6 +42,8 @@ def run(request: ReplayOptions) -> None:
         _replay_events(protocol, request)
     with exit_on_error():
         text = read_text(request.trace)
+    if is_scenario(text):
+        fail(f"{request.trace}: not a saved trace; to play a scenario, pass --events")
     try:
         saved = read_trace(text, protocol)
     except TraceError as error:
@@ -75,7 +78,7 @@ def _replay_events(protocol: Protocol, request: ReplayOptions) -> NoReturn:
     trace, summary = result.outcome.trace, result.summarize(measure_width())
     if request.format == CHART:
         show_context(summary.context, trace if result.counterexample or request.verbose else None)
-        if request.verbose:
+        if request.verbose and result.outcome.enabled is None:  # Otherwise, the summary has the state.
             show_last_state(trace)
         print_verdict(summary.conclusion)
     else:

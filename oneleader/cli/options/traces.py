@@ -17,23 +17,25 @@ from oneleader.spec.immutable import immutable
 
 @immutable
 class ReplayOptions:
-    """Replay a saved counterexample.
+    """Replay a saved run or a written scenario.
 
     Each step is checked against the spec. A run that the spec does not allow is rejected with exit status 2.
 
-    With --events, the counterexample is a regression test for a spec that has changed. Exit status: 0 this run no
-    longer fails, 1 still fails, 2 bad input, 3 unknown.
+    With --events, a counterexample is a regression test for a spec that has changed. The file may also be a
+    scenario: the sizes, and then one step or one condition on each line. Exit status: 0 no violation in this run, 1
+    violated, 2 bad input, 3 unknown.
 
     Examples:
       oneleader check vote_forgotten --trace two_leaders.json
       oneleader replay vote_forgotten two_leaders.json --format mermaid
       oneleader replay my.elect two_leaders.json --events
+      oneleader replay my.elect scenario.txt --events
     """
 
     spec: Spec
-    trace: Annotated[Path, Argument("A counterexample that `check --trace` saved.", "TRACE")]
+    trace: Annotated[Path, Argument("A run that `check --trace` saved or, with --events, a scenario.", "TRACE")]
     events: Annotated[
-        bool, Option("Replay only the events, ignore the saved states, and report whether the run still fails.")
+        bool, Option("Replay only the events, ignore the saved states, and report whether the run fails.")
     ] = False
     verbose: Annotated[bool, Option("Print the run and its whole last state.", ("--verbose", "-v"))] = False
     format: Annotated[str, Option("Print the run in this format.", choices=TRACES)] = CHART

@@ -21,7 +21,7 @@ from oneleader.modelcheck.search.minimal_faults import find_minimal_faults, summ
 from oneleader.modelcheck.search.models import build_model, describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.traces.trace import Trace, is_behaviour
-from oneleader.spec.analysis.founders import expand_founder_choices
+from oneleader.spec.analysis.founders import expand_founder_choices, find_founder_variables
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.protocol import LIVENESS_KINDS, Property
 from oneleader.tools.explorer.frames import convert_trace
@@ -152,7 +152,7 @@ def _get_replay_keys(chosen: Setup, trace: Trace) -> tuple[str, ...] | None:
 
 
 def _find_goal(chosen: Setup, task: Task, notify: ProgressCallback) -> SearchResult:
-    goal = parse_goal(chosen.protocol, task.goal, "goal")
+    goal = parse_goal(chosen.protocol, task.goal, "goal", chosen.model.given)
     faults = chosen.model.faults
     options = replace(_use_all_cores(chosen.options), faults=faults, given=chosen.model.given)
     options = replace(options, choice=replace(options.choice, reduced_after=None))
@@ -168,12 +168,14 @@ def _find_goal(chosen: Setup, task: Task, notify: ProgressCallback) -> SearchRes
         if len(expand_founder_choices(chosen.protocol, row, chosen.model.sizes)) > 1:
             reason += "; only the first processes were tried as founders"
         return SearchResult(answer="nowhere", headline=reason)
+    # A goal that names processes can need other founders, and one can wait longer than the spec's clocks count.
+    has_same_founders = find_founder_variables(trace.model.protocol) == find_founder_variables(model.protocol)
     steps = "1 step" if len(trace) == 1 else f"{len(trace)} steps"
     return SearchResult(
         answer="there",
         headline=f"found: the shortest run has {steps}" if search.is_shortest else f"found: a run of {steps}",
         run=convert_trace(trace),
-        keys=keys_of(trace) if is_behaviour(trace) else None,  # A goal can wait longer than the spec's clocks count.
+        keys=keys_of(trace) if is_behaviour(trace) and has_same_founders else None,
         within=format_sizes_field(trace.model, faults),
         run_given=format_constants_field(trace.model),
     )

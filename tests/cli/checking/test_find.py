@@ -104,7 +104,7 @@ def test_saved_run_replays_in_the_unedited_spec(check, tmp_path, text, arguments
     assert check(*arguments, "--trace", "run.json", text=text).returncode == 0
     assert json.loads((tmp_path / "run.json").read_text())["spec"]["sha256"] == api.parse(text).source.sha256
     assert run_cli("replay", "my.elect", "run.json", "-v", cwd=tmp_path).returncode == 0
-    assert run_cli("replay", "my.elect", "run.json", "--events", cwd=tmp_path).returncode == 2
+    assert run_cli("replay", "my.elect", "run.json", "--events", cwd=tmp_path).returncode == (0 if text == WAIT else 1)
 
 
 def test_api_finds_the_shortest_run():

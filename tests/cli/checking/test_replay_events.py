@@ -203,7 +203,7 @@ def test_incomplete_search_is_unknown(replay, record, monkeypatch):
 
 def test_bad_file_is_never_a_fix(replay, record, tmp_path):
     saved = json.loads(record(RELAY))
-    for change in ({"shows": None}, {"version": 9}, {"steps": saved["steps"][1:]}, {"sizes": {"node": 3}}):
+    for change in ({"version": 9}, {"steps": saved["steps"][1:]}, {"sizes": {"node": 3}}):
         assert replay(RELAY, json.dumps(saved | change), FIX).returncode == BAD_INPUT
     assert replay(RELAY, json.dumps(saved | {"steps": []})).returncode == BAD_INPUT
     midway = saved | {"start": saved["steps"][0]["state"], "steps": saved["steps"][1:]}

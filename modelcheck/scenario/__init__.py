@@ -1,0 +1,1 @@
+"""Play a run that the user has written down as steps and conditions."""
