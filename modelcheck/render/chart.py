@@ -19,6 +19,7 @@ from oneleader.modelcheck.traces.describe import (
     TraceDescription,
     describe_trace,
 )
+from oneleader.modelcheck.traces.key_steps import list_key_steps
 from oneleader.modelcheck.traces.relabelling import Label, relabel
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.traces.wrapping import wrap_list, wrap_text
@@ -128,8 +129,9 @@ def render_coloured_chart(
 
 def _render_lines(trace: Trace, width: int, ascii_only: bool, cites_lines: bool) -> Iterator[Line]:
     narrative = describe_trace(trace)
+    key_steps = tuple(list_key_steps(trace, narrative))
     if trace.labels:
-        narrative = relabel(narrative, dict(trace.labels))
+        narrative, key_steps = relabel((narrative, key_steps), dict(trace.labels))
     if not cites_lines:
         narrative = replace(narrative, scenes=tuple(replace(scene, lines=()) for scene in narrative.scenes))
     glyphs = ASCII if ascii_only else UNICODE
@@ -143,6 +145,7 @@ def _render_lines(trace: Trace, width: int, ascii_only: bool, cites_lines: bool)
     for timer in dict.fromkeys(describe_timers(trace.model.protocol)):
         yield from ([("  " + part, NUMBER)] for part in wrap_text(f"timer {timer}", max(width, 60) - 2, "  "))
     yield []
+    yield from _render_key_steps(key_steps, max(width, 60))
     yield from _render_ending(narrative, max(width, 60))
 
 
@@ -429,6 +432,17 @@ def _render_list(narrative: TraceDescription, width: int) -> Iterator[Line]:
         for row, line in enumerate(_describe_scene(scene, width - gutter)):
             label = str(scene.number) if row == 0 and scene.number else ""
             yield [(label.rjust(gutter - 2) + "  ", NUMBER), *line]
+
+
+def _render_key_steps(steps: Sequence[tuple[int, str]], width: int) -> Iterator[Line]:
+    if not steps:
+        return
+    yield [("Key steps:", TITLE)]
+    gutter = len(str(steps[-1][0])) + 3
+    for number, text in steps:
+        for row, part in enumerate(wrap_text(text, width - gutter, "  ")):
+            yield [(("" if row else f"{number}  ").rjust(gutter), NUMBER), (part, "")]
+    yield []
 
 
 def _render_ending(narrative: TraceDescription, width: int) -> Iterator[Line]:

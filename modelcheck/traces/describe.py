@@ -31,7 +31,8 @@ from oneleader.modelcheck.traces.step_text import (
 )
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec import environment
-from oneleader.spec.formatting.show import show, show_value
+from oneleader.spec.formatting.quote import quote
+from oneleader.spec.formatting.show import show_value
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lowering.clocks import hidden_variables
 from oneleader.spec.protocol import ProcessKind, PropertyKind
@@ -419,4 +420,5 @@ def _describe_ending(trace: Trace) -> Conclusion:
     if claim is None:
         return Conclusion(False, f"the trace ends {position}", "", "", ())
     clauses = explain_witness(trace.model, claim, trace.states[-1])
-    return Conclusion(False, f"{claim.name} is true {position}", show(claim.expression), claim.description, clauses)
+    text = quote(trace.model.protocol, claim.expression)
+    return Conclusion(False, f"{claim.name} is true {position}", text, claim.description, clauses)

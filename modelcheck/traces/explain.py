@@ -25,14 +25,16 @@ from oneleader.modelcheck.semantics.properties import (
     iter_leaders,
 )
 from oneleader.modelcheck.semantics.reference import get_leader_token
+from oneleader.modelcheck.traces.compound_values import merge_compound_values
 from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec import protocol as ir
-from oneleader.spec.analysis.conditions import conjuncts
-from oneleader.spec.formatting.show import merge_quantifiers, show, show_over, show_value
+from oneleader.spec.compound import PART_SEPARATOR, SIZE, part_name
+from oneleader.spec.formatting.quote import is_expansion, quote, select_part
+from oneleader.spec.formatting.show import merge_quantifiers, show_over, show_value
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lowering.clocks import restore_time_syntax
 from oneleader.spec.source import NOWHERE
-from oneleader.spec.traversal import iter_subexpressions
+from oneleader.spec.traversal import find_nodes, iter_subexpressions, list_free_locals
 from oneleader.spec.types import BoolType, kind_of
 
 MAX_WITNESSES = 3
@@ -57,7 +59,7 @@ def explain(model: Model, claim: ir.Property, state: State, after: State | None 
         others = [f"self = {scope.me}" for scope in failing[1:]]
         clauses.append(_format_other_witnesses(others))
     property_text, *explanation = (
-        restore_time_syntax(text, model.protocol) for text in (show(claim.expression), *clauses)
+        restore_time_syntax(text, model.protocol) for text in (quote(model.protocol, claim.expression), *clauses)
     )
     return Violation(claim.name, property_text, tuple(explanation))
 
@@ -91,20 +93,30 @@ def explain_conjuncts(model: Model, claim: ir.Property, state: State, after: Sta
     scopes = _build_scopes(model, claim, state, after)
     is_existential = claim.kind is ir.PropertyKind.REACHABLE
     clauses = []
-    for part in conjuncts(claim.expression):
+    for part in _list_written_conjuncts(model.protocol, claim.expression):
         if not scopes:
-            clauses.append(Clause(restore_time_syntax(show(part), model.protocol), None, ()))
+            clauses.append(Clause(restore_time_syntax(quote(model.protocol, part), model.protocol), None, ()))
             continue
         values = [bool(evaluate(part, scope)) for scope in scopes]
         holds = any(values) if is_existential else all(values)
         reasons = tuple(_explain_expression(part, scopes[values.index(holds)], holds))
-        text, *explanation = (restore_time_syntax(sentence, model.protocol) for sentence in (show(part), *reasons))
+        text, *explanation = (
+            restore_time_syntax(sentence, model.protocol) for sentence in (quote(model.protocol, part), *reasons)
+        )
         clauses.append(Clause(text, holds, tuple(explanation)))
         # Later conjuncts may be defined only where this one is true.
         scopes = [scope for scope, value in zip(scopes, values, strict=True) if value]
         if not holds:
             scopes = []
     return tuple(clauses)
+
+
+def _list_written_conjuncts(protocol: ir.Protocol, condition: ir.Expression) -> list[ir.Expression]:
+    match condition:
+        case ir.Logical(ir.Connective.AND, left, right) if not is_expansion(protocol, condition):
+            return _list_written_conjuncts(protocol, left) + _list_written_conjuncts(protocol, right)
+        case _:
+            return [condition]
 
 
 def explain_violation(trace: Trace, item: CheckedProperty) -> Violation:
@@ -180,7 +192,7 @@ def _explain_leader_holds_quorum(model: Model, state: State) -> Iterator[str]:
         if not holds_quorum(model, state, name):
             shown = show_value(find_supporters(model, state, name), leader.elected_by.type)
             yield f"{name} leads with token {token}"
-            yield f"its `elected by` set, `{show(leader.elected_by)}`, is {shown}"
+            yield f"its `elected by` set, `{quote(model.protocol, leader.elected_by)}`, is {shown}"
             yield f"`quorum({shown})` is false"
 
 
@@ -218,6 +230,8 @@ class _Reason:
 
 def _find_reasons(expression: ir.Expression, scope: Scope, value: bool, about: tuple[str, ...]) -> Iterator[_Reason]:
     match expression:
+        case _ if is_expansion(scope.model.protocol, expression):
+            yield _Reason(about, _format_sentence(expression, scope, value))
         case ir.Quantification():
             yield from _explain_quantifier(expression, scope, value, about)
         case ir.MessageQuantification() | ir.LeaderQuantification():
@@ -268,10 +282,9 @@ def _explain_quantifier(
         names = ", ".join(variable.name for variable in variables)
         values = _collect_values(expression.domain, scope)
         if not values and not isinstance(expression.domain, ir.Everyone):
-            values = {show(expression.domain): show_value(domain, expression.domain.type)}
-        yield _Reason(
-            about, f"`{show(body)}` is true for {each} {names} in {show(expression.domain)}{_format_values(values)}"
-        )
+            values = {_quote(expression.domain, scope): show_value(domain, expression.domain.type)}
+        over = f"{each} {names} in {_quote(expression.domain, scope)}"
+        yield _Reason(about, f"`{_quote(body, scope)}` is true for {over}{_format_values(values)}")
         if not value and len(variables) == 1 and len(choices) <= MAX_WITNESSES:
             for variable, choice in ((variables[0], choice) for choice in choices):
                 yield from _find_reasons(body, choice, False, (*about, _format_binding(variable, choice)))
@@ -300,7 +313,7 @@ def _explain_message_or_leader(
             yield _Reason(about, sentence)
             return
         each = "every" if value else "no"
-        yield _Reason(about, f"`{show(expression.body)}` is true for {each} {show_over(expression)}")
+        yield _Reason(about, f"`{_quote(expression.body, scope)}` is true for {each} {show_over(expression)}")
         if not value and len(choices) <= MAX_WITNESSES:
             for label, choice in choices.items():
                 yield from _find_reasons(expression.body, choice, False, (*about, label))
@@ -315,7 +328,7 @@ def _format_match(expression: ir.MessageQuantification | ir.LeaderQuantification
     """Format a matched message or leader with its bindings, such as `vote(t = 1) from v = node2 to c = node1`."""
 
     def bound(*locals: ir.Local) -> str:
-        return ", ".join(_format_binding(local, choice) for local in locals)
+        return ", ".join(_format_parameters(locals, choice))
 
     if isinstance(expression, ir.LeaderQuantification):
         return f"{bound(expression.process)} led with {bound(expression.token)}"
@@ -327,6 +340,17 @@ def _format_match(expression: ir.MessageQuantification | ir.LeaderQuantification
 
 def _format_binding(variable: ir.Local, scope: Scope) -> str:
     return f"{variable.name} = {show_value(scope.locals[variable.identity], variable.type)}"
+
+
+def _format_parameters(parameters: tuple[ir.Local, ...], scope: Scope) -> Iterator[str]:
+    """Yield the binding of each parameter, with the parts of a record or a list in one."""
+    names = {parameter.name for parameter in parameters}
+
+    def find_part(whole: str | None) -> ir.Part | None:
+        return None if whole is None else ir.Part(whole, {part_name(whole, SIZE), part_name(whole, "1")} <= names)
+
+    parts = ((item.name, item.type, scope.locals[item.identity], find_part(item.part_of)) for item in parameters)
+    return (f"{name} = {text}" for name, text in merge_compound_values(parts))
 
 
 def _format_other_witnesses(others: list[str]) -> str:
@@ -351,13 +375,14 @@ def _expand_call(expression: ir.Apply, scope: Scope) -> _Expansion | None:
     explanation.
     """
     definition = scope.model.protocol.definition(expression.definition)
-    if definition.span == NOWHERE or not isinstance(definition.body.type, BoolType):
+    is_part = PART_SEPARATOR in definition.name and not definition.name.startswith("quorum:")
+    if definition.span == NOWHERE or is_part or not isinstance(definition.body.type, BoolType):
         return None
     bound = {p: evaluate(a, scope) for p, a in zip(definition.parameters, expression.arguments, strict=True)}
     me = scope.me if expression.process is None else _resolve_process(expression.process, scope)
     within = replace(scope, me=me, locals={parameter.identity: value for parameter, value in bound.items()})
     about = _format_self_binding(within) if definition.kind is not None else ()
-    return _Expansion(definition.body, within, (*about, *(_format_binding(parameter, within) for parameter in bound)))
+    return _Expansion(definition.body, within, (*about, *_format_parameters(definition.parameters, within)))
 
 
 def _is_plain(expression: ir.Expression) -> bool:
@@ -378,8 +403,12 @@ def _is_plain(expression: ir.Expression) -> bool:
 # Values --------------------------------------------------------------------------------------------------------------
 
 
+def _quote(expression: ir.Expression, scope: Scope) -> str:
+    return quote(scope.model.protocol, expression)
+
+
 def _format_sentence(expression: ir.Expression, scope: Scope, value: bool) -> str:
-    return f"`{show(expression)}` is {str(value).lower()}{_format_values(_collect_values(expression, scope))}"
+    return f"`{_quote(expression, scope)}` is {str(value).lower()}{_format_values(_collect_values(expression, scope))}"
 
 
 def _format_values(values: dict[str, str]) -> str:
@@ -393,8 +422,37 @@ def _collect_values(expression: ir.Expression, scope: Scope) -> dict[str, str]:
     """
     values: dict[str, str] = {}
     for label, part, part_scope in _read(expression, scope):
-        values.setdefault(label, show_value(evaluate(part, part_scope), part.type))
+        values.setdefault(label, _format_value(part, part_scope))
     return values
+
+
+def _format_value(expression: ir.Expression, scope: Scope) -> str:
+    """Format the value of an expression, or the whole list if it reads a part of one."""
+    if isinstance(expression, ir.Read):
+        name = _resolve_process(expression.process, scope)
+        kind = scope.model.kinds[name.kind]
+        if (part := kind.variable(expression.variable).part) is not None and part.is_list:
+            parts = ((v.name, v.type, scope.read(name, v.name), part) for v in kind.variables if v.part == part)
+            return dict(merge_compound_values(parts))[part.of]
+    return show_value(evaluate(expression, scope), expression.type)
+
+
+def _label_variable(process: ir.Expression, variable: str, key: str, scope: Scope) -> str:
+    """Return a label such as `node1.term`, `node1.slot.term` or `node1.votes[node2]`. A list is labelled as a whole."""
+    name = _resolve_process(process, scope)
+    kind = scope.model.kinds[name.kind]
+    declared = kind.variable(variable)
+    whole = f"{name}.{declared.whole or variable}{key}"
+    if declared.whole is None or (declared.part is not None and declared.part.is_list):
+        return whole
+    is_list = any(other.name == part_name(declared.whole, "1") for other in kind.variables)
+    return select_part(whole, variable.removeprefix(part_name(declared.whole, "")), is_list=is_list)
+
+
+def _label_call(call: ir.Apply, scope: Scope) -> str:
+    name, _, field = call.definition.partition(PART_SEPARATOR)
+    is_list = f"{name}{PART_SEPARATOR}1" in scope.model.definitions
+    return select_part(_quote(call, scope), field, is_list=is_list) if field else _quote(call, scope)
 
 
 class _Read(NamedTuple):
@@ -410,12 +468,12 @@ def _read(expression: ir.Expression, scope: Scope) -> Iterator[_Read]:
     match expression:
         case ir.Read(process, variable):
             yield from _read_process(process, scope)
-            yield _Read(f"{_resolve_process(process, scope)}.{variable}", expression, scope)
+            yield _Read(_label_variable(process, variable, "", scope), expression, scope)
         case ir.Entry(ir.Read(process, variable), key):
             yield from _read_process(process, scope)
             yield from _read(key, scope)
             key_text = show_value(evaluate(key, scope), key.type)
-            yield _Read(f"{_resolve_process(process, scope)}.{variable}[{key_text}]", expression, scope)
+            yield _Read(_label_variable(process, variable, f"[{key_text}]", scope), expression, scope)
         case ir.IsArmed(process, timer):
             yield from _read_process(process, scope)
             yield _Read(f"{_resolve_process(process, scope)}.armed({timer})", expression, scope)
@@ -427,6 +485,11 @@ def _read(expression: ir.Expression, scope: Scope) -> Iterator[_Read]:
             after = replace(scope, read=make_reader(scope.model, scope.after), state=scope.after, after=None)
             for label, part, part_scope in _read(operand, after):
                 yield _Read(f"next({label})", part, part_scope)
+        case ir.Quantification() if is_expansion(scope.model.protocol, ir.Not(expression, expression.span)):
+            # The type checker has added this quantifier to a comparison, so it has no text of its own.
+            for read in find_nodes(expression, ir.Read):
+                if all(local.identity in scope.locals for local in list_free_locals(read)):
+                    yield from _read(read, scope)
         case (
             ir.Comprehension()
             | ir.Quantification()
@@ -434,12 +497,12 @@ def _read(expression: ir.Expression, scope: Scope) -> Iterator[_Read]:
             | ir.LeaderQuantification()
             | ir.Neighbour()
         ):
-            yield _Read(show(expression), expression, scope)
+            yield _Read(_quote(expression, scope), expression, scope)
         case ir.Apply():
             for part in expression.arguments:
                 yield from _read(part, scope)
             if not isinstance(expression.type, BoolType):
-                yield _Read(show(expression), expression, scope)
+                yield _Read(_label_call(expression, scope), expression, scope)
         case _:
             for part in iter_subexpressions(expression):
                 yield from _read(part, scope)

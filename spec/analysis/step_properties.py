@@ -16,7 +16,11 @@ def reads_of_step(protocol: Protocol, claim: ir.Property) -> frozenset[tuple[str
     changes only messages or dead values therefore cannot violate it. A record, a list or a map is one variable, so a
     property that reads one of its parts watches all of them.
     """
-    reads = find_reads(protocol, (claim.expression,))
+    return add_sibling_parts(protocol, find_reads(protocol, (claim.expression,)))
+
+
+def add_sibling_parts(protocol: Protocol, reads: set[tuple[str, str]]) -> frozenset[tuple[str, str]]:
+    """Return `reads` with all parts of each record, list or map of which it has one."""
     wholes = {
         (kind.name, item.whole) for kind in protocol.kinds for item in kind.variables if (kind.name, item.name) in reads
     }

@@ -45,7 +45,7 @@ def replay_bounded_response(trace: Trace, claim: Property) -> Violation:
         if trace.loop is not None:
             return _validate_cycle(trace, claim, gone, trace.loop)
         if advance_clocks(model, trace.states[-1], clocks) == trace.states[-1]:
-            return describe_late_run(claim, None, gone, only_time_passes=True)
+            return describe_late_run(trace.model, claim, None, gone, only_time_passes=True)
     assert claim.within is not None
     if latest <= claim.within:
         if not holds(model, timed, timed.expression, trace.states[-1]):
@@ -53,7 +53,7 @@ def replay_bounded_response(trace: Trace, claim: Property) -> Violation:
         raise RefutedCounterexampleError(
             f"the goal is reached after {latest} ms, within the limit of {claim.within} ms"
         )
-    return describe_late_run(claim, latest, gone)
+    return describe_late_run(trace.model, claim, latest, gone)
 
 
 def _find_down_processes(model: Model, claim: Property, state: State) -> tuple[Name, ...]:
@@ -81,4 +81,4 @@ def _validate_cycle(trace: Trace, claim: Property, gone: tuple[Name, ...], loop:
         raise InvalidCounterexampleError("the cycle does not return to the state in which it starts")
     if not any(taken.step.kind is StepKind.TICK for taken in trace.steps[loop:]):
         raise InvalidCounterexampleError("no time passes in the cycle")
-    return describe_late_run(claim, None, gone)
+    return describe_late_run(trace.model, claim, None, gone)

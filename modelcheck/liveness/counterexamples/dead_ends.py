@@ -104,7 +104,7 @@ class TraceBuilder:
         (claim,) = self.compiled.model.protocol.properties
         return replace(
             replay_in_checked_model(self.model, taken),
-            violation=describe_dead_end(claim, gone, state_count, is_dead_end, bounds),
+            violation=describe_dead_end(self.model, claim, gone, state_count, is_dead_end, bounds),
         )
 
     def follow_to_seed(self, number: int) -> tuple[Sequence[Successor], State, tuple[Name, ...]]:

@@ -50,7 +50,7 @@ from oneleader.modelcheck.semantics.evaluate import build_property_scope, evalua
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import list_successors
 from oneleader.modelcheck.traces.trace import Trace, Violation
-from oneleader.spec.formatting.show import show
+from oneleader.spec.formatting.quote import quote
 from oneleader.spec.protocol import Property, PropertyKind
 
 MAX_STATES = 50_000
@@ -120,7 +120,7 @@ def _replay_recovers(trace: Trace, claim: Property) -> Violation:
                 too_large = error  # Another group of survivors may still be stuck.
                 continue
             if not reason:
-                return describe_dead_end(claim, gone, size, True, bounds)
+                return describe_dead_end(trace.model, claim, gone, size, True, bounds)
             if not extra_capacity and not is_blocked:
                 reasons.append(reason)
             is_blocked = is_blocked or bool(bounds)
@@ -148,6 +148,7 @@ def _explore_suffix(prepared: Model, claim: Property, seed: State, gone: Sequenc
         The reason why the goal may still be reached (empty if it cannot), the number of reachable states (0 if there
             are too many to count), and the bounds that blocked steps.
     """
+    goal_text = quote(prepared.protocol, claim.expression)
 
     list_steps = partial(reference.iter_stable_steps, prepared, phase=phase)
     try:
@@ -158,13 +159,13 @@ def _explore_suffix(prepared: Model, claim: Property, seed: State, gone: Sequenc
         raise
     without = f" with {' and '.join(map(str, gone))} down" if gone else ""
     if any(reference.holds(prepared, claim, claim.expression, state) for state in successors):
-        return _SuffixResult(f"`{show(claim.expression)}` can still be reached from here{without}", len(successors), ())
+        return _SuffixResult(f"`{goal_text}` can still be reached from here{without}", len(successors), ())
     if cut:
         bounds = tuple(sorted(reference.find_blocking_bounds(cut, list_steps)))
         if UnreachabilityAnalysis(prepared, claim).is_unreachable(seed, gone):
             return _SuffixResult("", len(successors), bounds)
         return _SuffixResult(
-            f"`{show(claim.expression)}` may be reachable beyond the bound {bounds[0]}{without}",
+            f"`{goal_text}` may be reachable beyond the bound {bounds[0]}{without}",
             len(successors),
             bounds,
         )
@@ -243,7 +244,7 @@ def _find_failing_subject(trace: Trace, claim: Property) -> int:
             from_here -= 1
         if from_here <= loop and any(evaluate(claim.expression, scope) for scope in scopes[from_here:]):
             return number
-    first, then = show(claim.expression), show(claim.then)
+    first, then = quote(trace.model.protocol, claim.expression), quote(trace.model.protocol, claim.then)
     where = "the final state" if trace.loop is None else "the cycle"
     raise RefutedCounterexampleError(
         f"`{then}` is true in {where}, or `{first}` is never true after `{then}` was last true"

@@ -49,4 +49,4 @@ def replay_stabilization(trace: Trace, claim: Property) -> Violation:
             raise InvalidCounterexampleError("the run has a continuation in which the condition stops flapping")
     if not wavers(states, subject):
         raise RefutedCounterexampleError("the condition does not flap in the cycle")
-    return describe_flapping(claim, subject, loop, len(trace))
+    return describe_flapping(trace.model, claim, subject, loop, len(trace))

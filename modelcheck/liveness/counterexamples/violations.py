@@ -10,7 +10,8 @@ from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.trace import Violation
 from oneleader.spec.fairness import Fairness
-from oneleader.spec.formatting.show import show, show_duration
+from oneleader.spec.formatting.quote import quote
+from oneleader.spec.formatting.show import show_duration
 from oneleader.spec.protocol import Property
 
 
@@ -44,7 +45,7 @@ def describe_lasso(
     """
     (claim,) = model.protocol.properties
     assert claim.then is not None
-    text = f"{show(claim.expression)} ~> {show(claim.then)}"
+    text = f"{quote(model.protocol, claim.expression)} ~> {quote(model.protocol, claim.then)}"
     return Violation(claim.name, text, tuple(_describe_lasso(model, taken, loop, rises, fairness, subject)))
 
 
@@ -60,7 +61,7 @@ def _describe_lasso(
         which = f"step {loop + 1}" if loop + 1 == len(taken) else f"steps {loop + 1} to {len(taken)}"
         risen = " and ".join(f"`{name}` {amount} higher" for name, amount in rises.items())
         yield f"{which} can repeat forever{f', each time with {risen}' if risen else ''}"
-    premise, goal = show(claim.expression), f"the goal `{show(claim.then)}`{process}"
+    premise, goal = quote(model.protocol, claim.expression), f"the goal `{quote(model.protocol, claim.then)}`{process}"
     if premise == "true":
         yield f"from some step on, {goal} is never true"
     else:
@@ -73,7 +74,7 @@ def _describe_lasso(
 
 
 def describe_late_run(
-    claim: Property, latest: int | None, gone: Sequence[Name], *, only_time_passes: bool = False
+    model: Model, claim: Property, latest: int | None, gone: Sequence[Name], *, only_time_passes: bool = False
 ) -> Violation:
     """Describe a run that reaches the goal after `latest` milliseconds, or never if that is None.
 
@@ -81,7 +82,7 @@ def describe_late_run(
     """
     took = "may never reach its goal" if latest is None else f"takes {show_duration(latest)}"
     clauses = tuple(_describe_late_run(claim, latest, gone, only_time_passes))
-    return Violation(claim.name, show(claim.expression), clauses, f"{claim.name} {took}")
+    return Violation(claim.name, quote(model.protocol, claim.expression), clauses, f"{claim.name} {took}")
 
 
 def _describe_late_run(
@@ -109,14 +110,14 @@ def describe_network_assumption(spared: tuple[Name, ...], claim: Property) -> st
     return f"messages between {subject} and {peers} arrive within {claim.within} ms"
 
 
-def describe_flapping(claim: Property, process: Name | None, loop: int, length: int) -> Violation:
+def describe_flapping(model: Model, claim: Property, process: Name | None, loop: int, length: int) -> Violation:
     """Describe a run in which the steps after `loop` repeat forever and the condition flaps."""
     of = "" if process is None else f" for {process}"
     clauses = (
         f"steps {loop + 1} to {length} can repeat forever, and the condition alternates between true and false{of}",
         "the cycle contains no fault, and every continuation leads back to it",
     )
-    return Violation(claim.name, show(claim.expression), clauses, f"{claim.name} can flap forever")
+    return Violation(claim.name, quote(model.protocol, claim.expression), clauses, f"{claim.name} can flap forever")
 
 
 def describe_lost_condition(model: Model, claim: Property, rest: int) -> Violation:
@@ -126,15 +127,17 @@ def describe_lost_condition(model: Model, claim: Property, rest: int) -> Violati
         f"after step {rest} the system is in a steady state: without faults, the condition stays true for {subject}",
         f"the condition becomes false here, although {describe_network_assumption(model.spared, claim)}",
     )
-    return Violation(claim.name, show(claim.expression), clauses)
+    return Violation(claim.name, quote(model.protocol, claim.expression), clauses)
 
 
 def describe_dead_end(
-    claim: Property, gone: Sequence[Name], state_count: int, is_dead_end: bool, bounds: Sequence[str]
+    model: Model, claim: Property, gone: Sequence[Name], state_count: int, is_dead_end: bool, bounds: Sequence[str]
 ) -> Violation:
     """Describe why the goal was not reached from the last state of a trace."""
     return Violation(
-        claim.name, show(claim.expression), tuple(_describe_dead_end(gone, state_count, is_dead_end, bounds))
+        claim.name,
+        quote(model.protocol, claim.expression),
+        tuple(_describe_dead_end(gone, state_count, is_dead_end, bounds)),
     )
 
 

@@ -310,7 +310,7 @@ def _build_trace(builder: TraceBuilder, edges: _TimedEdges, result: BoundedRespo
     trace = build_timed_trace(model, [successor.step for successor in faulty_steps], gone, stable_steps)
     return replace(
         extend_with_ticks(trace) if only_time_passes else trace,
-        violation=describe_late_run(result.claim, result.latest, gone, only_time_passes=only_time_passes),
+        violation=describe_late_run(model, result.claim, result.latest, gone, only_time_passes=only_time_passes),
         calm=len(trace) - len(stable_steps),
         loop=len(trace) - cycle_length if cycle_length else None,
     )

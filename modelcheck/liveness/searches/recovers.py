@@ -381,7 +381,7 @@ def _check_with_reference(
     list_steps = partial(reference.iter_stable_steps, prepared, phase=phase)
     successors, at_bound = reference.explore_from([seed], list_steps)
     bounds = tuple(sorted(reference.find_blocking_bounds(at_bound, list_steps)))
-    violation = describe_dead_end(claim, gone, len(successors), bool(failing), bounds)
+    violation = describe_dead_end(prepared, claim, gone, len(successors), bool(failing), bounds)
     is_explained = is_last_search and not failing
     return replace(
         result,

@@ -100,7 +100,7 @@ class _RecoveryTest:
                 return replace(result, reason=Reason.TESTED, needs=find_needs(self._aids, self._try_without))
             case Reach.DEAD_END, (number, gone):
                 trace = replay_in_checked_model(self._model, self._samples.walks.reconstruct_run(number)[0])
-                trace = replace(trace, violation=describe_dead_end(self._claim, gone, 0, True, ()))
+                trace = replace(trace, violation=describe_dead_end(self._model, self._claim, gone, 0, True, ()))
                 return replace(result, reason=Reason.DEAD_END, failing_states=1, trace=trace)
         return replace(result, reason=Reason.NO_PATH_FROM_SAMPLE, blocked_states=1)
 

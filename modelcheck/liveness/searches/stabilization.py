@@ -189,4 +189,6 @@ def _build_trace(builder: RunBuilder, claim: Property, lasso: Lasso, subject: in
         trace = replay_in_checked_model(run.model, run.steps)
     process = list_subjects(run.prepared, claim)[subject]
     loop = len(trace) - len(lasso.cycle)
-    return replace(trace, violation=describe_flapping(claim, process, loop, len(trace)), loop=loop, calm=calm)
+    return replace(
+        trace, violation=describe_flapping(trace.model, claim, process, loop, len(trace)), loop=loop, calm=calm
+    )

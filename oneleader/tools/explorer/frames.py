@@ -29,7 +29,8 @@ from oneleader.modelcheck.traces.step_text import describe_packet
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.analysis import constants
 from oneleader.spec.analysis.time_assumptions import describe_timing
-from oneleader.spec.formatting.show import show, show_duration, show_value
+from oneleader.spec.formatting.quote import quote
+from oneleader.spec.formatting.show import show_duration, show_value
 from oneleader.spec.lowering.clocks import hidden_variables
 from oneleader.spec.protocol import LIVENESS_KINDS, ProcessKind, Property, PropertyKind, Protocol, Read
 from oneleader.spec.traversal import find_reads
@@ -274,7 +275,7 @@ def evaluate_properties(
         yield PropertyValue(
             name=declared.name,
             kind=declared.kind.value,
-            text=declared.description or show(declared.expression),
+            text=declared.description or quote(model.protocol, declared.expression),
             holds=holds,
             wanted=declared.kind is PropertyKind.REACHABLE,
             clauses=clauses,
@@ -282,7 +283,7 @@ def evaluate_properties(
         )
     for declared in model.protocol.properties:
         if declared.kind in LIVENESS_KINDS:
-            text, kind = declared.description or show(declared.expression), declared.kind.value
+            text, kind = declared.description or quote(model.protocol, declared.expression), declared.kind.value
             yield PropertyValue(
                 name=declared.name, kind=kind, text=text, holds=None, wanted=False, clauses=(), remark="liveness"
             )
