@@ -81,6 +81,8 @@ STANDARD_VIOLATION_SECONDS = 5.0
 """The search for a violation of a standard property after one of the spec's own."""
 PROOF_INVARIANT_SECONDS = 5.0
 """Each thread in a search of proof-only invariants, unless twice the time of the check so far is longer."""
+FIRST_TURN_WALKS = 2048
+"""The random walks of one model, before `--sample` turns to the next."""
 SHORTENING_WORDS = 2_000_000
 """The states of the search for the shortest counterexample, after a reduced search has found another.
 

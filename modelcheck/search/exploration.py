@@ -32,7 +32,7 @@ from oneleader.modelcheck.search.engines import Engine, prepare_engine
 from oneleader.modelcheck.search.lookahead import LARGE_SEARCH_STATES, SHORT_SEARCH_STATES, precompile_ahead
 from oneleader.modelcheck.search.options import EngineKind, Options
 from oneleader.modelcheck.search.reuse import recall_or_prove
-from oneleader.modelcheck.search.sampling import prepare_sampling_engine
+from oneleader.modelcheck.search.sampling import prepare_walker
 from oneleader.modelcheck.search.shortening import recover_trace
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.initial_states import bounds_of_given
@@ -86,12 +86,17 @@ def _search_witnesses(model: Model, options: Options, on_remark: RemarkCallback)
 
 
 def _search_states(model: Model, options: Options, on_remark: RemarkCallback) -> Exploration:
-    run = options.run
-    disjoint = find_disjoint_quorums(model) if model.only is None or QUORUMS_INTERSECT in model.only else None
     if options.sampling is None:
         engine = prepare_engine(model, options)
     else:
-        engine = prepare_sampling_engine(model, options.choice, options.sampling, run)
+        engine = prepare_walker(model, options.choice, options.run)(options.sampling)
+    return search_with_engine(model, engine, options, on_remark)
+
+
+def search_with_engine(model: Model, engine: Engine, options: Options, on_remark: RemarkCallback) -> Exploration:
+    """Run one safety search with a prepared engine."""
+    run = options.run
+    disjoint = find_disjoint_quorums(model) if model.only is None or QUORUMS_INTERSECT in model.only else None
     for remark in engine.remarks:
         on_remark(remark)
     outcome, trace, remarks = _run_search(model, engine, options)

@@ -5,7 +5,7 @@ A violation that a walk finds is real, and its trace is shrunk. Finding none is 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
@@ -33,10 +33,12 @@ from oneleader.modelcheck.traces.trace import Trace
 
 ANALYSIS_SECONDS = 10.0
 """The time budget passed to the search for reductions, which may use half of it."""
+Walker = Callable[[Sampling], Engine]
+"""Returns an engine that runs these random walks on a compiled model."""
 
 
-def prepare_sampling_engine(model: Model, choice: EngineOptions, sampling: Sampling, run: RunContext) -> Engine:
-    """Prepare an engine that runs random walks.
+def prepare_walker(model: Model, choice: EngineOptions, run: RunContext) -> Walker:
+    """Compile a model for random walks.
 
     Raises:
         EngineUnavailableError: The native engine is unavailable. Python would take too few steps to find anything.
@@ -50,13 +52,15 @@ def prepare_sampling_engine(model: Model, choice: EngineOptions, sampling: Sampl
         raise EngineUnavailableError(f"--sample needs the native engine: {problem}") from problem
 
     @contextmanager
-    def search(limits: Limits) -> Iterator[RunningSearch]:
+    def search(sampling: Sampling, limits: Limits) -> Iterator[RunningSearch]:
         yield _RandomWalkSearch(explorer, limits, sampling)
 
     active_reductions = tuple(sorted(explorer.reductions.names - {SYMMETRY}))
     symmetric = explorer.reductions.symmetry
     symmetry = describe_symmetry(model, choice)
-    return Engine("native", symmetric, symmetry, active_reductions, reductions.left_out, search)
+    return lambda sampling: Engine(
+        "native", symmetric, symmetry, active_reductions, reductions.left_out, partial(search, sampling)
+    )
 
 
 class _RandomWalkSearch:

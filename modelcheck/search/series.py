@@ -21,6 +21,7 @@ from oneleader.modelcheck.search.exploration import RemarkCallback
 from oneleader.modelcheck.search.no_compiler import count_python_states
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.proof_race import SafetyProver, open_race
+from oneleader.modelcheck.search.sampling_turns import sample_in_turns
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.diagnostics import SpecError
@@ -42,6 +43,9 @@ def run_series(
 
     Close the iterator to stop its workers. The `prover` runs beside the safety searches if they take long.
     """
+    if options.sampling is not None:
+        yield from sample_in_turns(protocol, checks, options, options.sampling, on_remark)
+        return
     tracker = _Tracker(_plan_all(protocol, checks, options), on_size)
     waiting: list[Verdict] = []
     python_states = 0

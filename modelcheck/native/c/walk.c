@@ -308,7 +308,7 @@ static int round_finish(struct walks *s)
     s->figures.walks += s->in_round;
     if (s->node_count + (uint64_t)ROUND * LONGEST > s->node_room)
         forget_all(s);
-    if (s->way && !s->options.walks)
+    if (s->way && (!s->options.walks || s->options.walks > s->figures.walks + FURTHER))
         s->options.walks = s->figures.walks + FURTHER;
     const uint64_t left = s->options.walks > s->figures.walks ? s->options.walks - s->figures.walks
                                                               : s->options.walks ? 0 : ROUND;

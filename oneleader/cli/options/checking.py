@@ -180,8 +180,8 @@ class CheckOptions:
     sample: Annotated[
         bool,
         Option(
-            "Run random walks instead of an exhaustive search, for one minute or for --time. This can find a "
-            "violation, but cannot rule one out."
+            "Run random walks instead of an exhaustive search. The sizes take turns, each for up to one minute or "
+            "--time. This can find a violation, but cannot rule one out."
         ),
     ] = False
     seed: Annotated[int, Option("Set the random seed for --sample and --hash-compaction.", metavar="N")] = 1

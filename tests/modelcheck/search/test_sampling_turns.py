@@ -1,0 +1,59 @@
+"""With `--sample`, the sizes of all checks take turns."""
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.search import sampling, sampling_turns
+from oneleader.modelcheck.search.options import Options, Sampling
+from oneleader.modelcheck.search.series import run_series
+from oneleader.modelcheck.search.verdict import Answer
+from tests.compiler import needs_compiler
+
+pytestmark = [needs_compiler, pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
+
+SPEC = """\
+protocol flags
+process node:
+    raised: bool = false
+action hoist: raised := true
+check quick: 1 node
+check full: 2 nodes
+"""
+
+
+@pytest.fixture
+def sample(monkeypatch):
+    def run(text, walks, interrupted_turn=None):
+        walk, turns = sampling.walk, []
+
+        def record(explorer, limits, seed, count, watch):
+            if len(turns) == interrupted_turn:
+                raise KeyboardInterrupt
+            turns.append((*explorer.model.sizes, count))
+            return walk(explorer, limits, seed, count, watch)
+
+        monkeypatch.setattr(sampling, "walk", record)
+        monkeypatch.setattr(sampling_turns, "FIRST_TURN_WALKS", 2)
+        protocol = api.parse(text)
+        verdicts = run_series(protocol, protocol.checks, Options(sampling=Sampling(walks=walks)), print, print)
+        return list(verdicts), turns
+
+    return run
+
+
+@pytest.mark.parametrize(("walks", "counts"), [(20, [2, 8, 20]), (0, [2, 8])], ids=["limit", "no new states"])
+def test_sizes_alternate_until_they_are_finished(sample, walks, counts):
+    verdicts, turns = sample(SPEC, walks)
+    assert turns == [(size, count) for count in counts for size in (1, 2)]
+    assert [verdict.explorations[0].outcome.sampled.walks for verdict in verdicts] == [counts[-1]] * 2
+
+
+def test_violation_in_the_last_size_ends_the_first_round(sample):
+    verdicts, turns = sample(SPEC + "safety few: size({n in node if n.raised}) < 2\n", 1000)
+    assert [verdict.answer for verdict in verdicts] == [Answer.UNKNOWN, Answer.VIOLATED] and len(turns) == 2
+
+
+def test_ctrl_c_keeps_the_earlier_turns(sample):
+    verdicts, _ = sample(SPEC, 20, interrupted_turn=3)
+    assert all(verdict.is_interrupted for verdict in verdicts)
+    assert [verdict.explorations[0].outcome.sampled.walks for verdict in verdicts] == [8, 2]
