@@ -16,6 +16,9 @@ VALUES = f"leaderElection: {{{KEYS}}}\n"
 SCRIPT = f"#!/bin/sh\nissuer {FLAGS}\n"
 CONFIG_MAP = "---\nkind: ConfigMap\nmetadata: {name: tuning}\ndata:\n  "
 FILE = "a.yaml: |\n    retryPeriod: 9s\n    size: 1\n"
+UNREAD_FILE = "a.conf: |\n    [OUTPUT]\n      Retry_Period 9\n"
+SHORT_FLAGS = FLAGS.replace("leader-elect-", "")
+COMPOSE = f"services:\n  issuer: {{image: acme, command: {SHORT_FLAGS}}}\n"
 MOUNT = "volumeMounts: [{name: v, mountPath: /etc}]"
 
 
@@ -42,6 +45,19 @@ UNRELATED = {
     "apply": SCRIPT + "kubectl apply -f crds.yaml",
     "apply in a hook": write_pod(sidecar="- {name: s, image: s, command: [sh, -c, kubectl apply -f /crds]}"),
     "apply in a note": write_pod(PARTIAL_FLAGS, metadata="annotations:\n    a: use kubectl apply -f p.yaml"),
+    "apply of a dispatcher": SCRIPT + "kubectl apply -f dispatcher.yaml",
+    "kustomized definitions": SCRIPT + "kustomize build config/crd | kubectl apply -f -",
+    "followed log": SCRIPT + "kubectl logs -f deploy/leader\nkubectl apply -f crds.yaml",
+    "client": write_pod(SHORT_FLAGS, "env: [{name: HTTP_CLIENT_RETRY_PERIOD, value: 9s}]"),
+    "other service": COMPOSE + "  app: {image: shop, command: --retry-period=9s}",
+    "unread file in a ConfigMap": write_pod() + CONFIG_MAP + UNREAD_FILE,
+    "claimed volume": write_pod(fields="volumeMounts: [{name: data}]")
+    + "  volumeClaimTemplates: [{metadata: {name: data}}]\n"
+    + CONFIG_MAP
+    + FILE,
+    "sidecar of a leader": write_pod(sidecar="- {name: s, image: s, args: [--retry-period=9s]}").replace(
+        "name: p", "name: leader"
+    ),
 }
 RELATED = {
     "missing value": write_pod(f"{PARTIAL_FLAGS} --dns01-check-retry-period=9s"),
@@ -67,6 +83,27 @@ RELATED = {
     "unread key": SCRIPT + "helm install a --set a=1,leaderElection.retryPeriod=9s",
     "values": SCRIPT + "helm upgrade a -f prod.yaml",
     "overlay": SCRIPT + "kubectl apply -k overlays/prod",
+    "overlay of any name": SCRIPT + "kubectl apply -k deploy/eu",
+    "piped overlay": SCRIPT + "kustomize build deploy/eu |\n  kubectl apply -f -",
+    "piped edit": SCRIPT + "sed s/60s/5s/ a.yaml | kubectl apply -f -",
+    "shell function": f'#!/bin/sh\nrun() {{\n  issuer {SHORT_FLAGS} "$@"\n}}\nrun --retry-period=9s',
+    "remote command": SCRIPT + "ssh b issuer --retry-period=9s",
+    "command of another user": SCRIPT + "sudo -u b issuer --retry-period=9s",
+    "election of a component": VALUES + "webhook: {leaseDuration: 9s}",
+    "store of the lock": write_pod(f"{FLAGS} --leader-elect-backend=redis --redis-lease-duration=5s"),
+    "key below an index": SCRIPT + "helm install a --set a=1,leaderElection.stores[0].redis.retryPeriod=9s",
+    "environment": VALUES + "environments: {eu: {retryPeriod: 9s}}",
+    "extra argument": VALUES + "deployment: {extraArgs: [--retry-period=9s]}",
+    "same image": COMPOSE + "  app: {image: 'acme:2', command: --retry-period=9s}",
+    "generated file": write_pod(
+        f"{FLAGS} --config=/etc/a.yaml",
+        MOUNT,
+        f"initContainers: [{{name: i, image: i, env: [{{name: RETRY_PERIOD, value: 9s}}], {MOUNT}}}]",
+    ),
+    "unread mounted file": write_pod(FLAGS, MOUNT, volume="configMap: {name: tuning}") + CONFIG_MAP + UNREAD_FILE,
+    "ConfigMap of a profile": f"{CONFIG_MAP}{{{KEYS}}}\n{CONFIG_MAP.replace('tuning', 'tuning-eu')}retryPeriod: 9s",
+    "Secret": write_pod(fields="envFrom: [{secretRef: {name: s}}]")
+    + "---\nkind: Secret\nmetadata: {name: s}\nstringData: {RETRY_PERIOD: 9s}",
 }
 
 

@@ -177,10 +177,15 @@ class _Reader:
                 self.config_maps[namespace, name] = self.read_config_map(fields.get("data"), position)
                 for block in self.blocks[first:]:
                     block.owner = name if _NAME.fullmatch(name) else None
+                start, end = node.start_mark.line, node.end_mark.line
+                if not re.search(r"(?i)leader|(?<!s)elect", "\n".join(position.source.lines[start:end])):
+                    position.block.lines = range(position.source.first_line + start, position.source.first_line + end)
                 return
+        if claims := get_items(fields.get("volumeClaimTemplates")):
+            position = replace(position, volumes={get_text(claim, "metadata", "name"): claim for claim in claims})
         if "containers" in fields:
             volumes = {get_text(volume, "name"): volume for volume in get_items(fields.get("volumes"))}
-            position = replace(position, volumes=volumes)
+            position = replace(position, volumes={**position.volumes, **volumes})
         if "patch" in fields and (target := get_fields(fields.get("target"))):
             description = " ".join(get_text(target[key]) for key in sorted(target))
             position = replace(position, patch_target=(position.source.first_line, description))
@@ -353,10 +358,12 @@ class _Reader:
         """Read the containers, and move the ConfigMap data that they use into them."""
         while self.containers:
             node, position = self.containers.pop(0)
-            label = join_labels(position.block.label, f"container {get_text(node, 'name')}".strip())
+            pod = position.block.label
+            label = join_labels(pod, f"container {get_text(node, 'name')}".strip())
             position = replace(position, block=self.add_block(label, is_container=True), path=())
             mounts = get_items(get_node(node, "volumeMounts"))
             volumes = [position.volumes.get(get_text(mount, "name")) for mount in mounts]
+            position.block.mounts = frozenset((pod, get_text(mount, "name")) for mount in mounts)
             position.block.references = frozenset(word for part in (node, *volumes) for word in _iter_names(part))
             if get_text(node, "image") and None not in volumes:  # Otherwise it is a patch, or lacks one.
                 position.block.owner = label

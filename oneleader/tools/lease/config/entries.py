@@ -55,6 +55,10 @@ class Block:
     """The name of the ConfigMap, or the label of the complete container, that the block belongs to."""
     references: frozenset[str] = frozenset()
     """The words in a container and its volumes, any of which may name a ConfigMap that it reads."""
+    mounts: frozenset[tuple[str, str]] = frozenset()
+    """The volumes that a container mounts, each with the label of its pod."""
+    lines: range = range(0)
+    """The lines of a ConfigMap that does not mention an election."""
 
 
 def join_labels(*labels: str) -> str:

@@ -38,9 +38,12 @@ _REFERENCE = re.compile(
 _DEPLOYMENT_COMMAND = re.compile(r"(?i)\b(?:helm|kubectl)\w*\}?\"?[ \t](?:\\\r?\n|[^\n;|&])*")
 _FILE_OPTION = re.compile(r"(?<=\s)(?:-[fk]|--filename|--kustomize)[= ]*(?:\\\s+)?(?:[^-=\s]\S*|-(?!\S))")
 _SEPARATE_OBJECTS = re.compile(
-    r"(?is)kubectl(?!.*(?:helm|patch|replace|overlay|overrid|leader|(?<!s)elect|\blease|\s(?:set|edit)\s))"
+    r"(?is)kubectl(?!.*(?:helm|(?<!dis)patch|replace|overlay|overrid|leader|(?<!s)elect|\blease"
+    r"|\s(?:set|edit|sed|yq|jq)\s|(?:kustomize|\s-k)\b(?!.*\b(?:crds?|rbac)\b)))"
 )
-"""A command that takes whole objects from its files, with no sign that they change an election."""
+"""A pipeline that takes whole objects from its files, with no sign that they change an election."""
+_PASSIVE_COMMAND = re.compile(r"kubectl(?:\s+(?:-n \S+|--\S+=\S+))*\s+(?:logs|wait|delete|describe)\s")
+_PIPELINE = re.compile(r"(?:\\\r?\n|\|\s*+|[^\n;&|])*+")
 
 
 @immutable
@@ -64,9 +67,12 @@ def find_references(text: str) -> list[Mention]:
     """Return the options and keys with which deployment tools take values from other files."""
     code = _blank_comments(text)
     matches = [(match, False) for match in _REFERENCE.finditer(code)]
-    for command in _DEPLOYMENT_COMMAND.finditer(code):
-        is_separate = _SEPARATE_OBJECTS.match(command[0]) is not None
-        matches += ((match, is_separate) for match in _FILE_OPTION.finditer(code, *command.span()))
+    for pipeline in _PIPELINE.finditer(code):
+        for command in _DEPLOYMENT_COMMAND.finditer(code, *pipeline.span()):
+            if not _PASSIVE_COMMAND.match(command[0]):
+                producers = code[pipeline.start() : command.start()].rpartition("|")[0]
+                is_separate = _SEPARATE_OBJECTS.match(f"{command[0]} {producers}") is not None
+                matches += ((match, is_separate) for match in _FILE_OPTION.finditer(code, *command.span()))
     return [
         Mention(" ".join(match[0].split()), code.count("\n", 0, match.start()) + 1, is_separate=is_separate)
         for match, is_separate in matches
