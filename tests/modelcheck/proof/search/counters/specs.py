@@ -46,6 +46,30 @@ check small: 3 nodes, term <= 1, votes <= 3, channel <= 2
 """
 """A voter may grant its vote again, but a candidate asks only once per term."""
 
+MINIMAL = """protocol counted
+process node:
+    term: nat = 0
+    votes: nat = 0
+    has_voted: bool = false
+    has_won: bool = false
+message request(term: nat)
+message reply(term: nat)
+network: loss, reordering
+action stand:
+    term := term + 1
+    votes := 0
+    broadcast request(term)
+on request(t) from c:
+    has_voted := true
+    send reply(t) to c
+on reply(t) from v if t == term:
+    votes := votes + 1
+    if 2 * votes > size(node):
+        has_won := true
+safety backed: has_won implies quorum({n in node if n.has_voted})
+"""
+"""A small spec with a counter, for tests that need only some proof of one."""
+
 RETRY = "action retry if role == candidate: broadcast request(term)\nleader if"
 ONE_VOTE = edit(ONE_REQUEST, ("leader if", RETRY), ("voted_for in {none, c}", "voted_for == none"))
 COUNTED_TWICE = edit(ONE_REQUEST, ("leader if", RETRY))

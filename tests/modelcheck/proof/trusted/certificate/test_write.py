@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.explain.recheck_text import FOR_OTHER_SPEC, NOTHING_CHECKED, describe_recheck
@@ -53,8 +54,21 @@ def certificate(original: Path, tmp_path: Path) -> Path:
     return Path(shutil.copytree(original, tmp_path / "certificate"))
 
 
-def _silent(_: str) -> None:
-    pass
+@pytest.fixture(scope="module")
+def small_original(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("certificates") / "small"
+    text = (
+        "protocol small\nprocess node:\n    votes: bool = false\naction vote: votes := false\nsafety idle: not votes\n"
+    )
+    save_certificate(prove(api.parse(text), ProofOptions((3, None), search=False)), folder, "0", DEFAULT_RUN)
+    assert rechecked(folder).holds
+    return folder
+
+
+@pytest.fixture
+def small(small_original: Path, tmp_path: Path) -> Path:
+    """A certificate that is quick to recheck, for tests that do not depend on what it proves."""
+    return Path(shutil.copytree(small_original, tmp_path / "certificate"))
 
 
 def test_recheck_accepts_valid_certificate(certificate: Path, protocol: Protocol) -> None:
@@ -77,25 +91,25 @@ def test_cvc5_gives_its_own_proof_of_every_goal(certificate: Path, tmp_path: Pat
 
 
 @pytest.mark.parametrize("name", ["spec.elect", "proof.elect", "report.md", "3/initial.smt2", "any/step-01.smt2"])
-def test_recheck_detects_modified_file(certificate: Path, name: str) -> None:
-    path = certificate / name
+def test_recheck_detects_modified_file(small: Path, name: str) -> None:
+    path = small / name
     path.write_text(path.read_text().replace("vote", "veto", 1) + "\n")
-    assert any(name in one and "hash" in one for one in rechecked(certificate).wrong)
+    assert any(name in one and "hash" in one for one in rechecked(small).wrong)
 
 
 @pytest.mark.parametrize(("total", "holds"), [("0.14", True), ("0.15", True), ("0.17", False), ("15", False)])
-def test_total_seconds_may_be_rounded_as_by_another_python(certificate: Path, total: str, holds: bool) -> None:
+def test_total_seconds_may_be_rounded_as_by_another_python(small: Path, total: str, holds: bool) -> None:
     def set_seconds(manifest: dict[str, Any]) -> None:
         for number, obligation in enumerate(manifest["sizes"][0]["obligations"]):
             obligation["seconds"] = 0.0 if number else 0.145
 
-    changed(certificate, set_seconds)
-    report = certificate / "report.md"
+    changed(small, set_seconds)
+    report = small / "report.md"
     report.write_text(report.read_text().replace("| 0.14 |\n", f"| {total} |\n", 1))
     assert f"| {total} |\n" in report.read_text()
     files = {"report.md": digest(report.read_bytes())}
-    changed(certificate, lambda manifest: manifest["files"].update(files), sealed=False)
-    assert list(rechecked(certificate).wrong) == ([] if holds else ["report.md does not match the manifest"])
+    changed(small, lambda manifest: manifest["files"].update(files), sealed=False)
+    assert list(rechecked(small).wrong) == ([] if holds else ["report.md does not match the manifest"])
 
 
 def through_windows(certificate: Path) -> None:
@@ -134,30 +148,30 @@ def test_tampering_is_detected_after_copy_through_windows(
     assert [*verify_file_hashes(certificate, files)] == [f"{name} does not match its hash in the manifest"]
 
 
-def test_recheck_detects_missing_and_extra_files(certificate: Path) -> None:
-    (certificate / "3" / "initial.smt2").unlink()
-    (certificate / "3" / "more.smt2").write_text("(check-sat)\n")
-    wrong = rechecked(certificate).wrong
+def test_recheck_detects_missing_and_extra_files(small: Path) -> None:
+    (small / "3" / "initial.smt2").unlink()
+    (small / "3" / "more.smt2").write_text("(check-sat)\n")
+    wrong = rechecked(small).wrong
     assert "3/initial.smt2 is missing" in wrong
     assert "3/more.smt2 is not in the manifest" in wrong
 
 
-def test_recheck_detects_dropped_obligation_with_valid_hashes(certificate: Path) -> None:
-    (certificate / "3" / "step-01.smt2").unlink()
+def test_recheck_detects_dropped_obligation_with_valid_hashes(small: Path) -> None:
+    (small / "3" / "step-01.smt2").unlink()
 
     def drop(manifest: dict[str, Any]) -> None:
         size = manifest["sizes"][0]
         size["obligations"] = [one for one in size["obligations"] if one["name"] != "step-01"]
 
-    changed(certificate, drop)
-    assert any("3/step-01.smt2: the obligation is missing" in one for one in rechecked(certificate).wrong)
+    changed(small, drop)
+    assert any("3/step-01.smt2: the obligation is missing" in one for one in rechecked(small).wrong)
 
 
-def test_recheck_detects_trivialized_obligation(certificate: Path) -> None:
-    path = certificate / "3" / "step-01.smt2"
+def test_recheck_detects_trivialized_obligation(small: Path) -> None:
+    path = small / "3" / "step-01.smt2"
     path.write_text(path.read_text().replace("(check-sat)", "(assert false)\n(check-sat)"))
-    changed(certificate, lambda _: None)
-    assert any("is not the obligation that follows from the spec" in one for one in rechecked(certificate).wrong)
+    changed(small, lambda _: None)
+    assert any("is not the obligation that follows from the spec" in one for one in rechecked(small).wrong)
 
 
 def test_recheck_detects_dropped_goal(certificate: Path) -> None:
@@ -185,7 +199,7 @@ def test_recheck_detects_insufficient_hypotheses(certificate: Path) -> None:
 
 def test_recheck_detects_dropped_invariant_clause(certificate: Path) -> None:
     changed(certificate, lambda manifest: manifest["invariant"].remove("counted"))
-    assert not rechecked(certificate).holds
+    assert rechecked(certificate).wrong
 
 
 def test_recheck_rejects_certificate_of_another_spec(certificate: Path) -> None:
@@ -203,10 +217,10 @@ def test_certificate_of_another_spec_is_called_wrong_only_if_it_is(certificate: 
     assert list(describe_recheck(rechecked(certificate, other), 0.0))[-1].endswith("does NOT hold")
 
 
-def test_recheck_ignores_changed_comments_and_checks(certificate: Path) -> None:
-    text = (certificate / "spec.elect").read_text(encoding="utf-8")
+def test_recheck_ignores_changed_comments_and_checks(small: Path) -> None:
+    text = (small / "spec.elect").read_text(encoding="utf-8")
     other = check(Source("other.elect", f"# Another comment.\n{text}\ncheck another: 2 nodes\n"))[0]
-    assert rechecked(certificate, other).holds
+    assert rechecked(small, other).holds
 
 
 def test_certificate_is_specific_to_server_count() -> None:
@@ -303,22 +317,22 @@ MALFORMED: list[Callable[[dict[str, Any]], object]] = [
 
 
 @pytest.mark.parametrize("change", MALFORMED)
-def test_recheck_rejects_malformed_manifest(change: Callable[[dict[str, Any]], object], certificate: Path) -> None:
-    manifest = json.loads((certificate / MANIFEST).read_text())
+def test_recheck_rejects_malformed_manifest(change: Callable[[dict[str, Any]], object], small: Path) -> None:
+    manifest = json.loads((small / MANIFEST).read_text())
     change(manifest)
-    (certificate / MANIFEST).write_text(json.dumps(manifest))
+    (small / MANIFEST).write_text(json.dumps(manifest))
     with pytest.raises(InvalidCertificateError):
-        rechecked(certificate)
+        rechecked(small)
 
 
-def test_recheck_detects_claim_with_unproved_goals(certificate: Path) -> None:
-    changed(certificate, lambda m: m["sizes"][0]["obligations"][0]["goals"][0].update(answer="sat"))
-    assert any("but lists unproved goals" in one for one in rechecked(certificate).wrong)
+def test_recheck_detects_claim_with_unproved_goals(small: Path) -> None:
+    changed(small, lambda m: m["sizes"][0]["obligations"][0]["goals"][0].update(answer="sat"))
+    assert any("but lists unproved goals" in one for one in rechecked(small).wrong)
 
 
-def test_a_certificate_that_claims_nothing_does_not_hold(certificate: Path) -> None:
-    changed(certificate, lambda manifest: manifest.update(proved=[]))
-    assert "the certificate claims no proof for any size" in rechecked(certificate).wrong
+def test_a_certificate_that_claims_nothing_does_not_hold(small: Path) -> None:
+    changed(small, lambda manifest: manifest.update(proved=[]))
+    assert "the certificate claims no proof for any size" in rechecked(small).wrong
 
 
 def test_certificate_contains_only_proved_sizes(tmp_path: Path) -> None:
@@ -344,12 +358,12 @@ def test_recheck_flags_weakened_network_assumptions(certificate: Path) -> None:
     changed(certificate, lambda manifest: manifest["network"].update(duplication=False))
     found = rechecked(certificate)
     assert "NOT the spec's own assumptions" in found.assumptions
-    assert not found.holds  # the obligations are other ones, too
+    assert found.wrong  # the obligations are other ones, too
 
 
-def test_recheck_detects_claimed_size_without_proof(certificate: Path) -> None:
-    changed(certificate, lambda manifest: manifest["proved"].append("7"))
-    assert any("claims a proof for 7" in one for one in rechecked(certificate).wrong)
+def test_recheck_detects_claimed_size_without_proof(small: Path) -> None:
+    changed(small, lambda manifest: manifest["proved"].append("7"))
+    assert any("claims a proof for 7" in one for one in rechecked(small).wrong)
 
 
 def test_recheck_rejects_certificate_without_obligations(certificate: Path) -> None:
@@ -476,11 +490,11 @@ def test_another_builds_certificate_is_rejected_if_it_claims_more_faults(certifi
 
 
 @pytest.mark.parametrize("text", ["(set-logic ALL)\n(check-sat)\n", None])
-def test_other_build_certificate_with_bad_obligation_is_rejected(certificate, text):
-    path = certificate / "3" / "step-01.smt2"
+def test_other_build_certificate_with_bad_obligation_is_rejected(small, text):
+    path = small / "3" / "step-01.smt2"
     path.unlink() if text is None else path.write_text(text)
-    changed(certificate, mark_as_another_build)
-    assert rechecked(certificate).wrong
+    changed(small, mark_as_another_build)
+    assert rechecked(small).wrong
 
 
 def test_certificate_is_not_about_a_spec_whose_step_property_watches_more() -> None:

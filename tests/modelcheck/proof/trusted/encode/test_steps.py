@@ -316,6 +316,7 @@ def free_variables(term: Term) -> frozenset[Term]:
     return inside - set(term.arguments[:-1]) if term.operator in ("forall", "exists") else inside
 
 
+@cache
 def twice_bound(term: Term, bound: frozenset[Term] = frozenset()) -> bool:
     """Whether a quantifier binds what is bound already where it stands, or what is no variable."""
     if term.operator in ("forall", "exists"):

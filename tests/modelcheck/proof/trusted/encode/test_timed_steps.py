@@ -2,6 +2,7 @@
 
 import random
 from dataclasses import replace
+from functools import cache
 
 import pytest
 
@@ -23,6 +24,7 @@ every_spec = pytest.mark.parametrize("name", SPECS)
 in_every_form = pytest.mark.parametrize("form", FORMS)
 
 
+@cache
 def formed(name: str, form: str) -> Encoded:
     found = encoded(SPECS[name])
     sizes = (None,) * len(found.setting.sizes)

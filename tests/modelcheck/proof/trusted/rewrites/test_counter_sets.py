@@ -73,16 +73,15 @@ def test_a_set_of_senders_has_the_size_of_its_counter(name, size):
 
 
 @pytest.mark.parametrize("size", [3, 4])
-@pytest.mark.parametrize(
-    "test",
-    [
+def test_a_comparison_of_a_countdown_keeps_its_value_even_before_the_start(size):
+    tests = [
         *("votes != 0", "votes < 2", "votes <= 1", "votes > 1", "2 <= votes", "1 > votes", "votes == 1", "votes < 0"),
         *("(votes, term) > (0, 1)", "(votes, term) != (0, 1)", "(term, votes) <= (1, 0)"),
-    ],
-)
-def test_a_comparison_of_a_countdown_keeps_its_value_even_before_the_start(test, size):
-    probe = f"action probe: seen := {test}\naction give_up:\n    role := follower\n    votes := 0\nleader if"
-    text = edit(specs.COUNTDOWN, ("leader if", probe), ("    votes: nat", "    seen: bool = false\n    votes: nat"))
+    ]
+    flags = "".join(f"    seen_{index}: bool = false\n" for index in range(len(tests)))
+    probes = "".join(f"    seen_{index} := {test}\n" for index, test in enumerate(tests))
+    actions = f"action probe:\n{probes}action give_up:\n    role := follower\n    votes := 0\nleader if"
+    text = edit(specs.COUNTDOWN, ("leader if", actions), ("    votes: nat", f"{flags}    votes: nat"))
     assert walk_together(text, size, is_lemma=False)[1] == 0
 
 
