@@ -36,6 +36,7 @@ WITHOUT_CHOICE = (
 def test_guarantee_needs_a_spec_that_can_be_generated(text, is_proved):
     exclusive, _ = prove_node_guarantees(api.parse(text))
     assert (not exclusive.unmet) == is_proved
+    assert is_proved or exclusive.obstacle
 
 
 def test_obstacle_is_the_reason_that_the_generator_gives(tmp_path):
@@ -111,5 +112,5 @@ def test_upgrade_does_not_rely_on_an_invariant_of_the_disk():
 
 def test_confirmation_by_another_process_type_gives_no_guarantee_and_no_node(tmp_path):
     spec = ROOT / "tests" / "api" / "witnessed.elect"
-    assert all(result.unmet for result in prove_node_guarantees(api.load(spec)))
+    assert all(result.unmet and result.obstacle for result in prove_node_guarantees(api.load(spec)))
     assert answer("generate", str(spec), "--out", str(tmp_path / "node"))[0] == 2

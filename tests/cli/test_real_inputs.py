@@ -9,12 +9,13 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.explain import large_literals
-from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.search.attempts import make_unattempted_proof
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
+from tests.modelcheck.proof.controls_support import assert_refuted, assert_refuted_for_any_size, prove_as_written
 from tests.modelcheck.trace_validation.runs import hand_made, validate_files
 from tests.support.commands import BAD_INPUT, HOLDS, UNKNOWN, VIOLATED, run_cli
 
@@ -100,21 +101,25 @@ def test_verdict_names_bound_that_no_step_exceeds(run):
     assert "flushed.position <= 1" in json.dumps(exploration)
 
 
-@pytest.mark.parametrize("size", [2, None])
 @pytest.mark.parametrize(
-    ("body", "is_safe"),
+    ("body", "fix"),
     [
-        (LARGE, False),
-        (RECORD + "safety alone: peers <= {self}", False),
-        ("input ring(x: nat?) if x == 3: alarm := true\nsafety calm: not alarm", False),
-        (FLUSHED + "step grows: next(lsn) >= lsn", True),
-        ("input see(s: set of node): peers := s - {self}\nsafety others: not self in peers", True),
+        (LARGE, ("> 1000000", "> lsn")),
+        (RECORD + "safety alone: peers <= {self}", ("e.holders", "e.holders & {self}")),
+        ("input ring(x: nat?) if x == 3: alarm := true\nsafety calm: not alarm", ("true", "x != 3")),
+        (FLUSHED.replace(">", "!=") + "step grows: next(lsn) >= lsn", ("!=", ">")),
+        ("input see(s: set of node): peers := s\nsafety others: not self in peers", (":= s", ":= s - {self}")),
     ],
     ids=["large", "record", "optional", "growing", "set"],
 )
-def test_proof_covers_every_argument(body, is_safe, size):
-    protocol = api.parse(write_spec(body, "lsn <= 1"))
-    assert prove(protocol, ProofOptions((size,), search=False, seconds=30 if is_safe else 0.2)).proved == is_safe
+def test_proof_covers_every_argument(body, fix):
+    broken, correct = (api.parse(write_spec(text, "lsn <= 1")) for text in (body, body.replace(*fix)))
+    assert prove_as_written(correct, 2).proved
+    if body == LARGE:
+        assert_refuted(prove_as_written(broken, 2))
+        assert_refuted(prove_as_written(broken, None), refusal="above 100,000")
+    else:
+        assert_refuted_for_any_size(broken, correct)
 
 
 def test_counterexample_with_large_argument_is_found_and_replayed(run, tmp_path):

@@ -29,6 +29,7 @@ from oneleader.tools.report.certificates import read_records
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.verify import parse_report
 from tests.compiler import needs_compiler
+from tests.modelcheck.proof.trusted.runtime_models.guarantees_support import decide_guarantees
 from tests.support.commands import run_cli
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -223,7 +224,8 @@ def test_guarantees_are_reused_after_a_comment_but_not_after_an_edit(monkeypatch
     monkeypatch.setattr(guarantees, "confirm_guarantees", confirmed := Mock(wraps=guarantees.confirm_guarantees))
     assert prove_anew(text) == prove_anew(f"# A comment.\n{text}")
     assert confirmed.call_count == 1
-    assert any(result.unmet for result in prove_anew(text.replace("durable voted_for", "voted_for")))
+    forgetful = api.parse(text.replace("durable voted_for", "voted_for"))
+    assert any(result.unmet for result in decide_guarantees(forgetful).values())
 
 
 def test_report_after_a_proof_builds_the_same_certificate_in_a_job(monkeypatch):

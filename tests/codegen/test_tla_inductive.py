@@ -10,13 +10,13 @@ import pytest
 
 from oneleader.codegen.tla.inductive import InductionCheck, export_induction_check
 from oneleader.codegen.tla.module import export_tla
-from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Fault, FaultKind, PropertyKind
 from tests.codegen.reference_support import count_reference_states
 from tests.codegen.tla_support import AGREEING
 from tests.exported import BAG, LOCKS, PARTS, RING, model_of, model_of_file, with_network
 from tests.golden import assert_golden
+from tests.modelcheck.proof.controls_support import assert_refuted, prove_as_written
 from tests.support.tlc import run_tlc
 
 HERE = Path(__file__).parent
@@ -77,7 +77,7 @@ def test_tlc_and_prover_reject_invariant_with_missing_clause(clause: str) -> Non
     assert bool(result.violated) == (clause not in NOT_NEEDED), result.output
     if result.violated:
         assert result.length == 1
-        assert not prove(model.protocol, ProofOptions((2,), None, None, False, 10.0)).proved
+        assert_refuted(prove_as_written(model.protocol, 2))
 
 
 @pytest.mark.external("tlc")

@@ -13,12 +13,12 @@ from tempfile import TemporaryDirectory
 
 from oneleader import api
 from oneleader.codegen.python.expressions import UnsupportedConstructError
-from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.protocol import Fault, FaultKind
 from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
 from tests.codegen.python.emitted import found_in, texts_of
+from tests.modelcheck.proof.controls_support import list_refuted_goals, prove_as_written
 from tests.properties.cases import Case
 from tests.support.commands import BAD_INPUT, HOLDS, UNKNOWN, VIOLATED, Result, run_cli
 from tests.support.rumur import run_rumur
@@ -125,12 +125,9 @@ def compare_prove(case: Case) -> str:
         if result.exit_status == VIOLATED and is_whole:
             assert result.failure.is_liveness, result.to_json()["reason"]
         return {HOLDS: SAFE, VIOLATED: UNSAFE}.get(result.exit_status, UNDECIDED)
-    for scope in (size, None):
-        assert not prove(case.protocol, ProofOptions((scope,), search=False, seconds=0.2)).proved, (
-            scope,
-            case.violations,
-        )
-    return UNSAFE
+    fixed, general = prove_as_written(case.protocol, size, 1.0), prove_as_written(case.protocol, None, 0.2)
+    assert not fixed.proved and not general.proved, case.violations
+    return UNSAFE if list_refuted_goals(fixed) else UNDECIDED
 
 
 def compare_compare(case: Case) -> str:
@@ -172,7 +169,7 @@ def compare_upgrade(case: Case) -> str:
 
 def compare_generated_code(case: Case) -> str:
     try:
-        differences = found_in(case.protocol, texts_of(case.protocol), (2,))
+        differences = found_in(case.protocol, texts_of(case.protocol), (2,), may_time_out=True)
     except UnsupportedConstructError as error:
         return require_listed("generate", str(error))
     assert all("could not be proved" in difference.what for difference in differences), differences

@@ -98,9 +98,15 @@ def clauses_satisfiable(setting: Setting, parts: list[Term], dice: random.Random
         return bool(solver.solve()), ground
 
 
+def test_satisfiable_formula_has_satisfiable_cnf() -> None:
+    answers: set[str] = set()
+    compare_with_z3(answers)
+    assert {"sat", "unsat"} <= answers
+
+
 @settings(drawn, max_examples=examples(12))
 @given(protocols())
-def test_satisfiable_formula_has_satisfiable_cnf(found: Encoded) -> None:
+def compare_with_z3(answers: set[str], found: Encoded) -> None:
     setting = found.setting
     dice = random.Random(found.seed)
     try:
@@ -116,6 +122,7 @@ def test_satisfiable_formula_has_satisfiable_cnf(found: Encoded) -> None:
             without_quantifiers = asked_of_z3(setting, ground)
             event(f"without quantifiers: clauses {satisfiable}, z3 {without_quantifiers}")
             assert satisfiable or without_quantifiers != "sat"
+            answers.update((by_z3, without_quantifiers))
     except UnprovableError as unprovable:
         event(unprovable.reason)
         assume(False)

@@ -101,9 +101,15 @@ def compare_random_schedule(model, state, data):
     assert z3_values(write_query(symbolic.setting, "", formulas), 120)[0] == UNSAT, schedule
 
 
+def test_proved_goal_has_no_dead_end():
+    outcomes = set()
+    compare_random_goal(outcomes)
+    assert outcomes == {True, False}
+
+
 @random_cases
 @given(supported_models, st.data())
-def test_proved_goal_has_no_dead_end(explored, data):
+def compare_random_goal(outcomes, explored, data):
     protocol = explored.model.protocol
     conditions = [claim for claim in protocol.properties if claim.kind is not PropertyKind.STEP]
     assume(conditions)
@@ -121,5 +127,6 @@ def test_proved_goal_has_no_dead_end(explored, data):
     model = replace(explored.model, protocol=replace(protocol, properties=(claim,)))
     is_proved = prove_recovers(model, claim, assumes_bounds=data.draw(st.booleans()))
     event(f"proved: {is_proved}")
+    outcomes.add(is_proved)
     if is_proved:
         assert not check_recovers(model, claim, Limits(), native=False).is_violated

@@ -46,7 +46,8 @@ def test_weighted_quorum_intersection_proof_is_sound(all_weigh: int, first: int,
     except UnprovableError:
         assert not there_are_some
         return
-    answers = {name: z3_answer(shown, 10.0) for name, _, shown in files}
+    answers = {name: z3_answer(shown, 60.0) for name, _, shown in files}
+    assert set(answers.values()) <= {"sat", "unsat"}
     if answers["quorums-of-node-exist"] == "unsat":
         assert there_are_some
     if answers["quorums-of-node-intersect"] == "unsat":

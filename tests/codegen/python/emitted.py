@@ -45,12 +45,17 @@ def texts_of(protocol: Protocol) -> dict[str, str]:
     return {one.name: one.text for one in generate_package(protocol)}
 
 
-def found_in(protocol: Protocol, texts: Mapping[str, str], sizes: tuple[int, ...] = (3,)) -> tuple[Difference, ...]:
-    """In what emitted texts are not the protocol."""
+def found_in(
+    protocol: Protocol, texts: Mapping[str, str], sizes: tuple[int, ...] = (3,), *, may_time_out: bool = False
+) -> tuple[Difference, ...]:
+    """Return the differences between generated code and its spec. A query that timed out is no difference."""
     names = {kind: Names(**given) for kind, given in map_python_names(protocol).items()}
-    return find_differences(
+    differences = find_differences(
         protocol, texts, names, {size: make_untimed_setting(protocol, size, protocol.network, ()) for size in sizes}
     )
+    undecided = [item for item in differences if "could not be proved" in item.what]
+    assert may_time_out or not undecided or len(undecided) < len(differences), f"not refuted: {undecided}"
+    return differences
 
 
 @dataclass

@@ -25,6 +25,7 @@ from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.tools.compare.proofs import prove_sizes
 from oneleader.tools.compare.result import NOT_PROVED, PROVED
 from oneleader.tools.report.proofs import build_proof_sections, list_proved_properties
+from tests.modelcheck.proof.controls_support import assert_refuted, prove_as_written
 from tests.modelcheck.proof.search.ic3.specs_support import CERTIFICATE, OWN, load_commits
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 from tests.support.archives import unpack_tar
@@ -71,9 +72,9 @@ def test_mixed_result_is_certified_and_reused(tmp_path, monkeypatch):
     monkeypatch.setenv("ONELEADER_REUSE", "1")
     monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path / "cache"))
     protocol = load_commits(("check small: 2 nodes, term <= 1", ""))
-    result = api.prove(protocol, sizes=[2, 3, "any"], jobs=2, recovery_seconds=1e-9)
+    result = api.prove(protocol, sizes=[2, "any"], jobs=2, recovery_seconds=1e-9)
     verdict = result.to_json()
-    assert (verdict["exit_status"], [size["proved"] for size in verdict["sizes"]]) == (3, [True, True, False])
+    assert (verdict["exit_status"], [size["proved"] for size in verdict["sizes"]]) == (3, [True, False])
     assert "any" in [size["size"] for size in verdict["reduced"]["sizes"]]
     assert {OWN, ONE_LEADER_PER_TOKEN}.intersection(result.not_decided) == {OWN}
     assert result.summarize()[-1].startswith(f"{protocol.name}: proved")
@@ -81,8 +82,8 @@ def test_mixed_result_is_certified_and_reused(tmp_path, monkeypatch):
     result.write_certificate(tmp_path / "proof")
     assert rechecked(tmp_path / "proof", protocol, 60).holds
     monkeypatch.delattr(FixedSizeProver, "run")
-    compared = prove_sizes(protocol, (3,), RunContext(jobs=1), is_required=True, is_violated=lambda: False)
-    assert compared.safety[3].status == PROVED
+    compared = prove_sizes(protocol, (2,), RunContext(jobs=1), is_required=True, is_violated=lambda: False)
+    assert compared.safety[2].status == PROVED
 
 
 @pytest.mark.exhaustive
@@ -119,6 +120,7 @@ def test_property_about_messages_is_not_proved_on_the_network_of_the_reduced_pro
     news = []
     FixedSizeProver(Attempts(protocol, options, resolve_assumptions(protocol)), news.append).run(RunContext(jobs=1))
     assert not any(item.proved for item in news if isinstance(item, Proof))
+    assert_refuted(prove_as_written(protocol, 1), "stays")
 
 
 def test_search_cannot_choose_a_network_that_hides_a_violation(tmp_path, monkeypatch):

@@ -15,6 +15,8 @@ from oneleader.modelcheck.proof.search.searches import plan_searches
 from oneleader.modelcheck.proof.trusted.clauses import omit_properties
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.modelcheck.proof.controls_support import prove_as_written
+from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 
 ONE_VOTE = """
 protocol counted
@@ -43,9 +45,23 @@ check small: 2 nodes, channel <= 1
 """
 
 
+TWO_THIRDS = """protocol two_thirds
+process node:
+    votes: set of node = {}
+    is_ready: bool = false
+    has_won: bool = false
+    leads: bool = false
+input count(n: node): votes := votes + {n}
+action prepare: is_ready := true
+action win if is_ready and 3 * size(votes) > 2 * size(node): has_won := true
+action lead if has_won: leads := true
+safety prepared: leads implies is_ready
+"""
+
+
 def test_search_stops_when_remaining_sizes_are_unsupported() -> None:
     told: list[str] = []
-    proof = prove(check(Source("counted", ONE_VOTE))[0], ProofOptions((3, None)), RunContext(report=told.append))
+    proof = prove(api.parse(TWO_THIRDS), ProofOptions((3, None)), RunContext(report=told.append))
     three, any_number = proof.sizes
     assert three.proved
     assert any_number.refused
@@ -73,9 +89,7 @@ def test_unprovable_property_does_not_withhold_the_others(monkeypatch) -> None:
 
 
 def test_property_that_is_proved_separately_is_not_listed_as_a_problem() -> None:
-    protocol = api.load("raft")
-    proved = prove(protocol, ProofOptions((3,), search_seconds=3600.0))
-    failed = prove(protocol, ProofOptions((3,), search=False))
+    proved, failed = (prove_as_written(api.parse(text), 3) for text in (SPEC, SPEC.partition("invariant ")[0]))
 
     def count_mentions(proof):
         problems = " ".join(describe_proof(proof, None, 0.0, ())).partition("Problem:")[2]

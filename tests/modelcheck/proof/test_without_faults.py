@@ -22,6 +22,7 @@ from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.modelcheck.proof.controls_support import assert_refuted
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 
 WATCHDOG = """protocol watchdog
@@ -104,8 +105,7 @@ def test_each_group_is_proved_under_its_own_faults(proof: Proof) -> None:
 )
 def test_property_is_not_proved_if_excluded_fault_is_allowed(without: str, missing: str) -> None:
     found = proved(WATCHDOG.replace(without, missing), 2)
-    assert not found.proved
-    assert missing in found.unproved
+    assert_refuted(found, missing)
 
 
 def test_report_and_json_list_excluded_faults(proof: Proof, certificate: Path) -> None:
@@ -192,7 +192,7 @@ def test_recheck_detects_overstated_claim(
     changed(certificate, change)
     found = rechecked(certificate, seconds=5.0)
     assert any(said in one for one in (*found.wrong, found.assumptions)), found.wrong
-    assert not found.holds or said == "NOT"
+    assert found.wrong or said == "NOT"
 
 
 @pytest.mark.parametrize(
@@ -226,7 +226,7 @@ def test_recheck_detects_altered_without_clause(proof: Proof, tmp_path: Path, mo
     with monkeypatch.context() as patch:
         patch.setattr(write_certificate, "check_proof_against_text", lambda _: compared)
         save_certificate(forged, tmp_path / "forged", "0", DEFAULT_RUN)
-    assert not rechecked(tmp_path / "forged").holds
+    assert rechecked(tmp_path / "forged").wrong
 
 
 FOUND = """protocol votes

@@ -15,6 +15,7 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.runtime.steps import Send
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.overrides import check_from
+from tests.modelcheck.proof.controls_support import expect_refutation
 from tests.modelcheck.upgrades.specs import protocol
 
 FULL, CORE = (list_builtin_specs()[name].read_text(encoding="utf-8") for name in ("production_members", "members"))
@@ -30,7 +31,8 @@ def test_every_quorum_can_elect():
 
 
 def test_dead_end_is_found_with_five_nodes():
-    assert prove(SILENT, [5]) == ()
+    with expect_refutation():
+        assert prove(SILENT, [5]) == ()
 
 
 @pytest.mark.parametrize(
@@ -44,7 +46,8 @@ def test_dead_end_is_found_with_five_nodes():
 )
 def test_recovery_is_not_proved_without_its_reasons(full, core):
     assert (full, core) != (FULL, CORE)
-    assert prove(full, [3], core) == ()
+    with expect_refutation():
+        assert prove(full, [3], core) == ()
 
 
 def test_check_proves_recovery_when_only_that_property_is_selected():

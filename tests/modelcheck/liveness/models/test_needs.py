@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 
@@ -17,6 +18,7 @@ from oneleader.modelcheck.liveness.models.needs import OLD_MESSAGES, Attempt, Ne
 from oneleader.modelcheck.liveness.results import GoalResult
 from oneleader.modelcheck.liveness.searches.bounded_response import check_bounded_response
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers
+from oneleader.modelcheck.proof.search.recovery.bounded import _list_results
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
@@ -25,6 +27,7 @@ from oneleader.tools.report.verify import compare_reports, parse_report
 from oneleader.tools.report.wording import load_wording
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import claim_of, edit_spec, model, recovered
+from tests.modelcheck.proof.controls_support import expect_refutation
 from tests.support.commands import HOLDS, run_cli
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -201,7 +204,9 @@ def test_recovery_prover_does_not_call_inputs() -> None:
         checked = model(
             edit_spec(BOARD, (": done", ": exists n in node: n.done")) + f"{head}: done := true\n", "2 nodes"
         )
-        assert ScheduleProver()(checked, claim_of(checked, "goal")) is is_proved
+        _list_results.cache_clear()
+        with nullcontext() if is_proved else expect_refutation():
+            assert ScheduleProver()(checked, claim_of(checked, "goal")) is is_proved
 
 
 @engines

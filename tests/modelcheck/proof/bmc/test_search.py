@@ -155,6 +155,7 @@ def compare_violations(protocol: Protocol, max_depth: int = 5, max_states: int =
     for only in (None, *([name] for name in properties)):
         expected = [length for name, length in found.items() if only is None or name in (*only, FAILURE)]
         outcome = search(setting, Limits(depth=depth), None if only is None else frozenset(only))
+        assert outcome.ended in (BmcStatus.CLEAN, BmcStatus.VIOLATED)
         length = None if outcome.trace is None else len(outcome.trace)
         assert length == min(expected, default=None), (protocol.source.text, only)
         assert outcome.trace is None or is_behaviour(outcome.trace)

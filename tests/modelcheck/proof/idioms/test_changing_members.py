@@ -25,6 +25,12 @@ from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, z3_answers
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem, SizeProof
 from oneleader.spec.builtin import list_builtin_specs
+from tests.modelcheck.proof.controls_support import (
+    assert_refuted,
+    expect_refutation,
+    find_budget,
+    prove_as_written,
+)
 from tests.paths import ROOT
 
 HERE = Path(__file__).with_name("members")
@@ -77,7 +83,8 @@ def test_theorem_does_not_apply_to_broken_election(fault):
     protocol = api.parse(SPECS[name].replace(old, new))
     attempts = Attempts(protocol, PATIENT, resolve_assumptions(protocol))
     assert changes_members(attempts)
-    try_theorem(attempts, RunContext())
+    with expect_refutation():
+        try_theorem(attempts, RunContext())
     assert (attempts.theorem, attempts.best) == (None, None)
     assert any(words in limit for words, limit in product(requirements.split("|"), attempts.limits))
 
@@ -129,6 +136,7 @@ def test_requirement_that_fails_only_with_more_nodes_is_named():
     protocol = api.parse(SPECS["mongo"].replace("if majority(votes, members()):", two_votes))
     attempts = Attempts(protocol, replace(PATIENT, sizes=(4,)), resolve_assumptions(protocol))
     try_theorem(attempts, RunContext())
+    assert_refuted(attempts.best)
     assert attempts.best.unproved == ("a_node_leads_only_in_a_term_in_which_a_quorum_voted_for_it",)
 
 
@@ -140,8 +148,8 @@ def test_theorem_is_refused_for_a_spec_with_fixed_members():
 
 
 def test_certificate_is_confirmed_only_with_the_theorem(tmp_path):
-    proof = prove(api.parse(SPECS["members"]), PATIENT)
-    save_certificate(proof, tmp_path / "proof", "0.0", RunContext(), CertificateOptions())
+    proof = prove(api.parse(SPECS["mongo"]), replace(PATIENT, sizes=(2,)))
+    save_certificate(proof, tmp_path / "proof", "0.0", RunContext(), CertificateOptions(refutations=False))
     rechecked = api.recheck(tmp_path / "proof", query_seconds=120)
     assert rechecked.exit_status == 0
     assert rechecked.to_json()["trusted"] == [TRUSTS_MEMBERSHIP]
@@ -190,6 +198,14 @@ def test_one_fixed_change_is_proved_unless_it_adds_two_nodes(old, is_safe):
     assert prove(protocol, options).proved is is_safe
 
 
+def test_majorities_before_and_after_a_fixed_change_intersect_unless_it_adds_two_nodes():
+    text = (HERE / "one_more.elect").read_text().partition("leader if role")[0]
+    text += "safety meet: forall a, b in node:\n"
+    text += "    quorum(a.votes) and 2 * size(b.votes & old()) > size(old()) implies a.votes & b.votes != {}\n"
+    assert prove_as_written(api.parse(text), 5).proved
+    assert_refuted(prove_as_written(api.parse(text.replace("m > n", "m > n and exists k in node: k > m")), 5), "meet")
+
+
 MAJORITIES = """protocol majorities
 process node:
     a: set of node = {}
@@ -201,16 +217,22 @@ input add(n: node): members := members + {n}
 CLAIMS = {
     "wins(a, members) and wins(b, members + {self}) implies a & b != {}": True,
     "wins(a, members) implies wins(a + b, members)": True,
-    "wins(a, members) and wins(b, members + a) implies a & b != {}": False,
+    "wins(a, members) and wins(b, members + b) implies a & b != {}": False,
     "2 * size(a) > size(members) and wins(b, members) implies a & b != {}": False,
     "2 * size(a & members) <= size(members) implies wins(members - a, members)": False,
 }
 
 
+def solve_claim(claim, size, seconds=60.0):
+    protocol = api.parse(f"{MAJORITIES}safety claim: {claim}\n")
+    problem = SizeProblem(size, make_setting(protocol, size, resolve_assumptions(protocol)), ())
+    (file,) = (file for file in problem.files({}) if file.name == "implied-claim")
+    return z3_answers(file.text, seconds)[0][0]
+
+
 @pytest.mark.parametrize("claim", CLAIMS)
 def test_majorities_of_a_set_intersect_only_if_the_sets_are_near(claim):
-    protocol = api.parse(f"{MAJORITIES}safety claim: {claim}\n")
-    problem = SizeProblem(None, make_setting(protocol, None, resolve_assumptions(protocol)), ())
-    (file,) = (file for file in problem.files({}) if file.name == "implied-claim")
-    is_true = CLAIMS[claim]
-    assert (z3_answers(file.text, 60 if is_true else 0.5)[0][0] == UNSAT) is is_true
+    assert solve_claim(claim, 5) == (UNSAT if CLAIMS[claim] else "sat")
+    twin = claim if CLAIMS[claim] else next(filter(CLAIMS.get, CLAIMS))
+    budget = find_budget(lambda seconds: solve_claim(twin, None, seconds) == UNSAT)
+    assert CLAIMS[claim] or solve_claim(claim, None, budget) != UNSAT

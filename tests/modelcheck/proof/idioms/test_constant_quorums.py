@@ -16,6 +16,7 @@ from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solvers import z3_values
 from oneleader.modelcheck.proof.trusted.solving.size_problem import describe_disjoint_quorums
 from tests.constants_support import CHIEF, ELECTION, INVARIANT, MANY_CHIEFS, WEIGHTS, parse
+from tests.modelcheck.proof.controls_support import assert_refuted
 
 ZONES = ELECTION.format(
     constant="zone: east | west | north",
@@ -76,19 +77,20 @@ def test_disjoint_quorums_are_shown_with_the_constants():
 @pytest.mark.parametrize("size", [3, None])
 def test_election_is_proved_only_under_its_assumption(size):
     assert prove_size(CHIEF + INVARIANT, size).proved
-    assert not prove_size(MANY_CHIEFS + INVARIANT, size).proved
+    refusal = None if size is None else "do not intersect"
+    assert_refuted(prove_size(MANY_CHIEFS + INVARIANT, size), refusal=refusal)
 
 
 def test_property_may_rely_on_an_assumption():
     claim = INVARIANT + "safety light: forall n in node: n.weight <= 2\n"
     assert prove_size(WEIGHTS + "assume a: size({n in node if n.is_heavy()}) == 0\n" + claim, 3).proved
-    assert not prove_size(WEIGHTS + "assume a: size({n in node if n.is_heavy()}) <= 1\n" + claim, 3).proved
+    assert_refuted(prove_size(WEIGHTS + "assume a: size({n in node if n.is_heavy()}) <= 1\n" + claim, 3), "light")
 
 
 @pytest.mark.parametrize("size", [3, None])
 def test_unsatisfiable_assumption_proves_nothing(size):
     result = prove_size(CHIEF + "assume nobody: forall n in node: not n.chief\n" + INVARIANT, size)
-    assert result.refused and not result.proved
+    assert_refuted(result, refusal="assum")
 
 
 def test_recovery_is_not_proved_if_there_may_be_no_quorum():

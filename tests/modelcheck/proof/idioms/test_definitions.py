@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import pytest
-
-from oneleader.modelcheck.proof.prove import ProofOptions, prove
-from oneleader.spec.source import Source
-from oneleader.spec.typechecking.typecheck import check
+from oneleader import api
+from tests.modelcheck.proof.controls_support import assert_refuted, assert_refuted_for_any_size, prove_as_written
 
 TEXT = """protocol p
 process node:
@@ -22,9 +19,9 @@ check a: 1 node, steps <= 3
 """
 
 
-@pytest.mark.parametrize("size", [2, None])
-def test_definition_parameter_range_is_not_assumed(size: int | None) -> None:
+def test_definition_parameter_range_is_not_assumed() -> None:
     """Its parameter's range is no promise: nothing fails where it is passed."""
-    protocol = check(Source("p.elect", TEXT))[0]
-    (found,) = prove(protocol, ProofOptions((size,), search=False, seconds=1.0)).sizes
-    assert not found.proved
+    assert_refuted(prove_as_written(api.parse(TEXT), 2), "small")
+    assert_refuted(prove_as_written(api.parse(TEXT), None), refusal="not covered")
+    linear = TEXT.replace("2 * x", "x + 1")
+    assert_refuted_for_any_size(api.parse(linear), api.parse(linear.replace("level := 3", "level := 1")), "small")

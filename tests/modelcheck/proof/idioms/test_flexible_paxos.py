@@ -7,6 +7,7 @@ from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.modelcheck.proof.controls_support import assert_refuted
 from tests.paths import ROOT
 
 HERE = ROOT / "bench/elections"
@@ -28,4 +29,4 @@ def test_proof_fails_without_required_clause() -> None:
     begun = CLAUSES.index("invariant counted_tells:")
     end = CLAUSES.index("invariant ", begun + 1)
     (size,) = proof_of(SPEC, CLAUSES[:begun] + CLAUSES[end:], 4).sizes
-    assert "older_is_not_chosen" in {goal for one in size.answers for goal in one.open}
+    assert_refuted(size, "older_is_not_chosen")

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.proof.bmc.search import Limits, search
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.attempts import make_unattempted_proof
@@ -12,6 +13,11 @@ from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.modelcheck.proof.controls_support import (
+    assert_invariant_refuted,
+    assert_refuted,
+    assert_refuted_for_any_size,
+)
 from tests.modelcheck.proof.idioms.literal_tokens_support import ELECTION, INVARIANT
 
 RANKED = """protocol ranked
@@ -28,26 +34,25 @@ invariant ever: forall n led with t: n.rank == 2 and t == 1
 
 
 def proof_of(text: str, *sizes: int | None) -> Proof:
-    return prove(check(Source("p.elect", text))[0], ProofOptions(sizes, search=False, seconds=1.0))
+    return prove(check(Source("p.elect", text))[0], ProofOptions(sizes, search=False, seconds=60.0))
 
 
 def test_proof_uses_distinctness_of_given_constants() -> None:
     assert proof_of(RANKED, 3, 4).proved
-    assert not proof_of(RANKED.replace("distinct ", ""), 3).proved
+    assert_refuted(proof_of(RANKED.replace("distinct ", ""), 3), "one_leader_per_token")
 
 
 def test_proof_covers_all_assignments_of_given_constants() -> None:
     """Each way to begin has some node with some rank: that the first has the first is true of one beginning only."""
     claim = "safety nobody: forall n in node: n.rank != 4\n"
-    assert not proof_of(RANKED + claim, 3).proved
+    assert_refuted(proof_of(RANKED + claim, 3), "nobody")
 
 
 @pytest.mark.parametrize("size", [5, None])
 def test_more_processes_than_distinct_values_are_rejected(size: int | None) -> None:
     """They cannot begin, so everything would be true of them."""
     (only,) = proof_of(RANKED + "safety wrong: forall n in node: not n.leads\n", size).sizes
-    assert not only.proved
-    assert "distinct values" in str(only.refused)
+    assert_refuted(only, refusal="distinct values")
 
 
 def test_statement_lists_properties_for_rejected_sizes() -> None:
@@ -63,8 +68,12 @@ def test_given_witness_role_is_proved_never_to_lead(size: int | None) -> None:
     witness = ELECTION.replace("process proposer:\n", "process proposer:\n    given is_witness: bool\n")
     witness += f"{said}safety witnesses_never_lead: forall p in proposer: p.is_leader implies not p.is_witness\n"
     assert "if quorum(promises)" in witness
-    assert proof_of(witness.replace("if quorum(promises)", "if quorum(promises) and not is_witness"), size).proved
-    assert not proof_of(witness, size).proved
+    guarded = witness.replace("if quorum(promises)", "if quorum(promises) and not is_witness")
+    if size is None:
+        assert_refuted_for_any_size(api.parse(witness), api.parse(guarded), "witnesses_never_lead")
+    else:
+        assert proof_of(guarded, size).proved
+        assert_refuted(proof_of(witness, size), "witnesses_never_lead")
 
 
 def test_bmc_rejects_given_constants() -> None:
@@ -75,9 +84,8 @@ def test_bmc_rejects_given_constants() -> None:
 
 def test_ring_with_arbitrary_ids_is_proved_for_any_size() -> None:
     text = (Path("bench/elections") / "ring_ids.elect").read_text(encoding="utf-8")
-    assert prove(check(Source("ring.elect", text))[0], ProofOptions((3, None))).proved
-    wrong = text.replace("elif i > id:", "else:")
-    assert not prove(check(Source("ring.elect", wrong))[0], ProofOptions((3,), search_seconds=20.0)).proved
+    proof = prove(api.parse(text), ProofOptions((3, None)))
+    assert_invariant_refuted(api.parse(text.replace("elif i > id:", "else:")), proof)
 
 
 PRIORITIES = """protocol priorities
@@ -95,14 +103,17 @@ check small: 3 nodes
 """
 
 
-@pytest.mark.parametrize(("text", "is_proved"), [(PRIORITIES, True), (PRIORITIES.replace("distinct ", ""), False)])
-def test_invariant_over_given_constants_is_inferred(text: str, is_proved: bool) -> None:
-    proof = prove(check(Source("p.elect", text))[0], ProofOptions((3, 4)))
-    assert proof.proved == is_proved
+def test_invariant_over_given_constants_is_inferred() -> None:
+    proof = prove(api.parse(PRIORITIES), ProofOptions((3, 4)))
+    assert_invariant_refuted(api.parse(PRIORITIES.replace("distinct ", "")), proof)
 
 
 def test_fact_true_of_one_assignment_is_not_proved() -> None:
     """That a later node has a higher priority holds where the first of all ways to begin is looked at alone."""
     text = PRIORITIES.replace("process node:", "process node ordered:").replace("if p <= priority", "if who < self")
     text += "safety the_first: forall a, b in node: a.leads and a != b implies a.priority > b.priority\n"
-    assert not prove(check(Source("p.elect", text))[0], ProofOptions((3,), search_seconds=10.0)).proved
+    text += "invariant heard_earlier: forall a, b in node: b in a.heard implies b < a\n"
+    text += "invariant last_leads: forall a, b in node: a.leads implies b <= a\n"
+    proof = proof_of(text, 3)
+    assert_refuted(proof, "the_first")
+    assert proof.unproved == ("the_first",)

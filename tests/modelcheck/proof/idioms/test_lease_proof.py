@@ -15,6 +15,7 @@ from oneleader.spec.protocol import FaultKind
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
+from tests.modelcheck.proof.controls_support import assert_refuted
 from tests.paths import ROOT
 
 SPEC = (ROOT / "spec/protocols/lease.elect").read_text(encoding="utf-8")
@@ -48,7 +49,7 @@ TOO_LONG = "timer deadline: 5 s ", "timer deadline: 15 s "
 def test_a_deadline_that_is_too_long_for_the_drift_is_not_proved() -> None:
     tokens, belief = proved(SPEC.replace(*TOO_LONG), 2)
     assert tokens.is_part_proved, "which rests on no clock"
-    assert not belief.is_part_proved
+    assert_refuted(belief)
     (size,) = belief.sizes
     failed = {one.file.title: one.open for one in size.answers if not one.shown}
     assert any("on timeout lease" in title for title in failed), failed
@@ -88,8 +89,7 @@ def test_each_clause_is_needed(left_out: str) -> None:
     kept = tuple(one for one in protocol.properties if one.name != left_out)
     assert len(kept) == len(protocol.properties) - 1
     text = "\n\n".join(part for part in SPEC.split("\n\n") if not part.startswith(f"invariant {left_out}"))
-    first, belief = proved(text, 2)
-    assert not (first.is_part_proved and belief.is_part_proved)
+    assert_refuted(proved(text, 2)[0])
 
 
 @needs_compiler

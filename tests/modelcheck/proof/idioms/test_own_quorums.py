@@ -13,15 +13,15 @@ from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
+from tests.modelcheck.proof.controls_support import assert_refuted, assert_refuted_for_any_size
 
 LEARNERS = Path(__file__).with_name("learners.elect")
 ONE_REPLY = LEARNERS.with_name("learners_with_one_reply.elect")
 CLAUSES = LEARNERS.with_suffix(".invariant").read_text(encoding="utf-8").splitlines(keepends=True)
 
 
-def prove_learners(clauses, seconds=60.0):
-    protocol = append_user_clauses(load(LEARNERS)[0], Source("clauses", "".join(clauses)))
-    return prove(protocol, ProofOptions((3, None), search=False, seconds=seconds)).sizes
+def load_learners(clauses):
+    return append_user_clauses(load(LEARNERS)[0], Source("clauses", "".join(clauses)))
 
 
 @pytest.mark.parametrize(
@@ -36,14 +36,11 @@ def test_dynamic_quorum_is_no_quorum_system(path):
 def test_dynamic_quorum_other_than_a_majority_is_rejected_for_any_size():
     text = LEARNERS.read_text().replace("2 * size(s & voters) > size(voters)", "3 * size(s & voters) > size(voters)")
     (size,) = prove(check(Source("learners", text))[0], ProofOptions((None,), search=False)).sizes
-    assert not size.proved
-    assert "`quorum`" in size.refused
+    assert_refuted(size, refusal="`quorum`")
 
 
 def test_majority_of_a_stored_set_is_proved_with_the_full_invariant():
-    three, any_number = prove_learners(CLAUSES)
-    assert three.proved
-    assert any_number.proved
+    assert prove(load_learners(CLAUSES), ProofOptions((3, None), search=False, seconds=60.0)).proved
 
 
 @pytest.mark.parametrize(("path", "count"), [(LEARNERS, 1), (list_builtin_specs()["members"], 0)])
@@ -66,6 +63,4 @@ def test_first_invariant_for_a_majority_of_founders_holds_for_any_size():
 
 def test_nothing_is_proved_without_the_clause_that_makes_quorums_intersect():
     assert CLAUSES[0].startswith("invariant same_voters")
-    three, any_number = prove_learners(CLAUSES[1:], seconds=2.0)
-    assert any(obligation.answer == "sat" for obligation in three.answers)
-    assert not any_number.proved
+    assert_refuted_for_any_size(load_learners(CLAUSES[1:]), load_learners(CLAUSES), size=3)

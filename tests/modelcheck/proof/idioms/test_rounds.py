@@ -1,21 +1,20 @@
 """Elections with request identifiers and numbered rounds are proved without hints, unless they are broken."""
 
-from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.inference.relational.derived_facts import list_request_joins
 from oneleader.modelcheck.proof.search.inference.relational.round_lemmas import list_rounds
-from oneleader.modelcheck.proof.search.searches import plan_searches
 from oneleader.modelcheck.proof.trusted.encode.obligations import AT_GOAL_SUFFIX
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solving.discharge import choose_hypotheses
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem
 from oneleader.spec.formatting.show import show
+from tests.modelcheck.proof.controls_support import assert_invariant_refuted, assert_refuted, prove_with_first_search
 from tests.paths import ROOT
 
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
@@ -52,6 +51,11 @@ def load(name, *edits):
         assert text.count(old) == 1
         text = text.replace(old, new)
     return api.parse(text)
+
+
+@cache
+def prove_correct(name):
+    return prove(load(name), PATIENT)
 
 
 def describe_flags(fact):
@@ -91,11 +95,13 @@ def test_quorum_clause_is_assumed_once_in_its_own_proof():
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_election_is_proved_without_hints(name):
-    assert prove(load(name), PATIENT).proved
+    assert prove_correct(name).proved
 
 
 @pytest.mark.parametrize("name", BROKEN)
-def test_broken_election_is_not_proved(name, monkeypatch):
-    monkeypatch.setattr(induction, "plan_searches", lambda *given: plan_searches(*given)[:1])
-    proof = prove(load(name, BROKEN[name]), replace(PATIENT, sizes=(3,), seconds=2.0, search_seconds=60.0))
-    assert not proof.proved
+def test_broken_election_is_not_proved(name):
+    broken, proof = load(name, BROKEN[name]), prove_correct(name)
+    if proof.counters is None:
+        assert_invariant_refuted(broken, proof)
+    else:  # The invariant is about a rewritten spec.
+        assert_refuted(prove_with_first_search(broken, 3))

@@ -1,6 +1,7 @@
 """Leases, rounds of confirmation and leadership transfer are proved without hints, unless they are broken."""
 
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -32,6 +33,13 @@ from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof
 from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import FaultKind
+from tests.modelcheck.proof.controls_support import (
+    assert_invariant_refuted,
+    assert_refuted,
+    assert_refuted_for_any_size,
+    prove_as_written,
+    prove_with_first_search,
+)
 from tests.paths import ROOT
 
 SHAPES = Path(__file__).with_name("shapes")
@@ -77,6 +85,11 @@ def load(name, *edits):
     return api.parse(text)
 
 
+@cache
+def prove_correct(name):
+    return prove(load(name), PATIENT)
+
+
 def add_clocks(protocol, *without):
     return make_setting(protocol, 3, replace(resolve_assumptions(protocol), without=frozenset(without))).protocol
 
@@ -117,7 +130,10 @@ def test_wait_after_a_start_is_paired_with_a_lease_that_it_outlasts(seconds, is_
 @pytest.mark.parametrize(("seconds", "is_safe"), [(12, True), (6, False)])
 def test_server_with_a_startup_timer_is_proved_if_it_waits_long_enough(seconds, is_safe):
     protocol = load("lock_server", *STARTUP_TIMER, ("startup: 12 s", f"startup: {seconds} s"))
-    assert prove(protocol, replace(PATIENT, sizes=(None if is_safe else 2,))).proved is is_safe
+    if is_safe:
+        assert prove(protocol, replace(PATIENT, sizes=(None,))).proved
+    else:
+        assert_refuted(prove_with_first_search(protocol, 2))
 
 
 def test_only_a_positive_answer_to_the_running_request_is_a_current_grant():
@@ -151,11 +167,12 @@ def test_delay_limits_only_a_timer_that_each_send_resets(edits, expected):
     assert [(item.message.name, item.clock.timer, item.delay) for item in timed] == expected
 
 
-@pytest.mark.parametrize(("ticks", "is_true"), [(1, True), (0, False)])
-def test_timer_of_a_sender_is_limited_by_the_delay_and_no_less(ticks, is_true):
+def test_timer_of_a_sender_is_limited_by_the_delay_and_no_less():
     text = load("delayed_lease").source.text.partition("safety ")[0]
-    protocol = api.parse(f"{text}invariant prompt: forall grant() from s to c: s.elapsed(expiry) <= {ticks}\n")
-    assert prove(protocol, replace(PATIENT, search=False)).proved is is_true
+    text += "invariant prompt: forall grant() from s to c: s.elapsed(expiry) <= "
+    broken, correct = api.parse(text + "0\n"), api.parse(text + "1\n")
+    assert prove_as_written(correct, 2).proved
+    assert_refuted_for_any_size(broken, correct, "prompt")
 
 
 def test_only_a_message_that_starts_an_election_is_a_transfer():
@@ -202,14 +219,16 @@ def test_lease_gets_no_slow_search():
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_shape_is_proved_without_hints(name):
-    assert prove(load(name), PATIENT).proved
+    assert prove_correct(name).proved
 
 
 @pytest.mark.parametrize("name", BROKEN)
-def test_broken_shape_is_not_proved(name, monkeypatch):
-    monkeypatch.setattr(induction, "plan_searches", lambda *given: plan_searches(*given)[:1])
-    proof = prove(load(name, BROKEN[name]), replace(PATIENT, sizes=(3,), seconds=2.0, search_seconds=60.0))
-    assert not proof.proved
+def test_broken_shape_is_not_proved(name):
+    broken, proof = load(name, BROKEN[name]), prove_correct(name)
+    if proof.counters is None:
+        assert_invariant_refuted(broken, proof)
+    else:  # The invariant is about a rewritten spec.
+        assert_refuted(prove_with_first_search(broken, 3))
 
 
 def test_inferred_lease_invariant_proves_the_spec_without_a_search():
@@ -232,7 +251,7 @@ def test_lease_that_does_not_rely_on_its_delay_is_proved_for_any_size():
 def test_search_stops_at_once_if_a_lease_relies_on_a_delay_that_a_crash_suspends():
     protocol = load("delayed_lease", ("restart of client", "crash of client"))
     lines = []
-    assert not prove(protocol, replace(PATIENT, sizes=(2,)), RunContext(report=lines.append)).proved
+    assert_refuted(prove(protocol, replace(PATIENT, sizes=(2,)), RunContext(report=lines.append)))
     assert any(line.endswith("one_holder does not hold there") for line in lines)
 
 

@@ -8,15 +8,18 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from oneleader import api
+from oneleader.modelcheck.liveness.reference.recovers import holds as holds_in_state
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.inference.relational.data_flow import list_tested_atoms
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.rewrites.majorities import declare_majorities, rewrite_majorities
 from oneleader.modelcheck.proof.trusted.set_sizes import expand_small_count
 from oneleader.modelcheck.semantics.properties import meets_definition
+from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec import protocol as ir
 from oneleader.spec.formatting.show import show
 from oneleader.spec.traversal import contains_node, find_nodes
+from tests.modelcheck.proof.controls_support import assert_refuted, assert_refuted_for_any_size, prove_as_written
 from tests.paths import ROOT
 from tests.support.profiles import examples
 
@@ -47,6 +50,12 @@ on vote(t) from voter if role == candidate and t == term:
 leader if role == leader with token term
 check small: 3 nodes, term <= 2
 """
+INVARIANT = """invariant reached: forall vote(t) from v to c: t <= v.term and (t == v.term implies v.voted_for == c)
+invariant counted: forall n, v in node:
+    n.role != follower and v in n.votes implies n.term <= v.term and (n.term == v.term implies v.voted_for == n)
+invariant elected: role == leader implies quorum(votes)
+"""
+"""The clauses about `ELECTION` which say that a leader has a quorum of votes that nobody has withdrawn."""
 COMPARISONS = ("<", "<=", ">", ">=", "==")
 
 
@@ -121,14 +130,25 @@ def test_small_count_is_restated_with_the_same_value(count, comparison, left, ri
     assert_equivalent(protocol, replace(protocol, definitions=(replace(holds, body=restated),)))
 
 
+def assert_same_for_every_set(text, restated):
+    """Compare a condition with `wins()` in the reference semantics, for each node and each value of its `s`."""
+    protocol = api.parse(f"{text}safety same: ({restated}) == wins()\n")
+    (claim,) = protocol.properties
+    for size in range(1, 5):
+        model = Setting(protocol, (size,), protocol.network, ()).model
+        start = take_initial_step(model).state
+        for members in (frozenset(group) for count in range(size + 1) for group in combinations(range(size), count)):
+            processes = tuple(process._replace(values=(members,)) for process in start.processes[0])
+            assert holds_in_state(model, claim, claim.expression, start._replace(processes=(processes,)))
+
+
 def test_own_vote_is_added_with_the_same_value():
     counted = "2 * (size(s) + 1) > size(node)"
     text = "protocol p\nprocess node:\n    s: set of node = {}\ninput add(n: node): s := s + {n}\n"
     text += f"define wins(): {counted}\n"
     restated = show(declare_majorities(api.parse(text)).definition("wins").body)
     assert "self" in restated
-    protocol = api.parse(f"{text}safety same: ({restated}) == wins()\ncheck small: 1, 2, 3, 4 nodes\n")
-    assert api.check(protocol).exit_status == 0
+    assert_same_for_every_set(text, restated)
 
 
 @pytest.mark.parametrize("peers", ["node - {self}", "{n in node if self != n}", "peers()"])
@@ -138,8 +158,7 @@ def test_count_of_peers_is_restated_with_the_same_value(peers, template):
     text += f"define peers(): node - {{self}}\ndefine wins(): {template.format(peers)}\n"
     restated = show(declare_majorities(api.parse(text)).definition("wins").body)
     assert "size" not in restated
-    protocol = api.parse(f"{text}safety same: ({restated}) == wins()\ncheck small: 1, 2, 3, 4 nodes\n")
-    assert api.check(protocol).exit_status == 0
+    assert_same_for_every_set(text, restated)
 
 
 @pytest.mark.parametrize(
@@ -206,10 +225,10 @@ safety below: left < size(node)
     [("", "", True), (" if left > 0", "", False), ("(node) - 1", "(node) - 2", False), ("(node) - 1", "(node)", False)],
 )
 def test_countdown_is_proved_for_any_number_unless_it_leaves_its_range(old, new, is_safe):
-    options = ProofOptions((None,), search=False, seconds=60.0 if is_safe else 0.3)
-    (size,) = prove(api.parse(COUNTDOWN.replace(old, new)), options).sizes
-    assert not size.refused
-    assert size.proved is is_safe
+    if is_safe:
+        assert prove_as_written(api.parse(COUNTDOWN), None).proved
+    else:
+        assert_refuted_for_any_size(api.parse(COUNTDOWN.replace(old, new)), api.parse(COUNTDOWN), size=1)
 
 
 @pytest.mark.parametrize("condition", ["3 * size(s) > 2 * size(node)", "2 * size(s) > size(node) + 1", "size(s) > 1"])
@@ -267,7 +286,9 @@ action flip: flag := not flag
 step claim: wins(size(votes), {argument})
 safety has_quorum: quorum(node)
 """
-    assert prove(api.parse(text), ProofOptions((3,), search=False, seconds=60.0)).unproved == ("claim",)
+    proof = prove_as_written(api.parse(text), 3)
+    assert_refuted(proof, "claim")
+    assert proof.unproved == ("claim",)
 
 
 def test_majority_test_may_contain_another():
@@ -309,10 +330,10 @@ def test_spelling_is_proved_for_any_number_of_nodes(majority, increment, tmp_pat
     ids=["half is enough", "term may stay"],
 )
 def test_broken_spelling_is_not_proved(old, new):
-    """Without the spec's checks, no counterexample can hide a wrong proof."""
-    text = ELECTION.replace(old, new).replace("check small: 3 nodes, term <= 2\n", "")
-    assert new in text
-    assert api.prove(api.parse(text), sizes=["any"], use_stored=False, search_seconds=30).answer != "proved"
+    text = ELECTION.partition("leader if")[0] + INVARIANT
+    broken = text.replace(old, new, 1)
+    twin = broken.replace(">= size(node)", "> size(node)").replace("int 0..1", "int 1..2")
+    assert_refuted_for_any_size(api.parse(broken), api.parse(twin), size=4)
 
 
 def test_election_in_which_the_collector_appoints_another_node_is_proved():

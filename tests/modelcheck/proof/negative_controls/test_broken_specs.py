@@ -19,6 +19,7 @@ from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.modelcheck.proof.controls_support import assert_refuted, prove_as_written
 from tests.modelcheck.proof.negative_controls.helped import (
     INVARIANTS,
     NOT_THERE,
@@ -82,16 +83,15 @@ def test_no_subset_of_clauses_proves_broken_spec(name: str, size: int | None) ->
 def test_broken_spec_is_not_proved_with_helper_invariant(name: str) -> None:
     """The same of the whole verdict, which says which steps are wrong, or which quorums."""
     size = 4 if (name, 3) in NOT_THERE else 3
-    (only,) = prove(helped(name), ProofOptions((size,), search=False, seconds=2.0)).sizes
-    assert not only.proved
-    assert "sat" in [one.answer for one in only.answers] or "do not intersect" in only.refused
+    assert_refuted(
+        prove_as_written(helped(name), size), refusal="do not intersect" if name == "half_is_enough" else None
+    )
 
 
 @pytest.mark.parametrize(("name", "size"), REFUSED, ids=map(tag, REFUSED))
 def test_unsupported_construct_is_named_in_rejection(name: str, size: int | None) -> None:
     (only,) = prove(helped(name), ProofOptions((size,), search=False)).sizes
-    assert not only.proved
-    assert only.refused.startswith(f"not covered: {REFUSED[name, size]}")
+    assert_refuted(only, refusal=f"not covered: {REFUSED[name, size]}")
 
 
 @pytest.mark.parametrize(("name", "size"), NOT_THERE, ids=map(tag, NOT_THERE))

@@ -4,10 +4,12 @@ from functools import cache
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.modelcheck.proof.controls_support import assert_refuted, assert_refuted_for_any_size, prove_as_written
 from tests.paths import ROOT
 
 RAFT = (ROOT / "tests" / "modelcheck" / "proof" / "raft_with_invariant.elect").read_text()
@@ -44,10 +46,7 @@ CHANGES = {
 
 @pytest.mark.parametrize("change", CHANGES)
 def test_mutated_raft_is_not_proved(change: str) -> None:
-    proof = proof_of(replaced(*CHANGES[change]), 3)
-    assert not proof.proved
-    answers = [one.answer for size in proof.sizes for one in size.answers]
-    assert "sat" in answers, "the solver finds the step that breaks it"
+    assert_refuted(proof_of(replaced(*CHANGES[change]), 3))
 
 
 def test_handler_obligations_each_fail_for_some_mutant() -> None:
@@ -69,9 +68,7 @@ HALF = "define quorum(s: set of node): 2 * size(s) >= size(node)\n\n"
 
 def test_half_quorum_is_rejected_with_disjoint_example() -> None:
     text = RAFT.replace("on start:", HALF + "on start:", 1)
-    four = proof_of(text, 4).sizes[0]
-    assert not four.proved
-    assert "do not intersect: {node1, node2} and {node3, node4}" in four.refused
+    assert_refuted(proof_of(text, 4), refusal="do not intersect: {node1, node2} and {node3, node4}")
 
 
 def test_half_quorum_is_not_proved_for_any_size() -> None:
@@ -83,8 +80,7 @@ def test_half_quorum_is_not_proved_for_any_size() -> None:
 
 def test_non_monotonic_quorum_is_not_proved() -> None:
     text = RAFT.replace("on start:", "define quorum(s: set of node): size(s) == 2\n\non start:", 1)
-    (three,) = proof_of(text, 3).sizes
-    assert not three.proved
+    assert_refuted(proof_of(text, 3), refusal="non-monotonic quorum")
 
 
 EMPTY = """protocol empty
@@ -104,7 +100,7 @@ safety all_are_a_quorum: (forall n in node: n.x) implies quorum({n in node if n.
 def test_quorum_existence_is_not_assumed(definition: str) -> None:
     """No sort of a solver's is empty; but of these quorums there are none, of the second among one node."""
     for size in proof_of(EMPTY.replace("DEFINITION", definition), 1, None).sizes:
-        assert not size.proved
+        assert_refuted(size)
         if size.size is None:
             assert [one.answer for one in size.answers if one.file.name == "quorums-of-node-exist"] == ["sat"]
 
@@ -122,23 +118,31 @@ safety s: x >= 3
 
 @pytest.mark.parametrize("expression", ["x + -1", "x + (1 - 2)", "x - 1", "-1 + x", "x * 0"])
 def test_counting_down_is_not_proved_for_any_number(expression: str) -> None:
-    for size in proof_of(COUNTDOWN.format(expression), 2, None).sizes:
-        assert not size.proved
-        assert ("not covered" in size.refused) == (size.size is None and expression == "x * 0")
+    broken = api.parse(COUNTDOWN.format(expression))
+    if expression == "x * 0":
+        assert_refuted(prove_as_written(broken, 2), "s")
+        assert_refuted(prove_as_written(broken, None), refusal="not covered")
+    else:
+        assert_refuted_for_any_size(broken, api.parse(broken.source.text.replace("x > 2", "x > 3")), "s")
 
 
 @pytest.mark.parametrize(("claim", "is_true"), [("x >= -1", True), ("x + 1 > -3", True), ("x - 9 >= -1", False)])
 def test_comparison_with_a_negative_number_is_decided_for_any_number(claim: str, is_true: bool) -> None:
     text = COUNTDOWN.format("x + 1").replace("x >= 3", claim)
-    (any_number,) = proof_of(text, None).sizes
-    assert (any_number.refused, any_number.proved) == ("", is_true)
+    if is_true:
+        assert prove_as_written(api.parse(text), None).proved
+    else:
+        assert_refuted_for_any_size(api.parse(text), api.parse(text.replace("x - 9", "x - 4")))
 
 
 @pytest.mark.parametrize(("guard", "is_true"), [("skips > 0", True), ("skips < 3", False)])
 def test_countdown_on_a_small_range_is_proved_for_any_number_only_with_its_guard(guard: str, is_true: bool) -> None:
     text = f"protocol p\nprocess node:\n    skips: int 0..3 = 2\naction skip if {guard}: skips := skips - 1\n"
-    (any_number,) = proof_of(text + "safety falls: skips <= 2\n", None).sizes
-    assert (any_number.refused, any_number.proved) == ("", is_true)
+    text += "safety falls: skips <= 2\n"
+    if is_true:
+        assert prove_as_written(api.parse(text), None).proved
+    else:
+        assert_refuted_for_any_size(api.parse(text), api.parse(text.replace(guard, "skips > 0")))
 
 
 BELOW = """protocol below
@@ -156,11 +160,10 @@ action go if not done: finish(level)
 
 @pytest.mark.parametrize("parameter", ["int 0..2", "nat"])
 def test_negative_procedure_argument_is_not_proved(parameter: str) -> None:
-    protocol = check(Source("below.elect", BELOW.replace("PARAMETER", parameter)))[0]
-    assert not any(size.proved for size in prove(protocol, ProofOptions((2, None), search=False, seconds=1.0)).sizes)
+    text = BELOW.replace("PARAMETER", parameter)
+    assert_refuted_for_any_size(api.parse(text), api.parse(text.replace("if not done", "if level >= 0")), "failure")
 
 
 def test_false_step_property_is_not_proved() -> None:
     text = RAFT.replace("next(term) >= term", "next(term) <= term")
-    proof = proof_of(text, 3)
-    assert "term_never_decreases" in proof.unproved
+    assert_refuted(proof_of(text, 3), "term_never_decreases")

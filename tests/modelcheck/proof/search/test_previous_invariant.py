@@ -9,6 +9,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base import earlier_runs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant, save_invariant
@@ -16,7 +17,8 @@ from oneleader.modelcheck.proof.trusted.solving import size_solver
 from oneleader.tools.compare.proofs import prove_sizes
 from oneleader.tools.compare.result import PROVED
 from oneleader.tools.report import certificates
-from tests.modelcheck.proof.search.counters.specs import ONE_REQUEST
+from tests.modelcheck.proof.controls_support import assert_refuted
+from tests.modelcheck.proof.search.counters.specs import MINIMAL, ONE_REQUEST
 from tests.paths import ROOT
 
 SPEC = """protocol stages
@@ -166,8 +168,9 @@ def test_previous_invariant_of_a_counter_or_a_lease_replaces_the_search(text, mo
     assert compared.safety[3].status == PROVED
 
 
-def test_previous_invariant_does_not_prove_a_counter_on_a_network_that_duplicates():
-    unchecked = ONE_REQUEST.partition("check small")[0]
-    assert api.prove(api.parse(unchecked), sizes=[5]).answer == "proved"
-    duplicating = unchecked.replace("loss, reordering", "loss, duplication, reordering")
-    assert api.prove(api.parse(duplicating), sizes=[5], search_seconds=10).answer != "proved"
+def test_previous_invariant_does_not_prove_a_counter_on_a_network_that_duplicates(monkeypatch):
+    assert api.prove(api.parse(MINIMAL), sizes=[3], recovery_seconds=0.01).answer == "proved"
+    duplicating = MINIMAL.replace("loss, reordering", "loss, duplication, reordering")
+    options = ProofOptions((3,), seconds=120.0, search_seconds=3600.0, reuses_invariant=True, learns_clauses=False)
+    monkeypatch.setattr(induction, "plan_searches", lambda *_: [])
+    assert_refuted(induction.prove(api.parse(duplicating), options))

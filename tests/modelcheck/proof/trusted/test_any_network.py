@@ -14,6 +14,7 @@ from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.modelcheck.proof.controls_support import assert_refuted, prove_with_first_search
 
 # A voter may have forgotten its vote in a later term, and the votes are no longer in flight. On this network,
 # nothing says any more why there is one leader.
@@ -81,8 +82,8 @@ def test_election_is_proved_on_worst_case_network() -> None:
 
 def test_broken_election_is_unproved_and_keeps_its_own_network() -> None:
     """A vote is forgotten by a restart here, so that a second one may be given."""
-    proof = proved(ELECTION.replace("durable voted_for", "voted_for"))
-    assert not proof.proved
+    proof = prove_with_first_search(read(ELECTION.replace("durable voted_for", "voted_for")), 3)
+    assert_refuted(proof)
     assert proof.network == replace(WEAKEST_NETWORK, loss=False, duplication=False, reordering=False)
 
 
@@ -91,7 +92,7 @@ def test_unsupported_quorums_are_rejected_before_search(size: str) -> None:
     text = ELECTION.replace("\naction stand", f"\ndefine quorum(s: set of node): {size}\n\naction stand")
     told: list[str] = []
     proof = prove(read(text), ProofOptions((4, None), seconds=0.2), RunContext(report=told.append))
-    assert not proof.proved
+    assert_refuted(proof.sizes[1])
     assert not any("searching for" in line for line in told)
 
 

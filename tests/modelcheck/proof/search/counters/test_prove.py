@@ -16,6 +16,7 @@ from oneleader.modelcheck.proof.trusted.certificate.layout import digest
 from oneleader.modelcheck.proof.trusted.certificate.report import render_report
 from oneleader.modelcheck.proof.trusted.rewrites.counter_sets import Rewriting, rewrite_counters
 from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import find_counters
+from tests.modelcheck.proof.controls_support import assert_refuted, prove_as_written, prove_with_first_search
 from tests.modelcheck.proof.search.counters import specs
 from tests.support.commands import run_cli
 
@@ -81,7 +82,10 @@ def test_two_counts_are_proved_and_rechecked(name, expected, tmp_path):
 )
 def test_a_broken_count_is_not_proved_even_without_a_check(name, change):
     text = specs.edit(getattr(specs, name), change).partition("check small")[0]
-    assert prove(text, search_seconds=30).answer != "proved"
+    if name == "BALLOTS":  # `prove` would take long to find its counterexample, which needs four nodes.
+        assert_refuted(prove_with_first_search(api.parse(text), 4))
+    else:
+        assert prove(text).counterexample is not None
 
 
 @pytest.mark.parametrize(
@@ -98,8 +102,9 @@ def test_a_voter_whose_state_lets_it_count_twice_has_no_counting_lemma(change, m
     protocol = api.parse(specs.edit(specs.PEER_STATES, change))
     rewriting = Rewriting(find_counters(protocol), ())
     options = driver.ProofOptions((None,), search_seconds=1800.0).start_clock()
-    assert rewrite_counters(protocol, rewriting, is_lemma=True) is not None
+    monkeypatch.setattr(counter_proofs, "Attempts", lambda *_: pytest.fail("the search has proposed an invariant"))
     assert counter_proofs._prove_lemma(protocol, rewriting, options, RunContext()) is None
+    assert_refuted(prove_as_written(rewrite_counters(protocol, rewriting, is_lemma=True), 3))
 
 
 def test_an_unsupported_counter_is_named_in_the_result():
@@ -108,7 +113,9 @@ def test_an_unsupported_counter_is_named_in_the_result():
 
 
 def test_a_counter_with_a_range_is_proved_for_the_sizes_that_fit():
-    result = prove(specs.SMALL_RANGE, sizes=[3, "any"], recovery_seconds=0.01)
+    result = prove(
+        specs.edit(specs.MINIMAL, ("votes: nat", "votes: int 0..5")), sizes=[3, "any"], recovery_seconds=0.01
+    )
     assert [size["proved"] for size in result.to_json()["sizes"]] == [True, False]
     assert "`nat`" in result.to_text()
     assert "(line " not in result.to_json()["sizes"][1]["refused"]
@@ -146,7 +153,7 @@ def test_a_partial_proof_of_the_rewritten_spec_is_not_claimed_for_the_original()
         return replace(proof, reduced=proof)
 
     options = driver.ProofOptions((3,), seconds=120.0, search_seconds=1800.0).start_clock()
-    proof = prove_with_counters(api.parse(specs.ONE_VOTE), options, RunContext(), prove_partly, pytest.fail)
+    proof = prove_with_counters(api.parse(specs.MINIMAL), options, RunContext(), prove_partly, pytest.fail)
     assert proof.proved
     assert proof.reduced is None
 
@@ -184,12 +191,12 @@ def test_a_report_says_that_its_invariant_is_about_the_rewritten_spec(tmp_path):
 @pytest.fixture(scope="module")
 def certificate(tmp_path_factory):
     folder = tmp_path_factory.mktemp("counters") / "certificate"
-    prove(specs.ONE_REQUEST).write_certificate(folder)
+    prove(specs.MINIMAL, recovery_seconds=1e-9).write_certificate(folder)
     return folder
 
 
 def test_the_certificate_is_about_the_spec_with_its_counter(certificate):
-    assert api.recheck(certificate, api.parse(specs.ONE_REQUEST)).exit_status == 0
+    assert api.recheck(certificate, api.parse(specs.MINIMAL)).exit_status == 0
     assert not json.loads((certificate / "manifest.json").read_text())["network"]["duplication"]
 
 

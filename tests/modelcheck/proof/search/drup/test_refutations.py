@@ -21,6 +21,7 @@ from oneleader.modelcheck.proof.trusted.certificate.drup import (
 )
 from oneleader.modelcheck.proof.trusted.certificate.manifest import read_manifest
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
+from tests.modelcheck.proof.controls_support import prove_as_written
 from tests.modelcheck.proof.trusted.certificate.formulas import accepts, has_model, pigeons, random_formula
 from tests.modelcheck.proof.trusted.certificate.write_support import SPEC, rechecked
 
@@ -123,7 +124,7 @@ def test_refute_needs_pysat_but_checking_does_not(monkeypatch: pytest.MonkeyPatc
 @pytest.mark.parametrize("limit", ["MAX_REFUTED_TERMS", "MAX_REFUTED_CONGRUENCES"])
 def test_goal_that_is_too_large_is_left_out_and_the_certificate_still_holds(tmp_path, monkeypatch, limit):
     monkeypatch.setattr(write_certificate, limit, 0)
-    proof = api.prove(api.parse(SPEC), sizes=[2], recovery_seconds=0.001).proof
+    proof = prove_as_written(api.parse(SPEC), 2)
     write_certificate.save_certificate(proof, tmp_path / "proof", "0.0", DEFAULT_RUN)
     (size,) = read_manifest(tmp_path / "proof").manifest.sizes
     assert "the propositional encoding would be too large" in size.not_propositional.values()

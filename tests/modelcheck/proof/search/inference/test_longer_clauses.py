@@ -12,6 +12,7 @@ from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.modelcheck.proof.controls_support import assert_refuted, prove_with_first_search
 
 ELECTIONS = Path("bench/elections")
 SECONDS = 1800
@@ -48,7 +49,7 @@ def test_duplicated_lock_handoff_is_not_proved() -> None:
     """The holder keeps it when it sends it on."""
     text = (ELECTIONS / "decentralized_lock.elect").read_text(encoding="utf-8")
     wrong = check(Source("twice", text.replace("    has_lock := false\n", "", 1)))[0]
-    assert not prove(wrong, ProofOptions((3, None), search_seconds=20.0, seconds=0.5)).is_part_proved
+    assert_refuted(prove_with_first_search(wrong, 2), "mutex")
 
 
 def test_proof_falls_back_to_reordering_network() -> None:
@@ -62,7 +63,7 @@ def test_proof_falls_back_to_reordering_network() -> None:
 def test_lock_on_duplicating_network_is_not_proved() -> None:
     text = (ELECTIONS / "lockserv.elect").read_text(encoding="utf-8")
     doubled = check(Source("doubled", text.replace("network: reordering", "network: reordering, duplication")))[0]
-    assert not prove(doubled, ProofOptions((3,), search_seconds=10.0, seconds=0.5)).is_part_proved
+    assert_refuted(prove_with_first_search(doubled, 2), "mutex")
 
 
 def test_suzuki_kasami_is_proved_despite_stale_tokens() -> None:
@@ -87,7 +88,7 @@ def test_lamport_mutex_is_proved_with_fifo_and_definitions() -> None:
 def test_a_mutex_that_does_not_wait_for_all_answers_is_not_proved() -> None:
     text = (ELECTIONS / "lamport_mutex.elect").read_text(encoding="utf-8")
     hasty = check(Source("hasty", text.replace("answered == node and is_first()", "is_first()")))[0]
-    assert not prove(hasty, ProofOptions((3,), search_seconds=20.0, seconds=0.5)).is_part_proved
+    assert_refuted(prove_with_first_search(hasty, 2), "mutex")
 
 
 @pytest.mark.parametrize("name", ["raymond", "sharded_kv"])

@@ -5,6 +5,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.searches import plan_searches
+from tests.modelcheck.proof.controls_support import assert_refuted, prove_with_first_search
 
 SPEC = """protocol mapped
 type reply = pending | granted
@@ -45,4 +46,7 @@ leader if role == leader with token term
 def test_votes_in_a_map(monkeypatch, entry, empty, counted, reset, is_safe):
     monkeypatch.setattr("oneleader.modelcheck.proof.induction.plan_searches", lambda *given: plan_searches(*given)[:1])
     spec = api.parse(SPEC.format(type=entry, empty=empty, counted=counted, reset=reset))
-    assert prove(spec, ProofOptions((5, None))).proved == is_safe
+    if is_safe:
+        assert prove(spec, ProofOptions((5, None))).proved
+    else:
+        assert_refuted(prove_with_first_search(spec, 5))

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof.search.recovery.bounded import prove_recovers
+from oneleader.modelcheck.proof.search.recovery.bounded import _list_results, prove_recovers
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.recovery.queries import write_queries
@@ -16,6 +16,7 @@ from oneleader.modelcheck.search import exploration
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from tests.compiler import needs_compiler
+from tests.modelcheck.proof.controls_support import expect_refutation
 
 TEXT = """protocol waiting
 process node:
@@ -38,6 +39,7 @@ HOLDING = TEXT.format("input hold(is_on: bool, level: int 1..2): is_held := is_o
 def is_proved(text: str, *inputs: str) -> bool:
     protocol = api.parse(text)
     (model,) = build_models(protocol, protocol.checks[0], Options())
+    _list_results.cache_clear()  # A negative control has to see the answers.
     return prove_recovers(model, protocol.properties[-1], inputs=inputs)
 
 
@@ -47,9 +49,12 @@ def test_schedule_waits_for_a_counter() -> None:
 
 def test_only_a_named_input_that_helps_gives_a_proof() -> None:
     assert is_proved(HOLDING, "hold")
-    assert not is_proved(HOLDING)
-    assert not is_proved(HOLDING.replace("level == 1", "level >= 1"), "hold")
-    assert not is_proved(HOLDING.replace("1..2):", "1..2) if not is_held:"), "hold")
+    with expect_refutation():
+        assert not is_proved(HOLDING)
+    with expect_refutation():
+        assert not is_proved(HOLDING.replace("level == 1", "level >= 1"), "hold")
+    with expect_refutation():
+        assert not is_proved(HOLDING.replace("1..2):", "1..2) if not is_held:"), "hold")
 
 
 @pytest.mark.parametrize("goal", ["finishes", "finishes-with-", "finishes-with-other"])
@@ -64,7 +69,7 @@ def test_proof_cannot_hide_an_input(goal: str) -> None:
 
 def test_certificate_names_the_input(tmp_path) -> None:
     protocol = api.parse(HOLDING)
-    result = api.prove(protocol, jobs=1)
+    result = api.prove(protocol, sizes=[2], jobs=1)
     result.write_certificate(tmp_path / "proof")
     rechecked = api.recheck(tmp_path / "proof", protocol)
     assert rechecked.answer == "holds"

@@ -11,7 +11,7 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.mutations.mutants import generate_mutants
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
-from oneleader.modelcheck.proof.search.recovery.bounded import prove_recovers
+from oneleader.modelcheck.proof.search.recovery.bounded import _list_results, prove_recovers
 from oneleader.modelcheck.proof.search.recovery.extend import add_recovery
 from oneleader.modelcheck.proof.search.recovery.goals import prove_goal
 from oneleader.modelcheck.proof.search.recovery.lemmas import TOKEN_LEMMA, derive_lemmas
@@ -30,6 +30,7 @@ from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.models import build_model
 from oneleader.spec.typechecking.overrides import check_from, parse_network
 from tests.compiler import needs_compiler
+from tests.modelcheck.proof.controls_support import expect_refutation
 
 SECONDS = 120.0
 EMERGES = "a_leader_emerges"
@@ -65,6 +66,12 @@ def build_bounded_model(protocol, bounds):
     return build_model(protocol, row, row.sizes[0], Options())
 
 
+def assert_recovery_refuted(model, claim, **options):
+    _list_results.cache_clear()  # A result from another test would hide the answers.
+    with expect_refutation():
+        assert not prove_recovers(model, claim, **options)
+
+
 def get_property(protocol, name):
     return next(claim for claim in protocol.properties if claim.name == name)
 
@@ -75,23 +82,27 @@ def test_quorum_can_elect_at_every_size(name):
 
 
 def test_single_raft_node_is_not_proved():
-    assert proved_sizes(api.load("raft"), CAN_ELECT, [1, 3]) == [3]
+    with expect_refutation():
+        assert proved_sizes(api.load("raft"), CAN_ELECT, [1, 3]) == [3]
 
 
 def test_prevote_keeps_a_leader_that_it_cannot_replace():
-    assert proved_sizes(api.load("prevote"), CAN_ELECT, [3]) == []
+    with expect_refutation():
+        assert proved_sizes(api.load("prevote"), CAN_ELECT, [3]) == []
     assert proved_sizes(api.load("prevote"), CAN_ELECT_OR_HAS_LEADER, [3]) == [3]
 
 
 @pytest.mark.parametrize(("size", "side"), [(3, (0,)), (4, (0, 1)), (5, (0, 1))])
 def test_minority_is_not_proved(size, side):
     obligation = RecoveryObligation(*assume_stored_invariant(api.load("raft"))(size), CAN_ELECT, side)
-    assert synthesize(obligation, (), SECONDS) is None
+    with expect_refutation():
+        assert synthesize(obligation, (), SECONDS) is None
 
 
 @pytest.mark.parametrize("clause", [TOKEN_LEMMA, "election_is_armed"])
 def test_election_needs_each_lemma(clause):
-    assert proved_sizes(api.load("raft"), CAN_ELECT, [3], without=[clause]) == []
+    with expect_refutation():
+        assert proved_sizes(api.load("raft"), CAN_ELECT, [3], without=[clause]) == []
 
 
 @pytest.mark.parametrize("size", [3, None])
@@ -101,7 +112,8 @@ def test_every_round_of_a_schedule_is_needed(size):
     (schedule,) = proof.strategies[0].schedules
     for index in range(len(schedule)):
         obligation = RecoveryObligation(*instantiate(size), CAN_ELECT, size and (0, 1))
-        assert not is_proved(obligation, Strategy((schedule[:index] + schedule[index + 1 :],)), SECONDS)
+        with expect_refutation():
+            assert not is_proved(obligation, Strategy((schedule[:index] + schedule[index + 1 :],)), SECONDS)
 
 
 def test_shallow_query_is_smaller_and_needs_every_round():
@@ -123,7 +135,8 @@ def test_any_number_rejects_a_rule_that_needs_every_vote():
     (proof,) = prove_goal(assume_stored_invariant(api.load("raft")), CAN_ELECT, [None], SECONDS)
     unanimous = edit("raft", ("    if quorum(votes):", "    if votes == {n in node if true}:"))
     obligation = RecoveryObligation(*assume_stored_invariant(unanimous)(None), CAN_ELECT, None)
-    assert not is_proved(obligation, proof.strategies[0], SECONDS)
+    with expect_refutation():
+        assert not is_proved(obligation, proof.strategies[0], SECONDS)
 
 
 def test_any_number_needs_the_built_in_majority():
@@ -150,7 +163,7 @@ def test_dead_end_above_three_nodes_is_not_proved():
     claim = get_property(protocol, EMERGES)
     assert prove_recovers(build_bounded_model(protocol, "3 nodes, term <= 1"), claim)
     for size in (4, 5):
-        assert not prove_recovers(build_bounded_model(protocol, f"{size} nodes, term <= 1"), claim)
+        assert_recovery_refuted(build_bounded_model(protocol, f"{size} nodes, term <= 1"), claim)
     assert not check_recovers(build_bounded_model(protocol, "4 nodes, term <= 1"), claim, Limits()).holds
 
 
@@ -158,13 +171,13 @@ def test_timer_that_is_not_rearmed_is_not_proved():
     protocol = edit(
         "raft", ("    broadcast request_vote(term)\n    reset election", "    broadcast request_vote(term)")
     )
-    assert not prove_recovers(build_bounded_model(protocol, "3 nodes, term <= 2"), get_property(protocol, EMERGES))
+    assert_recovery_refuted(build_bounded_model(protocol, "3 nodes, term <= 2"), get_property(protocol, EMERGES))
 
 
 def test_prevote_without_newer_is_not_proved():
     protocol = edit("prevote", ("    send newer(term) to", "    send heartbeat(0) to"))
     claim = get_property(protocol, "a_leader_is_followed")
-    assert not prove_recovers(build_bounded_model(protocol, "3 nodes, term <= 2"), claim)
+    assert_recovery_refuted(build_bounded_model(protocol, "3 nodes, term <= 2"), claim)
 
 
 @pytest.mark.parametrize(("limit", "is_expected"), [(1, True), (2, False)])
@@ -190,10 +203,13 @@ recovers all_rest: forall n in node: n.rested
 """
     )
     model, claim = build_bounded_model(protocol, f"2 nodes, term <= {limit}"), get_property(protocol, "all_rest")
-    assert prove_recovers(model, claim, assumes_bounds=True) is is_expected
+    if is_expected:
+        assert prove_recovers(model, claim, assumes_bounds=True)
+    else:
+        assert_recovery_refuted(model, claim, assumes_bounds=True)
     # A search cannot refute the property, because the terms can always rise beyond its bounds.
     assert check_recovers(model, claim, Limits(), native=False).holds is (True if is_expected else None)
-    assert not prove_recovers(model, claim)
+    assert_recovery_refuted(model, claim)
 
 
 def test_bounded_proof_does_not_assume_properties_that_were_not_checked():
@@ -203,7 +219,7 @@ def test_bounded_proof_does_not_assume_properties_that_were_not_checked():
         ("check quick", "safety false_claim: armed(election)\n\ncheck quick"),
     )
     model = replace(build_bounded_model(protocol, "3 nodes, term <= 2"), only=frozenset({EMERGES}))
-    assert not prove_recovers(model, get_property(protocol, EMERGES))
+    assert_recovery_refuted(model, get_property(protocol, EMERGES))
 
 
 def test_lemmas_are_true_and_not_redundant():
@@ -271,6 +287,7 @@ def test_confirmation_rejects_what_a_wrong_search_proposes():
         return confirm_recovery(setting, invariant, CAN_ELECT, pairs, SECONDS, DEFAULT_RUN)
 
     assert confirm(((0, 1), proof.strategies[0])) == proof
-    assert confirm(((0, 1), Strategy(((),)))) is None
+    with expect_refutation():
+        assert confirm(((0, 1), Strategy(((),)))) is None
     assert confirm(((0, 1, 2), proof.strategies[0])) is None
     assert confirm() is None

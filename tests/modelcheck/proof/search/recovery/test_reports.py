@@ -1,8 +1,11 @@
 """`prove` and `recheck` claim no more about recovery than was proved."""
 
+from contextlib import nullcontext
+
 import pytest
 
 from oneleader import api
+from tests.modelcheck.proof.controls_support import expect_refutation
 
 NOBODY_CRASHES = """\
 protocol names
@@ -47,7 +50,9 @@ check c: 3 nodes
 
 @pytest.mark.parametrize("kind", ["mail", "sent", "member", "value", "witness", "t"])
 def test_name_of_the_process_type_does_not_prove_a_false_goal(kind):
-    result = api.prove(api.parse(NOBODY_CRASHES.replace("KIND", kind), "names"), sizes=[2, "any"], search=False)
+    is_refused = kind in ("sent", "member", "value")
+    with nullcontext() if is_refused else expect_refutation():
+        result = api.prove(api.parse(NOBODY_CRASHES.replace("KIND", kind), "names"), sizes=[2, "any"], search=False)
     assert result.answer == "proved"
     assert "everybody_is_down" not in [found["goal"] for found in result.to_json()["recovery"]]
 

@@ -15,6 +15,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.basis import Basis
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.builtin import list_builtin_specs
+from tests.modelcheck.proof.controls_support import find_budget
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 from tests.modelcheck.proof.trusted.runtime_models.edits_support import EDITS, NEAR_MISSES, edit_text
 
@@ -49,9 +50,16 @@ def test_only_changing_members_get_a_certificate_without_a_proved_size(name, lar
     assert proof.is_certifiable is is_certifiable
 
 
+@pytest.mark.usefixtures("without_models")
 def test_guarantee_for_a_spec_that_misses_an_obligation_is_not_confirmed(tmp_path):
-    certify(RAFT.replace("durable term:", "term:"), tmp_path)
-    verdict = rechecked(tmp_path)
+    broken = RAFT.replace("durable term:", "term:")
+    certify_results(broken, tmp_path / "fixed", [GuaranteeResult(Guarantee.EXCLUSIVE, "", 5)])
+    assert any("the token never decreases" in problem for problem in rechecked(tmp_path / "fixed", seconds=60.0).wrong)
+    certify(RAFT, tmp_path / "twin")
+    certify(broken, tmp_path / "any")
+    verdict = rechecked(
+        tmp_path / "any", seconds=find_budget(lambda limit: rechecked(tmp_path / "twin", None, limit).holds)
+    )
     assert any("the token never decreases" in problem for problem in (*verdict.wrong, *verdict.open))
 
 

@@ -146,12 +146,9 @@ def test_real_step_is_never_proved_impossible(seeds):
     answers = {seed: is_proved(write_case(seed)) for seed in seeds}
     assert [write_case(seed) for seed, answer in answers.items() if answer] == []
     assert 3 * list(answers.values()).count(False) >= len(seeds), "too many steps were refused"
-
-
-def test_impossible_step_can_be_proved_impossible():
-    """Without this control, an encoding that proves nothing would pass."""
-    texts = (text for seed in range(30) if "hit := a ==" in (text := write_case(seed)))
-    assert any(is_proved(text.replace("hit := a ==", "hit := a !=")) for text in texts)
+    # Z3 rarely refutes these claims, so the same budget has to prove that a step with another result is impossible.
+    twins = (text.replace("hit := a ==", "hit := a !=") for text in map(write_case, seeds) if "hit := a ==" in text)
+    assert any(map(is_proved, twins))
 
 
 @pytest.mark.parametrize("seeds", [range(4), range(4, 60)], ids=["few", "many"])

@@ -3,7 +3,7 @@
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from tests.modelcheck.proof.controls_support import assert_refuted, assert_refuted_for_any_size, prove_as_written
 
 TEXT = """protocol differences
 process node:
@@ -17,9 +17,8 @@ on note(value) from peer: pass
 """
 
 
-def prove_any_size(declarations):
-    (size,) = prove(api.parse(TEXT + declarations), ProofOptions((None,), search=False, seconds=1.0)).sizes
-    return size
+def parse(declarations):
+    return api.parse(TEXT + declarations)
 
 
 @pytest.mark.parametrize(
@@ -27,20 +26,22 @@ def prove_any_size(declarations):
     ["x - 1 < x", "x - 2 + 2 == x", "x == 0 implies x - 1 < y", "max(x - 1, 0) <= x", "(x - 1 == y) == (x == y + 1)"],
 )
 def test_true_comparison_of_a_difference_is_proved(condition):
-    assert prove_any_size(f"safety claim: {condition}\n").proved
+    assert prove_as_written(parse(f"safety claim: {condition}\n"), None).proved
 
 
 @pytest.mark.parametrize("condition", ["x - 1 >= 0", "y - 1 < x - 1", "min(x - 1, y) >= 0"])
 def test_false_comparison_of_a_difference_is_not_proved(condition):
-    size = prove_any_size(f"safety claim: {condition}\n")
-    assert not size.proved
-    assert not size.refused
+    twin = parse(f"safety claim: x > y implies {condition}\n")
+    assert_refuted_for_any_size(parse(f"safety claim: {condition}\n"), twin, "claim")
 
 
 @pytest.mark.parametrize(("guard", "is_safe"), [("x > 0", True), ("x >= 0", False)])
 def test_negative_message_field_is_a_runtime_error(guard, is_safe):
-    size = prove_any_size(f"action tell if {guard}: broadcast note(x - 1)\nsafety claim: x >= 0\n")
-    assert (size.proved, size.refused) == (is_safe, "")
+    text = "action tell if {}: broadcast note(x - 1)\nsafety claim: x >= 0\n"
+    if is_safe:
+        assert prove_as_written(parse(text.format(guard)), None).proved
+    else:
+        assert_refuted_for_any_size(parse(text.format(guard)), parse(text.format("x > 0")), "failure")
 
 
 @pytest.mark.parametrize(
@@ -53,8 +54,13 @@ def test_negative_message_field_is_a_runtime_error(guard, is_safe):
     ],
 )
 def test_assigned_difference_has_its_value_or_is_a_runtime_error(action, claim, is_safe):
-    size = prove_any_size(f"action shrink {action}\nstep claim: {claim}\n")
-    assert (size.proved, size.refused) == (is_safe, "")
+    protocol = parse(f"action shrink {action}\nstep claim: {claim}\n")
+    if is_safe:
+        assert prove_as_written(protocol, None).proved
+    else:
+        assert_refuted_for_any_size(
+            protocol, parse("action shrink if x > 1: x := x - 2\nstep claim: next(x) + 2 >= x\n")
+        )
 
 
 UNDERFLOWS = """protocol underflows
@@ -80,5 +86,12 @@ procedure note(value: nat): pass
     ],
 )
 def test_negative_value_is_a_runtime_error_even_if_nothing_reads_it(action, is_safe):
-    options = ProofOptions((None,), search=False, seconds=60.0 if is_safe else 0.3)
-    assert prove(api.parse(f"{UNDERFLOWS}action compute{action}\n"), options).proved is is_safe
+    protocol = api.parse(f"{UNDERFLOWS}action compute{action}\n")
+    if is_safe:
+        assert prove_as_written(protocol, None).proved
+    elif "size(node)" in action:
+        assert_refuted(prove_as_written(protocol, 2), "failure")
+        assert_refuted(prove_as_written(protocol, None), refusal="not covered")
+    else:
+        guarded = f"{UNDERFLOWS}action compute if small > 0 and x > 0{action.replace('min', 'max')}\n"
+        assert_refuted_for_any_size(protocol, api.parse(guarded), "failure")

@@ -5,6 +5,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.encode import logic
+from tests.modelcheck.proof.controls_support import assert_refuted_for_any_size, prove_as_written
 
 TEXT = """protocol numbers
 process node:
@@ -13,8 +14,8 @@ process node:
 """
 
 
-def prove_any_size(declarations, seconds=60.0):
-    (size,) = prove(api.parse(TEXT + declarations), ProofOptions((None,), search=False, seconds=seconds)).sizes
+def prove_any_size(declarations):
+    (size,) = prove(api.parse(TEXT + declarations), ProofOptions((None,), search=False, seconds=60.0)).sizes
     return size
 
 
@@ -28,7 +29,12 @@ def test_literals_of_different_sorts_are_compared_by_value():
 )
 def test_parameter_has_the_value_of_its_signed_argument(condition, is_safe):
     declarations = f"procedure test(value: int 0..3): assert {condition}\naction call if signed >= 0: test(signed)\n"
-    assert prove_any_size(declarations, 60.0 if is_safe else 0.3).proved is is_safe
+    if is_safe:
+        assert prove_as_written(api.parse(TEXT + declarations), None).proved
+    else:
+        assert_refuted_for_any_size(
+            api.parse(TEXT + declarations), api.parse(TEXT + declarations.replace("< 2", "< 7"))
+        )
 
 
 def test_difference_is_compared_with_a_literal_that_the_spec_does_not_contain():

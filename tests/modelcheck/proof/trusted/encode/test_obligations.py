@@ -2,6 +2,7 @@
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.encode.alternation import only_denies_quorums
 from oneleader.modelcheck.proof.trusted.encode.claims import list_well_formedness_claims
@@ -12,6 +13,7 @@ from oneleader.modelcheck.proof.trusted.solvers import ANSWERS, cvc5_answers, z3
 from oneleader.modelcheck.proof.trusted.solving.size_problem import render_obligation_files
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.modelcheck.proof.controls_support import assert_refuted, assert_refuted_for_any_size, prove_as_written
 
 AWKWARD = """protocol awkward
 
@@ -62,11 +64,7 @@ action b at node_x: y := 1
 
 def test_changed_increment_is_not_proved() -> None:
     wrong = AWKWARD.replace("counted + 1", "counted + 2")
-    proof = prove(check(Source("awkward.elect", wrong))[0], ProofOptions((2, None), search=False, seconds=2.0))
-    assert "below" in proof.unproved
-    fixed, any_number = proof.sizes
-    assert {one.answer for one in fixed.answers if "below" in one.open} == {"sat"}
-    assert any("below" in one.open for one in any_number.answers)
+    assert_refuted_for_any_size(api.parse(wrong), api.parse(AWKWARD), "below")
 
 
 def test_both_solvers_answer_each_goal_of_each_file() -> None:
@@ -105,10 +103,7 @@ invariant {name}: x <= 1
 
 check small: 2 nodes, x <= 2
 """
-    proof = prove(check(Source("named.elect", text))[0], ProofOptions((2, None), search=False, seconds=2.0))
-    fixed, _ = proof.sizes  # for any number of processes there need not be such a clause
-    assert not fixed.proved
-    assert f"`{name}`" in fixed.refused
+    assert_refuted(prove_as_written(api.parse(text), 2), refusal=f"`{name}`")
 
 
 def test_shared_subterms_are_written_once() -> None:

@@ -2,13 +2,14 @@
 
 import pytest
 
-from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader import api
 from oneleader.modelcheck.proof.trusted.encode.quorums import build_quorum_obligations
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solvers import z3_answer
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.modelcheck.proof.controls_support import assert_refuted_for_any_size, prove_as_written
 
 TEXT = """protocol flexible
 process node:
@@ -45,8 +46,12 @@ def flexible(seal: str, store: str) -> Protocol:
     ],
 )
 def test_two_quorum_systems_are_proved_iff_they_intersect(seal: str, store: str, is_proved: bool) -> None:
-    proof = prove(flexible(seal, store), ProofOptions((None,), search=False, seconds=0.5))
-    assert proof.proved == is_proved
+    if is_proved:
+        assert prove_as_written(flexible(seal, store), None).proved
+    else:
+        assert_refuted_for_any_size(
+            flexible(seal, store), flexible(seal, "2 * size(s) >= size(node)"), size=4 if seal.startswith("4") else 3
+        )
 
 
 def test_intersection_is_checked_for_all_sizes() -> None:
@@ -64,7 +69,12 @@ def test_state_dependent_definition_is_not_a_quorum_system(condition: str, is_sa
     members = f"{{n in node if {condition}}}"
     protocol = flexible(f"2 * size(s & {members}) > size({members})", "size(s) >= 1")
     assert list(make_untimed_setting(protocol, None).quorum_systems) == ["enough_to_store"]
-    assert prove(protocol, ProofOptions((None,), search=False, seconds=60.0 if is_safe else 0.5)).proved is is_safe
+    if is_safe:
+        assert prove_as_written(protocol, None).proved
+    else:
+        assert_refuted_for_any_size(
+            protocol, api.parse(protocol.source.text.replace(members, "{n in node if n.stored}", 2)), size=3
+        )
 
 
 def test_non_monotonic_definition_is_not_a_quorum_system() -> None:

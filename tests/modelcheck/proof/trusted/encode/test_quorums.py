@@ -15,6 +15,7 @@ from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from tests.modelcheck.proof.controls_support import assert_refuted
 from tests.paths import ROOT
 
 WITH_VOTES = (ROOT / "tests" / "modelcheck" / "proof" / "votes_with_invariant.elect").read_text(encoding="utf-8")
@@ -68,9 +69,7 @@ def test_non_cardinality_quorums_are_proved(definitions: str, size: int) -> None
     ids=["two rows", "none of the other row", "a tie", "a weight that is not counted"],
 )
 def test_disjoint_quorums_are_rejected(definitions: str, size: int) -> None:
-    proof = proof_of(definitions, size)
-    assert not proof.proved
-    assert "two quorums do not intersect" in proof.refused
+    assert_refuted(proof_of(definitions, size), refusal="two quorums do not intersect")
 
 
 @pytest.mark.parametrize("definitions", [GRID, WEIGHTS], ids=["grid", "weights"])

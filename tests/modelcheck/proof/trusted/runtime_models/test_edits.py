@@ -5,7 +5,6 @@ from functools import cache
 import pytest
 
 from oneleader.modelcheck.proof.search.guarantees.houdini import Search
-from oneleader.modelcheck.proof.search.guarantees.prove import prove_guarantees
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import (
     describe_confirmations,
     describe_unmet,
@@ -28,6 +27,7 @@ from tests.modelcheck.proof.trusted.runtime_models.edits_support import (
     VOTED_FOR,
     edit,
 )
+from tests.modelcheck.proof.trusted.runtime_models.guarantees_support import decide_guarantees
 
 EXCLUSIVE, REJOIN = Guarantee.EXCLUSIVE, Guarantee.REJOIN
 
@@ -35,7 +35,7 @@ EXCLUSIVE, REJOIN = Guarantee.EXCLUSIVE, Guarantee.REJOIN
 @cache
 def prove(replacements):
     protocol = edit(replacements)
-    return protocol, {result.guarantee: result for result in prove_guarantees(protocol, with_models=False)}
+    return protocol, decide_guarantees(protocol)
 
 
 @pytest.mark.parametrize("name", EDITS)

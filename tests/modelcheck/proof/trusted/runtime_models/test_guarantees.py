@@ -8,6 +8,7 @@ from oneleader.modelcheck.proof.trusted.solvers import UNSAT, cvc5_answers
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
+from tests.modelcheck.proof.trusted.runtime_models.guarantees_support import decide_guarantees
 
 EXCLUSIVE, REJOIN = Guarantee.EXCLUSIVE, Guarantee.REJOIN
 
@@ -16,7 +17,7 @@ def list_unmet(name, old="", new=""):
     text = list_builtin_specs()[name].read_text(encoding="utf-8")
     assert old in text
     protocol, _ = check(Source(name, text.replace(old, new, 1)))
-    return {result.guarantee: result.unmet for result in prove_guarantees(protocol, with_models=False)}
+    return {guarantee: result.unmet for guarantee, result in decide_guarantees(protocol).items()}
 
 
 @pytest.mark.parametrize(

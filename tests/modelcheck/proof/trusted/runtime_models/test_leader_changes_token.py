@@ -3,16 +3,15 @@
 from pathlib import Path
 
 from oneleader import api
-from oneleader.modelcheck.proof.search.guarantees.prove import prove_guarantees
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
+from tests.modelcheck.proof.trusted.runtime_models.guarantees_support import decide_guarantees
 
 TEXT = Path(__file__).with_name("view_change.elect").read_text(encoding="utf-8")
 GUARD = "from peer if s == seat and"
 
 
 def prove_lease(text):
-    results = prove_guarantees(api.parse(text), with_models=False)
-    return next(result for result in results if result.guarantee is Guarantee.EXCLUSIVE)
+    return decide_guarantees(api.parse(text))[Guarantee.EXCLUSIVE]
 
 
 def test_guard_is_blamed_and_not_the_message_that_carries_the_token():

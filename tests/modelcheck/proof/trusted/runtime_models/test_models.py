@@ -1,5 +1,7 @@
 """The models of the runtime's layers are proved, allow the runs that matter, and fail with each negative control."""
 
+from functools import cache, partial
+
 import pytest
 
 from oneleader.modelcheck.proof.trusted.runtime_models.bootstrap import Bootstrap
@@ -9,6 +11,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.model import build_model_
 from oneleader.modelcheck.proof.trusted.runtime_models.reconfiguration import Reconfiguration
 from oneleader.modelcheck.proof.trusted.runtime_models.rejoin import Rejoin
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, z3_answers
+from tests.modelcheck.proof.controls_support import find_budget
 from tests.modelcheck.proof.trusted.runtime_models.runs_support import (
     BootstrapRun,
     DisabledStepError,
@@ -124,6 +127,17 @@ POSSIBLE = {
 }
 
 
+@cache
+def prove_model(model):
+    """Return the obligations of a correct model, and a time limit that suffices for each of them."""
+    files = set(build_model_obligations(model()))
+
+    def is_proved(file, seconds):
+        return z3_answers(file.text, seconds) == [(UNSAT, ())] * len(file.goals)
+
+    return files, max(find_budget(partial(is_proved, file)) for file in files)
+
+
 @pytest.mark.parametrize("model", [Lease, LeaseTiming, Rejoin, Bootstrap, Reconfiguration, MembershipChange])
 def test_z3_proves_model(model):
     for file in build_model_obligations(model()):
@@ -140,10 +154,10 @@ def test_negative_control_has_a_run_that_the_correct_model_excludes(model, flaw)
 
 @pytest.mark.parametrize(("model", "flaw"), CONTROLS)
 def test_negative_control_is_not_proved(model, flaw):
-    proved = set(build_model_obligations(model()))
+    assert RUNS[model](flaw).play(COUNTEREXAMPLES[model][flaw])
+    proved, seconds = prove_model(model)
     changed = (file for file in build_model_obligations(model(flaw=flaw)) if file not in proved)
-    answers = [answer for file in changed for answer, _ in z3_answers(file.text, 0.3)]
-    assert {"sat", "unknown"} & set(answers)
+    assert any(answer in ("sat", "unknown") for file in changed for answer, _ in z3_answers(file.text, seconds))
 
 
 @pytest.mark.parametrize("name", POSSIBLE)

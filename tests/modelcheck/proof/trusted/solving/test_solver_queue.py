@@ -15,6 +15,7 @@ from oneleader.modelcheck.proof.trusted.solvers import Z3Pool, open_z3_pool
 from oneleader.modelcheck.proof.trusted.solving import solver_queue
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem
 from oneleader.modelcheck.proof.trusted.solving.size_solver import is_proved_from, solve_obligations
+from tests.modelcheck.proof.controls_support import expect_refutation
 from tests.modelcheck.proof.search.test_previous_invariant import SPEC as STAGES
 
 
@@ -59,7 +60,8 @@ def test_goal_that_was_proved_alone_stays_proved_for_the_same_hypotheses(monkeyp
     with open_z3_pool() as pool:
         queue = solver_queue.SolverQueue(pool, 600.0)
         assert is_proved_from(queue, size, step, "in_order", ("in_order", "ordered"))
-        assert not is_proved_from(queue, size, step, "in_order", ("in_order",))
+        with expect_refutation():
+            assert not is_proved_from(queue, size, step, "in_order", ("in_order",))
         monkeypatch.setattr(solver_queue, "z3_answers", lambda *_: [("unknown", ())])
 
         def list_open(*hypotheses: str) -> tuple[str, ...]:

@@ -7,6 +7,7 @@ from oneleader.modelcheck.proof.search.inference.relational.lemmas import has_pa
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
+from tests.modelcheck.proof.controls_support import assert_refuted
 from tests.modelcheck.proof.search.inference.backward_search_support import make_search
 from tests.modelcheck.proof.search.inference.relational.kept_value import PROTOCOL, TEXT, samples
 from tests.paths import ROOT
@@ -72,8 +73,7 @@ def test_search_gives_up_when_numbers_overflow_tables():
 def test_too_few_distinct_values_leave_spec_unproved():
     protocol = changed(("    done:", "    given id: distinct int 1..2\n    done:"))
     (size,) = prove(protocol, ProofOptions((2,), seconds=60.0)).sizes
-    assert not size.proved
-    assert not size.refused
+    assert_refuted(size)
 
 
 def test_search_supports_optional_enum_values():

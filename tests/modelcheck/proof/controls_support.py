@@ -1,0 +1,116 @@
+"""Assertions for negative controls. A timeout also leaves a claim unproved, so each of them requires a reason."""
+
+from contextlib import contextmanager
+from functools import cache
+from itertools import chain
+from unittest.mock import patch
+
+from oneleader.modelcheck.proof import induction
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.search.attempts import make_setting
+from oneleader.modelcheck.proof.search.searches import plan_searches
+from oneleader.modelcheck.proof.trusted import solvers
+from oneleader.modelcheck.proof.trusted.clauses import append_clauses
+from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.solving.size_problem import render_obligation_files
+
+SECONDS = 120.0
+"""The limit of a query that has an answer. Only a broken test reaches it."""
+BUDGETS_SECONDS = (0.3, 1.0, 5.0, 20.0)
+
+
+def list_refuted_goals(result):
+    """Return the goals of a `Proof` or a `SizeProof` that have the answer `sat`."""
+    return {
+        goal
+        for size in _list_sizes(result)
+        for obligation in size.answers
+        for goal, answer in zip(obligation.file.goals, obligation.answers, strict=True)
+        if answer == "sat"
+    }
+
+
+def _list_sizes(result):
+    return [size for part in result.parts for size in part.sizes] if isinstance(result, Proof) else [result]
+
+
+def assert_refuted(result, goal=None, *, refusal=None):
+    """Assert that a `Proof` or a `SizeProof` has a `sat` answer, for `goal` if that is given.
+
+    With `refusal`, every size must instead have been refused with those words.
+    """
+    assert not result.proved, "a false claim was proved"
+    refuted, refusals = list_refuted_goals(result), [size.refused for size in _list_sizes(result)]
+    if refusal is None:
+        assert refuted and goal in (None, *refuted), f"not refuted: {refuted or refusals}"
+    else:
+        assert refusals and all(refusal in text for text in refusals), f"not refuted: {refusals}"
+
+
+def prove_as_written(protocol, size, seconds=SECONDS):
+    """Prove one size from the spec's own clauses."""
+    return prove(protocol, ProofOptions((size,), search=False, seconds=seconds))
+
+
+def prove_with_first_search(protocol, size):
+    """Let the first search for an invariant run to its end, and skip those that only a time limit would stop."""
+    with patch.object(induction, "plan_searches", lambda *given: plan_searches(*given)[:1]):
+        proof = prove(protocol, ProofOptions((size,), search_seconds=3600.0, learns_clauses=False))
+    assert not proof.was_out_of_time
+    return proof
+
+
+def find_budget(is_proved):
+    """Return the first limit in seconds for which `is_proved(seconds)` is true, so that a slow machine gets more."""
+    seconds = next(filter(is_proved, BUDGETS_SECONDS), None)
+    assert seconds is not None, "the true twin was not proved"
+    return seconds
+
+
+@cache
+def _find_proof_budget(twin):
+    return find_budget(lambda seconds: prove_as_written(twin, None, seconds).proved)
+
+
+def assert_refuted_for_any_size(broken, twin, goal=None, *, size=2):
+    """Assert that a spec is refuted at `size`, and not proved for any number with a budget that proves its true twin.
+
+    For any number of nodes, Z3 rarely answers `sat`. That size gets its own attempt, because the prover would skip a
+    goal that another size has refuted.
+    """
+    assert_refuted(prove_as_written(broken, size), goal)
+    proof = prove_as_written(broken, None, _find_proof_budget(twin))
+    assert not proof.sizes[0].refused, proof.sizes[0].refused
+    assert not proof.proved and goal in (None, *proof.unproved), "a false claim was proved"
+
+
+def assert_invariant_refuted(broken, proof):
+    """Assert that a correct spec's `proof` gets a `sat` answer when its first size is repeated for the broken spec.
+
+    Each goal keeps the hypotheses that it had, because Z3 can take minutes to find a model of a whole invariant.
+    """
+    assert proof.proved, "the true twin was not proved"
+    extended = append_clauses(broken, tuple(clause for part in proof.parts for clause in part.inferred))
+    scripts = []
+    for part in proof.parts:
+        size = part.sizes[0]
+        proved = {obligation.file.text for obligation in size.answers}
+        files = render_obligation_files(make_setting(extended, size.size, part.assumptions), part.clauses, size.uses)
+        scripts += [file.text for file in files if file.text not in proved]
+    responses = (solvers.z3_answers(script, seconds) for seconds in BUDGETS_SECONDS[1:] for script in scripts)
+    assert any(answer == "sat" for answer, _ in chain.from_iterable(responses)), "not refuted"
+
+
+@contextmanager
+def expect_refutation():
+    """Assert that Z3 decides every script in the block, and refutes one. Use this if the result hides the answers."""
+    solve, answers = solvers._solve, set()
+
+    def record(text, seconds, *others):
+        output = solve(text, max(seconds, SECONDS), *others)
+        answers.update(line for line in output.splitlines() if line in solvers.ANSWERS)
+        return output
+
+    with patch.object(solvers, "_solve", record):
+        yield
+    assert answers - {solvers.UNSAT} == {"sat"}, f"not refuted: {answers}"
