@@ -38,6 +38,11 @@ def test_cannot_be_interrupted():
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGUSR2})
     time.sleep(1000)
 
+@pytest.mark.timeout(0.5, func_only=True)
+def test_swallows_the_timeout():
+    with pytest.raises(BaseException):
+        time.sleep(1000)
+
 def test_still_runs(): pass
 """
 PROPERTY = """
@@ -101,7 +106,7 @@ def test_missing_tool_fails_only_if_required_and_packaged(run_pytest):
 def test_timeout_fails_one_test_and_the_run_continues(run_pytest):
     output = run_pytest(HANGS, "-n", "1")
     assert "Timeout: the test did not finish within 0.5 seconds" in output
-    assert "2 failed, 1 passed" in output
+    assert "3 failed, 1 passed" in output
     assert list_passed_tests(output) == ["test_still_runs"]
 
 

@@ -25,6 +25,7 @@ ATTEMPTS = 5
 MAX_RETRY_SECONDS = 10.0
 
 _CANCELLED = pytest.StashKey[threading.Event]()
+_HAS_EXPIRED = pytest.StashKey[bool]()
 _TIMER = pytest.StashKey[threading.Thread]()
 
 
@@ -38,6 +39,7 @@ def pytest_timeout_set_timer(item: pytest.Item, settings: pytest_timeout.Setting
     def interrupt(_: int, __: FrameType | None) -> None:
         __tracebackhide__ = True
         if not cancelled.is_set():
+            item.stash[_HAS_EXPIRED] = True
             raise Timeout(f"the test did not finish within {settings.timeout:g} seconds")
 
     def watch() -> None:
@@ -60,6 +62,16 @@ def pytest_timeout_cancel_timer(item: pytest.Item) -> bool:
         item.stash[_CANCELLED].set()
         item.stash[_TIMER].join()
     return True
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Fail a test that has swallowed its timeout, as `asyncio.gather(return_exceptions=True)` does."""
+    report = yield
+    if item.stash.get(_HAS_EXPIRED, False) and not report.failed:
+        report.outcome, report.longrepr = "failed", "The test continued only because its timeout interrupted it."
+    item.stash[_HAS_EXPIRED] = False
+    return report
 
 
 @pytest.hookimpl(wrapper=True)
