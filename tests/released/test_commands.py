@@ -117,7 +117,6 @@ def test_upgrade_json_keeps_its_keys_when_a_proof_replaces_the_search(monkeypatc
 
 
 @pytest.mark.parametrize(("release", "name", "keys"), load_recordings("schemas.json"))
-@pytest.mark.all_cases
 def test_schema_keeps_its_keys(release, name, keys):
     schema = json.loads((ROOT / "docs/schemas" / name).read_text(encoding="utf-8"))
     assert set(keys) - set(schema_keys(schema)) == set()

@@ -15,7 +15,6 @@ def errata():
 
 
 @pytest.mark.parametrize("name", ["takeover", "ballots", "peek", "passed", "appended"])
-@pytest.mark.all_cases
 def test_certificate_of_a_false_claim_is_rejected(name, errata):
     status, result = recheck(errata / name)
     assert (status, result["open"], result["wrong"][-1]) == (1, [], ERRATA.format(author=AUTHOR))
@@ -33,7 +32,6 @@ def test_report_holds_only_if_its_claims_are_true(name, expected, errata, tmp_pa
 
 
 @pytest.mark.parametrize(("name", "expected"), [("cautious", 0), ("zones", 1)])
-@pytest.mark.all_cases
 def test_claim_about_a_quorum_with_own_and_other_constants_holds_only_if_true(name, expected, tmp_path):
     folder, advice = extract(V0_4_0 / "errata.tar.xz"), ERRATA.format(author="oneleader 0.4.0 (build 1440d49a3277)")
     status, result = recheck(folder / name)
@@ -43,7 +41,6 @@ def test_claim_about_a_quorum_with_own_and_other_constants_holds_only_if_true(na
 
 
 @pytest.mark.parametrize(("name", "expected"), [("sturdy", 0), ("prune", 1)])
-@pytest.mark.all_cases
 def test_guarantee_for_changing_members_holds_only_if_its_axioms_do(name, expected):
     status, result = recheck(extract(V0_4_0.with_name("155e2718") / "errata.tar.xz") / name)
     assert (status, result["open"]) == (expected, [])

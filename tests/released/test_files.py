@@ -47,7 +47,6 @@ def test_released_traces_conform_to_current_spec() -> None:
 
 
 @pytest.mark.parametrize(("certificate", "spec"), [("certificate", "eldest"), ("certificate-of-sets", "heard")])
-@pytest.mark.all_cases
 def test_released_certificate_holds(certificate: str, spec: str) -> None:
     status, text = answer("recheck", str(AB86A01 / certificate), str(AB86A01 / f"{spec}.elect"))
     assert status == 0

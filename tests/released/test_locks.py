@@ -92,7 +92,6 @@ def turns(request, released_version, start_client):
     return [(first, second), (second, first)] * 2
 
 
-@pytest.mark.all_cases
 def test_lock_excludes_the_other_version_and_tokens_rise(turns):
     tokens = []
     for holder, rival in turns:

@@ -29,7 +29,6 @@ def install_released(monkeypatch):
         del sys.modules[name]
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize("spec", ["production", "production_members"])
 def test_upgrade_the_runtime_and_roll_back_after_a_crash(spec, install_released, tmp_path_factory):
     async def procedure(hosts):

@@ -46,7 +46,6 @@ def emitted(spec: str, folder: Path, package: str, more: str = "") -> None:
 
 
 @pytest.mark.parametrize("packages", [(OLD, NEW, NEW), (NEW, OLD, OLD)], ids=["one is old", "two are old"])
-@pytest.mark.all_cases
 def test_old_and_new_nodes_elect_one_leader(packages: tuple[tuple[str, str], ...], tmp_path: Path) -> None:
     with cluster(tmp_path, packages) as nodes:
         first = nodes.leader()

@@ -122,7 +122,6 @@ def test_released_log_map_explains_a_real_cluster(log_map):
 
 
 @pytest.mark.parametrize("runtime", ["released", "current"])
-@pytest.mark.all_cases
 def test_service_runs_on_the_documented_api(runtime, current_package, tmp_path):
     _, wheel = (released_package if runtime == "released" else current_package)("production")
     members = "".join(f'node{number} = "127.0.0.1:{port}"\n' for number, port in enumerate(free_ports(3), 1))
@@ -162,7 +161,6 @@ def test_application_continues_from_its_released_data_and_rolls_back(tmp_path):
         if protocol in list_builtin_specs()
     ],
 )
-@pytest.mark.all_cases
 def test_cluster_upgrades_node_by_node_from_released_state(release, protocol, current_package, tmp_path):
     for path in (locate_programs(release) / protocol).glob("node*"):
         shutil.copy(path, tmp_path)

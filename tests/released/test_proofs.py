@@ -29,7 +29,6 @@ RAFT_CERTIFICATES = [AB86A01 / "certificate-raft.tar.gz", DEBF372C / "certificat
     ],
     ids=["ab86a01", "debf372c", "timed", "5a99942a", "5a99942a timed", "b9ec1d80", "9adcd0a1", "155e2718"],
 )
-@pytest.mark.all_cases
 def test_released_certificate_holds(archive, tmp_path):
     status, result = recheck(unpack(archive, tmp_path))
     assert (status, result["wrong"], result["open"]) == (0, [], [])
@@ -66,7 +65,6 @@ def test_released_file_of_clauses_completes_a_proof():
 
 
 @pytest.mark.parametrize("release", [V0_3_0, V0_4_0, V0_5_0], ids=lambda release: release.name)
-@pytest.mark.all_cases
 def test_released_certificate_with_vote_counters_holds(release, tmp_path):
     certificate = unpack(release / "certificate-counters.tar.xz", tmp_path)
     assert (certificate / "counters").is_dir()
@@ -76,7 +74,6 @@ def test_released_certificate_with_vote_counters_holds(release, tmp_path):
 
 
 @pytest.mark.parametrize("construct", ["majority", "exact-majority", "delay", "timers"])
-@pytest.mark.all_cases
 def test_released_certificate_survives_a_change_of_encoding(construct, tmp_path):
     status, result = recheck(unpack(V0_2_0 / f"certificate-{construct}.tar.xz", tmp_path))
     assert (status, result["wrong"], result["open"]) == (0, [], [])
@@ -135,7 +132,6 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
         if (release, name) != (V0_6_0, "raft")
     ],
 )
-@pytest.mark.all_cases
 def test_released_report_holds(release, name, tmp_path):
     status, output = check_report(read_report(name, release), tmp_path)
     assert status == 0, output

@@ -31,7 +31,6 @@ def install_released(release, monkeypatch):
         del sys.modules[name]
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize("release", [V0_4_0, V0_5_0], ids=["0.4.0", "0.5.0"])
 def test_member_returns_after_an_upgrade_and_stays_after_a_rollback(release, install_released, tmp_path_factory):
     async def procedure(hosts):

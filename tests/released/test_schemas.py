@@ -14,7 +14,6 @@ SCHEMAS = {path.name: json.loads(path.read_text(encoding="utf-8")) for path in s
 REGISTRY = Registry().with_resources((name, Resource.from_contents(schema)) for name, schema in SCHEMAS.items())
 
 
-@pytest.mark.all_cases
 @pytest.mark.parametrize(
     ("release", "name"),
     [

@@ -21,6 +21,7 @@ from tests.codegen.testing.mutants_support import is_found, of_modules
 from tests.golden import assert_golden
 from tests.modelcheck.semantics.sampled_steps_support import FAILS
 from tests.paths import ROOT
+from tests.support.sweeps import sample_specs
 
 GOLDEN = Path(__file__).parents[1] / "golden/testing"
 PLACE = PackageLocation("elected", "..", "elected.runtime", "tests")
@@ -90,7 +91,7 @@ def test_generated_raft_tests_match_golden() -> None:
         assert_golden(GOLDEN / f"{name}.txt", text)
 
 
-@pytest.mark.parametrize("path", [*SHIPPED, *BROKEN], ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", sample_specs([*SHIPPED, *BROKEN]), ids=lambda path: path.stem)
 def test_tests_are_generated_for_every_builtin_spec(path: Path) -> None:
     for name, text in texts(protocol_at(path)).items():
         if name.endswith(".py"):

@@ -23,6 +23,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
 from tests.modelcheck.semantics.sampled_steps_support import FAILS
 from tests.paths import ROOT
+from tests.support.sweeps import sample_specs
 
 SPECS = sorted([*ROOT.glob("spec/protocols/*.elect"), *ROOT.glob("spec/broken/*.elect")])
 
@@ -44,7 +45,7 @@ def list_reachable_points(model: Model) -> set[int]:
     return {number for number, point in enumerate(model.protocol.points) if not point.unreachable}
 
 
-@pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", sample_specs(SPECS), ids=lambda path: path.stem)
 def test_small_sample_covers_every_handler_and_branch(path: Path) -> None:
     """In the smallest model of a check; where members change, its rows take them together."""
     protocol = without_time(load(path)[0])

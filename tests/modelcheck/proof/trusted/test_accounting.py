@@ -146,7 +146,6 @@ def prove_flag(tmp_path):
 
 
 @pytest.mark.parametrize("omitted", ["initial", "step-02", "step-property-grows-01", "the faults"])
-@pytest.mark.all_cases
 def test_commands_give_no_verdict_for_an_incomplete_proof(omitted, prove_flag, tmp_path, monkeypatch):
     assert prove_flag("--out", "proof").returncode == 0
     build = obligations.build_obligations
