@@ -68,7 +68,7 @@ verify: $(RUNTIME) ## check the default election on 3, 4 and 5 nodes, then prove
 	$(BIN)/oneleader prove spec/protocols/production.elect
 
 # Many tests wait for processes and timers, so there are more workers than the two cores that the time budgets assume.
-JOBS   ?= 3
+JOBS   ?= 4
 # A number below 2^32 that selects other examples for the property tests. It also fixes the order of sets, on which
 # an example can depend.
 SEED    =
