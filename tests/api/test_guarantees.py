@@ -46,18 +46,25 @@ def test_obstacle_is_the_reason_that_the_generator_gives(tmp_path):
     assert str(refusal.value).endswith(find_generation_obstacle(protocol))
 
 
-def test_proof_and_certificate_omit_the_guarantees(tmp_path, reused_results):
-    status, output = answer("prove", str(CHOOSER), "--sizes", "3", "--json", "--out", str(tmp_path / "proof"))
+@pytest.fixture(scope="module")
+def chooser(tmp_path_factory):
+    """The spec with the invariant of its released certificate, which spares the prover a search."""
+    certificate = parse_report(read_report("chooser", V0_3_0)).certificate
+    return str(unpack(certificate, tmp_path_factory.mktemp("chooser")) / "proof.elect")
+
+
+def test_proof_and_certificate_omit_the_guarantees(chooser, tmp_path, reused_results):
+    status, output = answer("prove", chooser, "--sizes", "3", "--json", "--out", str(tmp_path / "proof"))
     assert status == 0
     assert [entry["proved"] for entry in json.loads(output)["guarantees"]] == [False, False]
     assert "guarantees" not in json.loads((tmp_path / "proof" / "manifest.json").read_text(encoding="utf-8"))
-    lines = answer("prove", str(CHOOSER), "--sizes", "3")[1].splitlines(keepends=True)
+    lines = answer("prove", chooser, "--sizes", "3")[1].splitlines(keepends=True)
     gaps = next(number for number, line in enumerate(lines) if line.startswith("Not covered"))
     assert_golden(GOLDEN / "prove_without_node.txt", "".join([*lines[gaps : gaps + 4], lines[-1]]))
 
 
-def test_report_claims_only_what_holds_for_the_spec(tmp_path):
-    assert answer("report", str(CHOOSER), "--out", str(tmp_path / "report.html"))[0] == 0
+def test_report_claims_only_what_holds_for_the_spec(chooser, tmp_path):
+    assert answer("report", chooser, "--out", str(tmp_path / "report.html"))[0] == 0
     html = (tmp_path / "report.html").read_text(encoding="utf-8")
     report = parse_report(html).report
     assert [claim.text.values["claim"].kind for claim in report.claims] == ["claim.proved"]

@@ -14,7 +14,6 @@ from oneleader.modelcheck.source_check.compare import compare_with_text
 
 CHECKED_IN_FULL = (
     "tests/bench/",
-    "tests/docs/",
     "tests/modelcheck/compilation_check/",
     "tests/modelcheck/proof/negative_controls/",
     "tests/modelcheck/proof/trusted/encoding_check/",

@@ -327,7 +327,8 @@ def test_documented_bundle_and_upgrade_commands_work(tmp_path: Path) -> None:
 
 def test_static_cluster_upgrades_to_dynamic_membership(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONPATH", f"{tmp_path}:{PYTHONPATH}")
-    made = run_cli("generate", SPEC, "--upgrades", "raft", "--out", "founded", cwd=tmp_path)
+    small = "--within", "2 nodes, term <= 1, version <= 1"
+    made = run_cli("generate", SPEC, "--upgrades", "raft", *small, "--out", "founded", cwd=tmp_path)
     assert "only by a full-cluster restart" in made.stdout, made.stdout + made.stderr
     with nodes((sys.executable, "-m", "oneleader.generated.raft"), tmp_path) as fixed:
         first, token = eventually(fixed.leader, "a leader")

@@ -17,7 +17,7 @@ import pytest
 from oneleader.spec.builtin import list_builtin_specs
 from tests.compiler import needs_compiler
 from tests.paths import ROOT
-from tests.support.commands import BAD_INPUT, HOLDS, UNKNOWN, VIOLATED, cli_environment
+from tests.support.commands import BAD_INPUT, HOLDS, UNKNOWN, VIOLATED, cli_environment, run_cli
 
 INTERRUPTED = 130
 SIMULATE = ("simulate", "raft", "--runs", "4", "--seconds", "1", "--jobs", "1")
@@ -212,10 +212,10 @@ def test_checkpoint_is_keyed_by_spec_version_command_and_options(commands: Comma
     changed.write_text(list_builtin_specs()["raft"].read_text(encoding="utf-8") + "# more\n", encoding="utf-8")
 
     def refusal(*asked: str) -> str:
-        done = commands.resumed(*asked)
-        assert (done.status, done.shown) == (BAD_INPUT, "")
-        assert "again to resume" not in done.told
-        return done.told
+        done = run_cli(*asked, "--resume", commands.folder)
+        assert (done.returncode, done.stdout) == (BAD_INPUT, "")
+        assert "again to resume" not in done.stderr
+        return done.stderr
 
     assert "--on" in refusal(*SIMULATE, "--on", "nowhere")
 

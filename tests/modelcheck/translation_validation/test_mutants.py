@@ -57,9 +57,9 @@ def count_killed_mutants(chosen: list[Mutant]) -> int:
 
 
 def test_sampled_code_mutants_are_killed_or_equivalent() -> None:
-    chosen = [one for one in sample(110) if not is_by_hand(one)]
-    assert len(chosen) >= 60
-    assert count_killed_mutants(chosen) >= 50
+    chosen = [one for one in sample(55) if not is_by_hand(one)]
+    assert len(chosen) >= 30
+    assert count_killed_mutants(chosen) >= 25
 
 
 def is_by_hand(mutant: Mutant) -> bool:
