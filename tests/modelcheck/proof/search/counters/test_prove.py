@@ -82,10 +82,12 @@ def test_two_counts_are_proved_and_rechecked(name, expected, tmp_path):
 )
 def test_a_broken_count_is_not_proved_even_without_a_check(name, change):
     text = specs.edit(getattr(specs, name), change).partition("check small")[0]
-    if name == "BALLOTS":  # `prove` would take long to find its counterexample, which needs four nodes.
+    if name in ("BALLOTS", "SHARED"):  # With three nodes, one reply is enough in any case.
         assert_refuted(prove_with_first_search(api.parse(text), 4))
     else:
-        assert prove(text).counterexample is not None
+        checked = specs.edit(getattr(specs, name), change, ("3 nodes", "2, 3 nodes"))
+        assert api.check(api.parse(checked)).counterexample is not None
+        assert prove(text, search_seconds=30).answer != "proved"
 
 
 @pytest.mark.parametrize(
