@@ -85,7 +85,8 @@ def replay_events(text: str, protocol: Protocol) -> Regression:
             return replace(result, answer=ReplayAnswer.VIOLATED)
         # This run never failed, so an event that cannot happen is no sign of a fix.
         is_complete = result.answer is ReplayAnswer.PASSES and result.possible_events == len(file.steps)
-        return replace(result, answer=ReplayAnswer.NO_VIOLATION if is_complete else ReplayAnswer.UNKNOWN)
+        answer = ReplayAnswer.NO_VIOLATION if is_complete else ReplayAnswer.UNKNOWN
+        return replace(result, answer=answer, notes=(*result.notes, *describe_omitted_properties(result.trace)))
     if file.spec.sha256 == protocol.source.sha256:
         return _report_failure(replay(read_trace(text, protocol)))
     return _search_events(file, protocol, file.shows.property)
@@ -98,6 +99,8 @@ def _search_events(file: File, protocol: Protocol, name: str) -> Regression:
     checked = list_applicable_properties(model, (event.outline.kind for event in events))
     if name and not is_about_the_future(model, name) and all(item.name != name for item in checked):
         raise TraceError(f"the spec has no property `{name}` that this run could violate")
+    if not name:  # A property applies up to the first fault that it excludes.
+        checked = list_applicable_properties(model, ())
     search = _EventSearch(file, protocol, name, events, sorted(checked, key=lambda item: item.name != name))
     # If the spec now rules out the recorded constants, the same events may fail with others.
     for fixed in dict.fromkeys((read_constants(file, model), ())):
@@ -122,6 +125,13 @@ def list_applicable_properties(model: Model, steps: Iterable[StepKind]) -> list[
         for item in list_checked_properties(model)
         if item.is_violation and (item.declared is None or not item.declared.without & faults)
     ]
+
+
+def describe_omitted_properties(trace: Trace) -> Iterator[str]:
+    """Yield a note if a run has a fault that some safety properties exclude."""
+    checked = list_applicable_properties(trace.model, (step.step.kind for step in trace.steps))
+    if names := [i.name for i in list_checked_properties(trace.model) if i.is_violation and i not in checked]:
+        yield f"Not checked to the end, because of a fault that it excludes: {', '.join(names)}."
 
 
 def _report_failure(trace: Trace) -> Regression:
@@ -180,6 +190,8 @@ class _EventSearch:
 
         def report(violated: list[CheckedProperty], steps: tuple[Successor, ...]) -> Iterator[Regression]:
             for item in violated:
+                if item not in list_applicable_properties(model, (step.step.kind for step in steps)):
+                    continue
                 unviolated.remove(item)
                 trace = fit_bounds(Trace(model, start, steps), self.protocol)
                 yield _report_failure(replace(trace, violation=explain_violation(trace, item)))

@@ -9,7 +9,13 @@ from itertools import islice
 
 from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.replay.event_models import fit_bounds, is_allowed, iter_assignments
-from oneleader.modelcheck.replay.regression import MAX_VISITS, Regression, ReplayAnswer, list_applicable_properties
+from oneleader.modelcheck.replay.regression import (
+    MAX_VISITS,
+    Regression,
+    ReplayAnswer,
+    describe_omitted_properties,
+    list_applicable_properties,
+)
 from oneleader.modelcheck.replay.trace_file import list_constants
 from oneleader.modelcheck.replay.trace_writer import TraceError
 from oneleader.modelcheck.scenario.parsing import Line, Scenario
@@ -147,11 +153,8 @@ class _Player:
         return Regression(ReplayAnswer.VIOLATED, reason, trace, tuple(self._list_notes()))
 
     def _report(self, answer: ReplayAnswer, reason: str) -> Regression:
-        notes = list(self._list_notes())
-        checked = list_applicable_properties(self._model, self._kinds)
-        if omitted := [i.name for i in list_checked_properties(self._model) if i.is_violation and i not in checked]:
-            notes.append(f"Not checked to the end, because of a fault that it excludes: {', '.join(omitted)}.")
-        return Regression(answer, reason, self._build_trace(frozenset()), tuple(notes))
+        trace = self._build_trace(frozenset())
+        return Regression(answer, reason, trace, (*self._list_notes(), *describe_omitted_properties(trace)))
 
     def _build_trace(self, without: frozenset[FaultKind]) -> Trace:
         """Repeat the run in the spec itself, with bounds that contain it and without some faults that it lacks."""

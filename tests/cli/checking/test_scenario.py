@@ -180,6 +180,16 @@ def test_find_rejects_a_process_that_no_check_has():
         api.find(api.parse(RELAY), "node4.sent")
 
 
+@pytest.mark.parametrize(("position", "status"), [(1, 0), (2, 1)])
+def test_saved_run_is_checked_up_to_an_excluded_fault(play, tmp_path, position, status):
+    lines = [WRITE, RECEIVE]
+    lines.insert(position, "node1 crashes and restarts")
+    trace = play(RELAY.replace("seen < 2", "seen < 8"), "2 nodes", *lines).outcome.trace
+    (tmp_path / "run.json").write_text(json.dumps(api.Run(trace).to_json()))
+    result = api.replay_events(api.parse(RELAY.replace("small:", "small without restart:")), tmp_path / "run.json")
+    assert (result.exit_status, bool(result.outcome.notes)) == (status, status == 0)
+
+
 def test_wording(tmp_path):
     (tmp_path / "my.elect").write_text(RELAY)
     results = []
