@@ -11,7 +11,12 @@ from itertools import chain, product
 
 from oneleader.modelcheck.semantics.likely_arguments import combine_arguments
 from oneleader.modelcheck.semantics.model import Model, Packet, State, Step, StepKind, Successor, packet_order
-from oneleader.modelcheck.semantics.reference import enumerate_values, iter_candidate_steps
+from oneleader.modelcheck.semantics.reference import (
+    CandidateStep,
+    enumerate_values,
+    iter_candidate_steps,
+    iter_deliveries,
+)
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec import types
 from oneleader.spec.environment import ProcessStep, find_step
@@ -145,13 +150,25 @@ def match_step(model: Model, state: State, written: WrittenStep) -> Successor | 
     numbers = sorted({int(number) for number in re.findall(r"\b[0-9]+\b", written.text)})
     wanted = _normalize(written.text)
     matches = []
-    for offer in iter_candidate_steps(model, state, partial(combine_arguments, model, numbers)):
+    offers = iter_candidate_steps(model, state, partial(combine_arguments, model, numbers))
+    for offer in chain(offers, _iter_implicit_steps(model, state)):
         text = describe_step(model, offer.step)
         if wanted in (_normalize(text), _normalize(text.partition(CHOICE)[0])):
             result = offer.taken()
             if result.taken or result.failure or offer.step.kind not in (StepKind.ACTION, StepKind.INPUT):
                 matches.append(result)
     return max(matches, key=lambda match: packet_order(match.step.packet) if match.step.packet else (), default=None)
+
+
+def _iter_implicit_steps(model: Model, state: State) -> Iterator[CandidateStep]:
+    """Yield the duplicates and losses of a monotonic message set, which are deliveries and stuttering steps."""
+    if not model.network.is_growing_set:
+        return
+    for offer in iter_deliveries(model, state):
+        yield offer._replace(step=offer.step._replace(kind=StepKind.DELIVER_AND_KEEP))
+    for packet in state.packets:
+        loss = Step(StepKind.LOSE, packet=packet)
+        yield CandidateStep(loss, partial(Successor, loss, state, None, None, frozenset(), ()))
 
 
 def _normalize(text: str) -> str:
