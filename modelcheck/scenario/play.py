@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import partial, reduce
 from itertools import islice
 
 from oneleader.modelcheck.render.layout import join_words
@@ -31,7 +32,16 @@ from oneleader.modelcheck.traces.explain import explain_violation
 from oneleader.modelcheck.traces.shrink import is_hit
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.protocol import FaultKind, LeaderQuantification, MessageQuantification, Property
+from oneleader.spec.analysis.conditions import conjuncts
+from oneleader.spec.protocol import (
+    Connective,
+    Expression,
+    FaultKind,
+    LeaderQuantification,
+    Logical,
+    MessageQuantification,
+    Property,
+)
 from oneleader.spec.traversal import find_reads, walk_with_callees
 
 
@@ -52,15 +62,17 @@ def _lift_bounds(model: Model, scenario: Scenario) -> Model:
 
 
 def _choose_constants(scenario: Scenario) -> Model:
-    """Return the model with the first values of the constants that meet all conditions which read nothing else."""
+    """Return the model with the first values of the constants that meet all conjuncts which read nothing else."""
     model = scenario.model
     if not model.given:
         return model
-    conditions = {line.span.line: line.content.bind(model) for line in scenario.lines if isinstance(line.content, Goal)}
-    conditions = {number: claim for number, claim in conditions.items() if _reads_only_constants(model, claim)}
+    claims = {line.span.line: line.content.bind(model) for line in scenario.lines if isinstance(line.content, Goal)}
+    conditions = {number: part for number, claim in claims.items() if (part := _restrict_to_constants(model, claim))}
     goals = [CheckedProperty(claim.name, False, False, claim) for claim in conditions.values()]
+    limits = model.caps.variables
     for given in islice(iter_assignments(model, ()), MAX_VISITS):
-        if is_allowed(model, given):
+        is_within_bounds = all(max(values) <= limits[place] for place, values in given if place in limits)
+        if is_within_bounds and is_allowed(model, given):
             candidate = replace(model, given=given)
             start = _initialize(candidate)
             if all(is_hit_in_state(candidate, goal, start) for goal in goals):
@@ -71,10 +83,16 @@ def _choose_constants(scenario: Scenario) -> Model:
     raise TraceError(f"no values of the constants were found that meet {lines}, the bounds and the spec's assumptions")
 
 
-def _reads_only_constants(model: Model, claim: Property) -> bool:
-    nodes = walk_with_callees(model.protocol, claim.expression)
+def _restrict_to_constants(model: Model, claim: Property) -> Property | None:
+    """Return a condition with only its conjuncts about constants, or None if it has none."""
+    parts = [part for part in conjuncts(claim.expression) if _reads_only_constants(model, part)]
+    return replace(claim, expression=reduce(partial(Logical, Connective.AND), parts)) if parts else None
+
+
+def _reads_only_constants(model: Model, condition: Expression) -> bool:
+    nodes = walk_with_callees(model.protocol, condition)
     reads_history = any(isinstance(node, MessageQuantification | LeaderQuantification) for node in nodes)
-    return not reads_history and find_reads(model.protocol, claim.expression) <= list_constants(model).keys()
+    return not reads_history and find_reads(model.protocol, condition) <= list_constants(model).keys()
 
 
 def _initialize(model: Model) -> State:

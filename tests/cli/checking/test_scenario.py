@@ -32,6 +32,7 @@ check quick: 3 nodes, seen <= 2, write.value <= 2
 """
 QUEUES = RELAY + "network: loss\n"
 RANKED = RELAY.replace("    sent:", "    given rank: int 0..1\n    sent:", 1)
+UNLIMITED = RANKED.replace("int 0..1", "nat").replace("3 nodes,", "3 nodes, rank <= 3,")
 FOUNDED = RELAY.replace("    sent:", "    durable members: set of node = founders\n    sent:", 1)
 NAP = """\
 protocol nap
@@ -81,6 +82,8 @@ SCENARIOS = {
     "loss in a set": (RELAY, ["2 nodes", WRITE, "tell(7) from node1 to node2 is lost"], 0, 1),
     "loss of nothing": (RELAY, ["2 nodes", "tell(7) from node1 to node2 is lost"], 3, 0),
     "duplicate in a set": (RELAY, ["2 nodes", WRITE, "node2 receives a duplicate of tell(7) from node1"], 1, 2),
+    "constants in conjuncts": (RANKED, ["2 nodes", "node1.rank == 1 and node1.sent and node2.rank == 0"], 0, 1),
+    "bounded constants": (UNLIMITED + "safety low: rank < 2\n", ["3 nodes, rank <= 1", WRITE], 0, 1),
     "time": (NAP, ["1 node", "2 s pass", "node1: timeout nap"], 1, 3),
     "deadline": (NAP, ["1 node", "3 s pass"], 3, 2),
     "excluded fault": (NAP, ["1 node", "node1.elapsed(nap) > 4", "node1.awake"], 0, 5),
