@@ -8,6 +8,7 @@ from difflib import get_close_matches
 from fractions import Fraction
 from functools import partial
 from itertools import chain, product
+from typing import assert_never
 
 from oneleader.modelcheck.semantics.likely_arguments import combine_arguments
 from oneleader.modelcheck.semantics.model import Model, Packet, State, Step, StepKind, Successor, packet_order
@@ -20,10 +21,9 @@ from oneleader.modelcheck.semantics.reference import (
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec import types
 from oneleader.spec.environment import ProcessStep, find_step
-from oneleader.spec.formatting.show import show_duration
+from oneleader.spec.formatting.show import show_duration, show_value
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import OnAction
-from oneleader.spec.traversal import find_nodes
 
 MAX_TICKS = 10_000
 MILLISECONDS = {"ms": 1, "s": 1_000, "min": 60_000}
@@ -33,6 +33,7 @@ ORIGIN = re.compile(r" \((sent (in|at) [^()]*|lines? [\d, ]+|\d+ steps)\)$")
 """The remark that a chart prints after a step."""
 TIME = re.compile(r"([0-9]{1,9}(?:\.[0-9]{1,9})?) ?(ms|s|min) pass(?:es)?")
 ARGUMENTS = re.compile(r"\((.*)\)")
+POSITIVE = "[1-9][0-9]{0,17}"
 CHOICE = ", choosing "
 
 
@@ -73,10 +74,12 @@ def parse_step(model: Model, line: str) -> WrittenStep:
     example, step = examples[outline]
     if _reduce_to_shape(action) != _reduce_to_shape(example):
         raise StepTextError("the arguments do not match the declaration", f"write them as in `{example}`")
-    known = {*map(str, chain(*model.names)), "true", "false", "none", *_list_enum_values(model, step)}
-    for word in re.findall(r"\w+", " ".join((*ARGUMENTS.findall(action), *chosen.split(" and ")))):
-        if word not in known and not re.fullmatch(r"[0-9]{1,18}", word):
-            raise StepTextError(f"unknown value `{word}`", f"write the values as in `{example}`")
+    values = "|".join(_list_value_patterns(model, step))
+    names = "|".join(map(str, chain(*model.names)))
+    for words, pattern in ((ARGUMENTS.findall(action), values), (chosen.split(" and "), names)):
+        for word in re.findall(r"-?\w+", " ".join(words)):
+            if not re.fullmatch(pattern, word):
+                raise StepTextError(f"invalid value `{word}`", f"write the values as in `{example}`")
     return WrittenStep(text)
 
 
@@ -127,13 +130,32 @@ def _pick_value(model: Model, type_: types.Type) -> types.Value:
     return 1 if types.is_nat(type_) else enumerate_values(model, type_)[0]
 
 
-def _list_enum_values(model: Model, step: Step) -> Iterator[str]:
+def _list_value_patterns(model: Model, step: Step) -> Iterator[str]:
+    """Yield regular expressions for the words that can occur in the arguments of a step."""
     declared: list[types.Type] = []
     if step.packet is not None:
         declared = [type_ for _, type_ in model.messages[step.packet.message].parameters]
     elif step.kind is StepKind.INPUT and step.process is not None:
         declared = [parameter.type for parameter in model.get_input(step.process.kind, step.name).parameters]
-    return (value for enum in find_nodes(tuple(declared), types.EnumType) for value in enum.values)
+    return (_build_value_pattern(model, type_) for type_ in declared)
+
+
+def _build_value_pattern(model: Model, type_: types.Type) -> str:
+    match type_:
+        case types.BoolType() | types.EnumType() | types.ProcessType():
+            return "|".join(show_value(value, type_) for value in enumerate_values(model, type_))
+        case types.NatType():
+            return f"0|{POSITIVE}"
+        case types.IntType() | types.NumberType():
+            return f"0|-?{POSITIVE}"
+        case types.OptionType(inner):
+            return f"none|{_build_value_pattern(model, inner)}"
+        case types.SetType(member):
+            return _build_value_pattern(model, member)
+        case types.MapType(key, value):
+            return f"{_build_value_pattern(model, key)}|{_build_value_pattern(model, value)}"
+        case _:
+            assert_never(type_)
 
 
 def _reduce_to_shape(text: str) -> str:
