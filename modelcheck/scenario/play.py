@@ -155,6 +155,8 @@ class _Player:
         result = reach_condition(self._model, self._state, goal.bind(self._model))
         if result is NoRun.UNREACHABLE:
             raise _BlockedError("cannot be reached within the bounds")
+        if result is NoRun.UNREACHABLE_WITH_ERRORS:
+            raise _BlockedError("cannot be reached within the bounds, but some runs end in a runtime error")
         if result is NoRun.OVER_BUDGET:
             raise _BlockedError("was not reached by a limited search; add a step or a nearer condition before it")
         if not result.is_shortest:

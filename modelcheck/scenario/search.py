@@ -28,6 +28,7 @@ from oneleader.spec.types import ProcessType, Value
 
 class NoRun(Enum):
     UNREACHABLE = auto()
+    UNREACHABLE_WITH_ERRORS = auto()
     OVER_BUDGET = auto()
 
 
@@ -79,6 +80,7 @@ class _ConditionSearch:
             if isinstance(node.type, ProcessType)
         )
         self._targets: dict[object, tuple[Name, ...]] = {}
+        self._has_errors = False
 
     def run(self, budget: int, *, is_focused: bool, calls_inputs: bool = True) -> Continuation | NoRun:
         if not self._find_targets(self._start):
@@ -96,7 +98,9 @@ class _ConditionSearch:
                 if (key := self._abstract(after) if is_focused else after.state) not in seen:
                     seen.add(key)
                     queue.append((after, (*steps, step)))
-        return NoRun.OVER_BUDGET if queue else NoRun.UNREACHABLE
+        if queue:
+            return NoRun.OVER_BUDGET
+        return NoRun.UNREACHABLE_WITH_ERRORS if self._has_errors else NoRun.UNREACHABLE
 
     def _abstract(self, position: _Position) -> object:
         """Return what the focused search distinguishes in a position."""
@@ -112,6 +116,7 @@ class _ConditionSearch:
     def _iter_all(self, state: State) -> Iterator[tuple[Successor, _Position]]:
         own = (step for name in self._everyone for step in self._cache.list_process_steps(state, name))
         for step in chain(own, self._cache.list_environment_steps(state)):
+            self._has_errors |= step.failure is not None
             if step.state is not None:
                 yield step, _Position(step.state)
 

@@ -200,6 +200,12 @@ def test_saved_run_is_checked_up_to_an_excluded_fault(play, tmp_path, position, 
     assert (result.exit_status, bool(result.outcome.notes)) == (status, status == 0)
 
 
+def test_unreachable_condition_mentions_runtime_errors(play):
+    spec = RELAY.replace("faults: restart, partition", "faults: none")
+    failing, sound = (play(spec, "2 nodes", f"node1: input write({value})", "node2.seen == 9") for value in (9, 8))
+    assert failing.exit_status == sound.exit_status == 3 and failing.reason != sound.reason
+
+
 def test_wording(tmp_path):
     (tmp_path / "my.elect").write_text(RELAY)
     results = []
