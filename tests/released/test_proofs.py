@@ -5,9 +5,12 @@ import shutil
 import pytest
 from msgspec.structs import replace
 
+from oneleader.modelcheck.search.options import EngineOptions
+from oneleader.modelcheck.traces.shrink import Shrinker
+from oneleader.tools.report import collect
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
-from oneleader.tools.report.verify import ASSET, TOTAL_SECONDS, parse_report
+from oneleader.tools.report.verify import ASSET, TOTAL_SECONDS, ReceivedReport, parse_report
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
 from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
@@ -135,6 +138,19 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
 def test_released_report_holds(release, name, tmp_path):
     status, output = check_report(read_report(name, release), tmp_path)
     assert status == 0, output
+
+
+def test_released_counterexample_is_verified_beyond_the_budget_for_shortening(monkeypatch, tmp_path):
+    monkeypatch.setattr(collect, "EngineOptions", lambda **_: EngineOptions(reduced_after=1, shortening_words=1))
+    html = read_report("vote_forgotten", V0_6_0)
+    # Editing happens to find the shortest run of this spec, so the status alone would not show that the search ran.
+    edits = []
+    monkeypatch.setattr(Shrinker, "shrink", lambda *arguments: edits.append(arguments))
+    status, output = check_report(html, tmp_path)
+    assert status == 0 and not edits, output
+    monkeypatch.setattr(ReceivedReport, "has_shortest_runs", False)
+    check_report(html, tmp_path)
+    assert edits
 
 
 def test_report_with_a_proof_for_a_worse_network_holds(tmp_path):
