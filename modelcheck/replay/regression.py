@@ -80,6 +80,9 @@ def replay_events(text: str, protocol: Protocol) -> Regression:
     file = decode_trace(text)
     validate_positions(file)
     if file.shows is None or file.shows.result != "violated":
+        is_about_liveness = any(mark is not None for mark in (file.loop_from, file.calm_after, file.at_rest))
+        if is_about_liveness or (file.shows is not None and file.shows.result != "witnessed"):
+            raise TraceError("the trace is damaged: `shows` names no violated property; save the run again")
         result = _search_events(file, protocol, "")
         if result.answer is ReplayAnswer.FAILS:
             return replace(result, answer=ReplayAnswer.VIOLATED)

@@ -206,6 +206,16 @@ def test_unreachable_condition_mentions_runtime_errors(play):
     assert failing.exit_status == sound.exit_status == 3 and failing.reason != sound.reason
 
 
+@pytest.mark.parametrize(
+    "damage", [{"shows": {"result": "violatd", "property": "small", "text": "", "clauses": []}}, {"loop_from": 0}]
+)
+def test_damaged_counterexample_does_not_pass_as_a_plain_run(play, tmp_path, damage):
+    run = api.Run(play(RELAY, "2 nodes", WRITE).outcome.trace)
+    (tmp_path / "run.json").write_text(json.dumps(run.to_json() | damage))
+    with pytest.raises(api.InputError):
+        api.replay_events(api.parse(RELAY), tmp_path / "run.json")
+
+
 def test_wording(tmp_path):
     (tmp_path / "my.elect").write_text(RELAY)
     results = []
