@@ -110,7 +110,7 @@ def test_tasks_that_the_program_cancels_run_again(tmp_path):
     def list_tasks():
         tasks = {task.get_coro().__name__: task for task in asyncio.all_tasks()}
         return {
-            name: tasks[name] for name in ("supervise_disk", "_check_connections", "_keep_published") if name in tasks
+            name: tasks[name] for name in ("supervise_disk", "_check_connections", "_poll_endpoint") if name in tasks
         }
 
     async def main():
