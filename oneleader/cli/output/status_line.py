@@ -17,7 +17,6 @@ from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdo
 from typing import Any, TextIO, cast
 
 from oneleader.cli.output.terminal import FilteredStream, unwrap_stream
-from oneleader.modelcheck.base.threads import mark_fork_safe
 from oneleader.spec.control_characters import to_single_line
 
 SLOW_SECONDS = 1.5
@@ -169,6 +168,8 @@ def _make_status(title: str) -> StatusLine | StatusLog:
 @contextmanager
 def show_status_when_slow(title: str) -> Iterator[None]:
     """Keep the status on standard error up to date during the block."""
+    from oneleader.modelcheck.base.threads import mark_fork_safe  # `run` must not import the checker.
+
     if sys.stderr is None or sys.stdout is None:
         yield
         return
