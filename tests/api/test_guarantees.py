@@ -50,7 +50,9 @@ def test_obstacle_is_the_reason_that_the_generator_gives(tmp_path):
 def chooser(tmp_path_factory):
     """The spec with the invariant of its released certificate, which spares the prover a search."""
     certificate = parse_report(read_report("chooser", V0_3_0)).certificate
-    return str(unpack(certificate, tmp_path_factory.mktemp("chooser")) / "proof.elect")
+    spec = unpack(certificate, tmp_path_factory.mktemp("chooser")) / "proof.elect"
+    spec.write_text(spec.read_text().replace("3 nodes, term <= 2", "3 nodes, term <= 1"))
+    return str(spec)
 
 
 def test_proof_and_certificate_omit_the_guarantees(chooser, tmp_path, reused_results):

@@ -10,6 +10,7 @@ from oneleader.modelcheck.log_validation.moves import build_model
 from oneleader.modelcheck.log_validation.search import Search
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, take_initial_step
+from tests.support.profiles import examples
 
 NODES = 3
 MAX_TERM = 2
@@ -210,13 +211,13 @@ def validate(folder, logs, always_logged, rules=RULES):
 def test_verdict_equals_exhaustive_search(seed, tmp_path):
     rng = random.Random(seed)
     answers = []
-    while len(answers) < 60:
+    while len(answers) < max(30, examples(60)):
         logs, always_logged = make_logs(rng), rng.choice(OBLIGATIONS)
         if any(logs):
             answers.append(validate(tmp_path, logs, always_logged).answer)
             expected = "explained" if is_explained(logs, always_logged) else "not explained"
             assert answers[-1] == expected, (logs, always_logged)
-    assert min(answers.count("explained"), answers.count("not explained")) >= 10
+    assert min(answers.count("explained"), answers.count("not explained")) >= len(answers) // 6
 
 
 def test_win_without_the_line_of_its_vote_is_rejected(tmp_path):

@@ -143,7 +143,7 @@ def test_partial_order_reduction_uses_the_standard_engine():
 
 
 def test_switch_during_a_reduced_search_keeps_the_outcome():
-    emitted = unique(emit(oracle(3, 3), Reductions(partial_order=True)), "reduced")
+    emitted = unique(emit(oracle(3, 4), Reductions(partial_order=True)), "reduced")
     explorer = compile_tiered(emitted, UNOPTIMISED_RUN)
     with NativeSearch(explorer, Limits(threads=2)) as running:
         outcome = running.run(make_build_rotator(explorer), every=0.001)
