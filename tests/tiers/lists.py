@@ -11,11 +11,11 @@ EXHAUSTIVE = Path("tests/tiers/exhaustive.txt")
 EXEMPT = Path("tests/tiers/exempt.txt")
 """The functions that have no case in the gate, each under its reason."""
 
-_SLOW_MODULE = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.slow\b", re.MULTILINE)
+_SLOW_MODULE = re.compile(r"^pytestmark = (?:.*\n )*.*\bpytest\.mark\.slow\b", re.MULTILINE)
 
 
 def is_slow_module(path: Path) -> bool:
-    """Return whether `slow` is a module's first marker. Reading the text is much faster than importing the module."""
+    """Return whether a module has the marker `slow`. Reading the text is much faster than importing the module."""
     return path.match("test_*.py") and _SLOW_MODULE.search(path.read_text(encoding="utf-8")) is not None
 
 

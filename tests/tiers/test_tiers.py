@@ -18,7 +18,7 @@ def test_every_function_has_a_case_in_the_gate_unless_it_is_exempt(pytestconfig)
     assert sorted(pytestconfig.stash[OUTSIDE_THE_GATE] - read_list(ROOT / EXEMPT)) == []
 
 
-def test_slow_is_used_only_as_the_first_marker_of_a_module():
+def test_slow_is_used_only_on_whole_modules():
     """Anywhere else, it would have no effect on `make test`."""
     fast_modules = [path for path in (ROOT / "tests").rglob("*.py") if not is_slow_module(path)]
     assert [path for path in fast_modules if re.search(r"mark\.slow\b", path.read_text(encoding="utf-8"))] == []
