@@ -5,7 +5,8 @@ from functools import cache
 from itertools import chain
 from unittest.mock import patch
 
-from oneleader.modelcheck.proof import induction
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof import induction, prove_counters
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.attempts import make_setting
 from oneleader.modelcheck.proof.search.searches import plan_searches
@@ -13,6 +14,7 @@ from oneleader.modelcheck.proof.trusted import solvers
 from oneleader.modelcheck.proof.trusted.clauses import append_clauses
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.solving.size_problem import render_obligation_files
+from tests.modelcheck.proof.questions import instance_of
 
 SECONDS = 120.0
 """The limit of a query that has an answer. Only a broken test reaches it."""
@@ -52,12 +54,33 @@ def prove_as_written(protocol, size, seconds=SECONDS):
     return prove(protocol, ProofOptions((size,), search=False, seconds=seconds))
 
 
-def prove_with_first_search(protocol, size):
-    """Let the first search for an invariant run to its end, and skip those that only a time limit would stop."""
-    with patch.object(induction, "plan_searches", lambda *given: plan_searches(*given)[:1]):
+def prove_with_first_search(protocol, size, is_wanted=lambda _: True):
+    """Let the first wanted search for an invariant run to its end, and skip those that only a time limit would stop.
+
+    This is a control only if the same search proves the correct spec.
+    """
+    with patch.object(induction, "plan_searches", lambda *given: [*filter(is_wanted, plan_searches(*given))][:1]):
         proof = prove(protocol, ProofOptions((size,), search_seconds=3600.0, learns_clauses=False))
     assert not proof.was_out_of_time
     return proof
+
+
+def assert_rewriting_refuted(broken, size):
+    """Assert that each rewriting of the vote counters that the prover accepts is refuted at `size`.
+
+    The spec as it is written gets no search, which would take long and fail even for a correct spec.
+    """
+    proofs = []
+
+    def refute(rewritten, *_):
+        proofs.append(prove_with_first_search(rewritten, size))
+        assert_refuted(proofs[-1])
+        return proofs[-1]
+
+    options = ProofOptions((None,), search_seconds=3600.0).start_clock()
+    with patch.object(prove_counters, "_is_violated", lambda *_: False):  # A counterexample would hide a false lemma.
+        assert prove_counters.prove_with_counters(broken, options, RunContext(), refute, lambda _: None) is None
+    assert proofs, "not refuted"
 
 
 def find_budget(is_proved):
@@ -84,6 +107,24 @@ def assert_refuted_for_any_size(broken, twin, goal=None, *, size=2):
     assert not proof.proved and goal in (None, *proof.unproved), "a false claim was proved"
 
 
+def has_refuted_instance(proof, size, budgets=BUDGETS_SECONDS[:3]):
+    """Return whether a query for any number of nodes is `sat`, at least with concrete sorts for `size` nodes."""
+    instances = (
+        instance_of(solvers.extract_query(obligation.file.text, index), size)
+        for result in _list_sizes(proof)
+        for obligation in result.answers
+        for index, answer in enumerate(obligation.answers)
+        if answer != solvers.UNSAT and solvers.BEGIN in obligation.file.text
+    )
+    return bool(list_refuted_goals(proof)) or is_any_refuted(list(instances), budgets)
+
+
+def is_any_refuted(scripts, budgets=BUDGETS_SECONDS[1:]):
+    """Return whether a script has a `sat` answer. The limit rises in rounds, so that a hard script delays no other."""
+    responses = (solvers.z3_answers(script, seconds) for seconds in budgets for script in scripts)
+    return any(answer == "sat" for answer, _ in chain.from_iterable(responses))
+
+
 def assert_invariant_refuted(broken, proof):
     """Assert that a correct spec's `proof` gets a `sat` answer when its first size is repeated for the broken spec.
 
@@ -97,8 +138,7 @@ def assert_invariant_refuted(broken, proof):
         proved = {obligation.file.text for obligation in size.answers}
         files = render_obligation_files(make_setting(extended, size.size, part.assumptions), part.clauses, size.uses)
         scripts += [file.text for file in files if file.text not in proved]
-    responses = (solvers.z3_answers(script, seconds) for seconds in BUDGETS_SECONDS[1:] for script in scripts)
-    assert any(answer == "sat" for answer, _ in chain.from_iterable(responses)), "not refuted"
+    assert is_any_refuted(scripts), "not refuted"
 
 
 @contextmanager

@@ -26,6 +26,7 @@ from oneleader.modelcheck.proof.trusted.solvers import UNSAT, z3_answers
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem, SizeProof
 from oneleader.spec.builtin import list_builtin_specs
 from tests.modelcheck.proof.controls_support import (
+    assert_invariant_refuted,
     assert_refuted,
     expect_refutation,
     find_budget,
@@ -194,8 +195,11 @@ def test_one_fixed_change_is_proved_unless_it_adds_two_nodes(old, is_safe):
     # With three or four nodes, this spec is safe even if it adds two.
     protocol = api.parse((HERE / "one_more.elect").read_text().replace("m > n", old).replace("3 nodes", "5 nodes"))
     assert (api.check(protocol).counterexample is None) is is_safe
-    options = replace(PATIENT, sizes=(3, 4)) if is_safe else replace(PATIENT, sizes=(5,), search_seconds=20.0)
-    assert prove(protocol, options).proved is is_safe
+    if is_safe:
+        assert prove(protocol, replace(PATIENT, sizes=(3, 4))).proved
+    else:
+        correct = api.parse(protocol.source.text.replace(old, "m > n"))
+        assert_invariant_refuted(protocol, prove(correct, replace(PATIENT, sizes=(5,))))
 
 
 def test_majorities_before_and_after_a_fixed_change_intersect_unless_it_adds_two_nodes():

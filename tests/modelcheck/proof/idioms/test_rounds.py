@@ -14,7 +14,10 @@ from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solving.discharge import choose_hypotheses
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem
 from oneleader.spec.formatting.show import show
-from tests.modelcheck.proof.controls_support import assert_invariant_refuted, assert_refuted, prove_with_first_search
+from tests.modelcheck.proof.controls_support import (
+    assert_invariant_refuted,
+    assert_rewriting_refuted,
+)
 from tests.paths import ROOT
 
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
@@ -104,4 +107,4 @@ def test_broken_election_is_not_proved(name):
     if proof.counters is None:
         assert_invariant_refuted(broken, proof)
     else:  # The invariant is about a rewritten spec.
-        assert_refuted(prove_with_first_search(broken, 3))
+        assert_rewriting_refuted(broken, 3)

@@ -37,6 +37,7 @@ from tests.modelcheck.proof.controls_support import (
     assert_invariant_refuted,
     assert_refuted,
     assert_refuted_for_any_size,
+    assert_rewriting_refuted,
     prove_as_written,
     prove_with_first_search,
 )
@@ -228,7 +229,7 @@ def test_broken_shape_is_not_proved(name):
     if proof.counters is None:
         assert_invariant_refuted(broken, proof)
     else:  # The invariant is about a rewritten spec.
-        assert_refuted(prove_with_first_search(broken, 3))
+        assert_rewriting_refuted(broken, 3)
 
 
 def test_inferred_lease_invariant_proves_the_spec_without_a_search():

@@ -16,7 +16,7 @@ from oneleader.modelcheck.proof.trusted.certificate.layout import digest
 from oneleader.modelcheck.proof.trusted.certificate.report import render_report
 from oneleader.modelcheck.proof.trusted.rewrites.counter_sets import Rewriting, rewrite_counters
 from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import find_counters
-from tests.modelcheck.proof.controls_support import assert_refuted, prove_as_written, prove_with_first_search
+from tests.modelcheck.proof.controls_support import assert_refuted, assert_rewriting_refuted, prove_as_written
 from tests.modelcheck.proof.search.counters import specs
 from tests.support.commands import run_cli
 
@@ -76,18 +76,14 @@ def test_two_counts_are_proved_and_rechecked(name, expected, tmp_path):
         ("COUNTDOWN", ("votes == 0", "votes <= 1")),
         ("PENDING", ("2 * votes < size(node)", "2 * votes <= size(node)")),
         ("BALLOTS", (" and v not in heard", "")),
-        ("REJECTIONS", ("        role := follower\nleader if", "        role := leader\nleader if")),
+        pytest.param("REJECTIONS", ("follower\nleader if", "leader\nleader if"), marks=pytest.mark.exhaustive),
         ("SHARED", ("from v if role == hopeful:", "from v if role in {hopeful, candidate}:")),
     ],
 )
 def test_a_broken_count_is_not_proved_even_without_a_check(name, change):
     text = specs.edit(getattr(specs, name), change).partition("check small")[0]
-    if name in ("BALLOTS", "SHARED"):  # With three nodes, one reply is enough in any case.
-        assert_refuted(prove_with_first_search(api.parse(text), 4))
-    else:
-        checked = specs.edit(getattr(specs, name), change, ("3 nodes", "2, 3 nodes"))
-        assert api.check(api.parse(checked)).counterexample is not None
-        assert prove(text, search_seconds=30).answer != "proved"
+    size = {"COUNTDOWN": 2, "PENDING": 2, "REJECTIONS": 3, "BALLOTS": 4, "SHARED": 4}[name]
+    assert_rewriting_refuted(api.parse(text), size)
 
 
 @pytest.mark.parametrize(

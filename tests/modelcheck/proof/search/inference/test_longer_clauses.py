@@ -1,5 +1,6 @@
 """Elections that need more than short clauses about one message: they are looked for where those are not enough."""
 
+from functools import cache
 from pathlib import Path
 from unittest.mock import patch
 
@@ -12,7 +13,7 @@ from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
-from tests.modelcheck.proof.controls_support import assert_refuted, prove_with_first_search
+from tests.modelcheck.proof.controls_support import assert_invariant_refuted, assert_refuted, prove_with_first_search
 
 ELECTIONS = Path("bench/elections")
 SECONDS = 1800
@@ -20,14 +21,21 @@ SECONDS = 1800
 pytestmark = pytest.mark.timeout(SECONDS)
 
 
+@cache
 def read(name: str) -> Protocol:
     return check(Source(name, (ELECTIONS / f"{name}.elect").read_text(encoding="utf-8")))[0]
 
 
+@cache
 def proof_of(protocol: Protocol) -> Proof:
     """Prove a spec with time limits that a busy machine does not reach."""
     with patch.object(searches, "LONG_CLAUSE_SEARCH_SECONDS", SECONDS):
         return prove(protocol, ProofOptions((3, None), search_seconds=SECONDS))
+
+
+def prove_on_own_network(protocol: Protocol, size: int) -> Proof:
+    """Skip the search on the weakest network, where even the correct lock is unsafe."""
+    return prove_with_first_search(protocol, size, lambda search: not search.is_for_any_network)
 
 
 @pytest.mark.parametrize(
@@ -49,7 +57,7 @@ def test_duplicated_lock_handoff_is_not_proved() -> None:
     """The holder keeps it when it sends it on."""
     text = (ELECTIONS / "decentralized_lock.elect").read_text(encoding="utf-8")
     wrong = check(Source("twice", text.replace("    has_lock := false\n", "", 1)))[0]
-    assert_refuted(prove_with_first_search(wrong, 2), "mutex")
+    assert_invariant_refuted(wrong, proof_of(read("decentralized_lock")))
 
 
 def test_proof_falls_back_to_reordering_network() -> None:
@@ -63,7 +71,8 @@ def test_proof_falls_back_to_reordering_network() -> None:
 def test_lock_on_duplicating_network_is_not_proved() -> None:
     text = (ELECTIONS / "lockserv.elect").read_text(encoding="utf-8")
     doubled = check(Source("doubled", text.replace("network: reordering", "network: reordering, duplication")))[0]
-    assert_refuted(prove_with_first_search(doubled, 2), "mutex")
+    assert prove_on_own_network(read("lockserv"), 2).proved
+    assert_refuted(prove_on_own_network(doubled, 2), "mutex")
 
 
 def test_suzuki_kasami_is_proved_despite_stale_tokens() -> None:
