@@ -10,12 +10,15 @@ from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant, build_obligations, list_state_goals
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.scope import Assumptions, make_proof_setting
+from oneleader.modelcheck.proof.trusted.solvers import UNSAT, z3_answer
+from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
-from tests.modelcheck.proof.controls_support import assert_refuted
+from tests.modelcheck.proof.controls_support import SECONDS, assert_refuted, is_any_refuted
+from tests.modelcheck.proof.questions import clauses_of
 from tests.paths import ROOT
 
 SPEC = (ROOT / "spec/protocols/lease.elect").read_text(encoding="utf-8")
@@ -74,22 +77,29 @@ def test_long_deadline_is_proved_without_clock_drift() -> None:
     assert belief.is_part_proved, belief.unproved
 
 
-@pytest.mark.parametrize(
-    "left_out",
-    [
-        "older_requests_come_first",
-        "older_requests_come_before_the_answer",
-        "a_release_is_of_an_older_grant",
-        "asked_runs_while_an_answer_counts",
-        "the_lease_is_no_older_than_the_request",
-    ],
-)
+DEPENDENT_GOALS = {
+    "older_requests_come_first": ("on acquire", "older_requests_come_before_the_answer"),
+    "older_requests_come_before_the_answer": ("on acquire", "older_answers_come_first"),
+    "a_release_is_of_an_older_grant": ("on release", "the_lease_is_no_older_than_the_deadline"),
+    "asked_runs_while_an_answer_counts": ("on acquire", "the_lease_is_no_older_than_the_request"),
+    "the_lease_is_no_older_than_the_request": ("on granted", "the_lease_is_no_older_than_the_deadline"),
+}
+"""For each clause, a handler and a goal that need it. Z3 would spend minutes on the other false goals."""
+
+
+@pytest.mark.parametrize("left_out", DEPENDENT_GOALS)
 def test_each_clause_is_needed(left_out: str) -> None:
     protocol, _ = check(Source("lease.elect", SPEC))
-    kept = tuple(one for one in protocol.properties if one.name != left_out)
-    assert len(kept) == len(protocol.properties) - 1
-    text = "\n\n".join(part for part in SPEC.split("\n\n") if not part.startswith(f"invariant {left_out}"))
-    assert_refuted(proved(text, 2)[0])
+    handler, goal = DEPENDENT_GOALS[left_out]
+    setting = make_proof_setting(protocol, (1, 1, 1), Assumptions(protocol.network, protocol.faults, WITHOUT_PAUSE))
+
+    def list_scripts(*omitted: str) -> list[str]:
+        problem = SizeProblem(1, setting, tuple(name for name in clauses_of(setting.protocol) if name not in omitted))
+        steps = (step for step in problem.spelled.values() if handler in step.title)
+        return [problem.text_alone(step.name, goal) for step in steps if any(item.name == goal for item in step.goals)]
+
+    assert {z3_answer(script, SECONDS) for script in list_scripts()} == {UNSAT}
+    assert is_any_refuted(list_scripts(left_out))
 
 
 @needs_compiler
