@@ -18,7 +18,12 @@ from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.protocol import Fault, FaultKind
 from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
 from tests.codegen.python.emitted import found_in, texts_of
-from tests.modelcheck.proof.controls_support import list_refuted_goals, prove_as_written
+from tests.modelcheck.proof.controls_support import (
+    BUDGETS_SECONDS,
+    has_refuted_instance,
+    list_refuted_goals,
+    prove_as_written,
+)
 from tests.properties.cases import Case
 from tests.support.commands import BAD_INPUT, HOLDS, UNKNOWN, VIOLATED, Result, run_cli
 from tests.support.rumur import run_rumur
@@ -26,6 +31,8 @@ from tests.support.tlc import run_tlc
 
 REFUSED, UNDECIDED, SAFE, UNSAFE, ACCEPTED = "refused", "undecided", "safe", "unsafe", "accepted"
 MAX_BMC_DEPTH = 4
+LIMITS_SECONDS = {"prove": 1, "bmc": 5, "upgrade": 1}
+"""The time limits for specs of unknown difficulty."""
 REFUSALS = (
     ("generate", "`generate`", "`wait` and `choose`", "messages that wait|nondeterministic choices"),
     ("generate", "`generate`", "Constants or `assume` together with `founders`", "founders"),
@@ -93,7 +100,7 @@ def compare_check(case: Case) -> str:
 
 def compare_bmc(case: Case) -> str:
     depth = min(case.depth, MAX_BMC_DEPTH)
-    result = run_on(case, "bmc", "--depth", depth, "--induction", "--time", 5)
+    result = run_on(case, "bmc", "--depth", depth, "--induction", "--time", LIMITS_SECONDS["bmc"])
     if result.returncode == BAD_INPUT:
         return require_listed("bmc", result.stderr)
     output = json.loads(result.stdout)
@@ -114,9 +121,9 @@ def compare_bmc(case: Case) -> str:
 
 def compare_prove(case: Case) -> str:
     """Prove without a search, which would run `check` first and so hide a false proof."""
-    size = max(case.models[0].sizes)
+    size, seconds = max(case.models[0].sizes), LIMITS_SECONDS["prove"]
     if not case.violations:
-        limits = {"query_seconds": 1, "search_seconds": 2, "recovery_seconds": 1, "jobs": 1}
+        limits = {"query_seconds": seconds, "search_seconds": 2 * seconds, "recovery_seconds": 1, "jobs": 1}
         result = api.prove(case.protocol, sizes=(size,), search=False, **limits)
         row = case.protocol.checks[0].rows[0]
         is_whole = case.is_complete and not (
@@ -125,9 +132,15 @@ def compare_prove(case: Case) -> str:
         if result.exit_status == VIOLATED and is_whole:
             assert result.failure.is_liveness, result.to_json()["reason"]
         return {HOLDS: SAFE, VIOLATED: UNSAFE}.get(result.exit_status, UNDECIDED)
-    fixed, general = prove_as_written(case.protocol, size, 1.0), prove_as_written(case.protocol, None, 0.2)
-    assert not fixed.proved and not general.proved, case.violations
-    return UNSAFE if list_refuted_goals(fixed) else UNDECIDED
+    general = prove_as_written(case.protocol, None, 0.2)
+    assert not general.proved, case.violations
+    # A false goal may use its whole limit, so the limit rises only until one is refuted.
+    for budget in (budget for budget in BUDGETS_SECONDS if budget <= seconds):
+        fixed = prove_as_written(case.protocol, size, budget)
+        assert not fixed.proved, case.violations
+        if list_refuted_goals(fixed) and (general.sizes[0].refused or has_refuted_instance(general, size, [budget])):
+            return UNSAFE
+    return UNDECIDED
 
 
 def compare_compare(case: Case) -> str:
@@ -153,7 +166,7 @@ def compare_upgrade(case: Case) -> str:
     """Upgrade to an equivalent spec. That adds restarts, excludes disk loss, and checks the standard properties."""
     if not case.is_complete and not case.violations:
         return UNDECIDED
-    result = run_on(case, "upgrade", "next.elect", "--no-back", "--time", 1)
+    result = run_on(case, "upgrade", "next.elect", "--no-back", "--time", LIMITS_SECONDS["upgrade"])
     if result.returncode == BAD_INPUT:
         return require_listed("upgrade", result.stderr)
     faults = case.models[0].faults

@@ -1,20 +1,27 @@
 """The commands never contradict each other on random specs. `soak.py` makes the same comparisons with new seeds."""
 
 import re
+from collections import Counter
 from functools import cache
 
 import pytest
 
 from oneleader import api
 from tests.paths import ROOT
-from tests.properties.agreement import COMPARISONS, ON_EVERY_CASE, REFUSALS, REFUSED, UNDECIDED
+from tests.properties.agreement import COMPARISONS, LIMITS_SECONDS, REFUSALS, REFUSED, UNDECIDED
 from tests.properties.cases import Case, iter_cases
 from tests.properties.whole_language import draw_protocol
 
 pytestmark = pytest.mark.usefixtures("quickly_compiled")
 
 SEEDS = (16, 19)
-"""Every command gets these specs. One that refuses them gets further specs, until it has given `MIN_VERDICTS`."""
+"""A command gets two cases of each of these specs, and of further ones until it has given `MIN_VERDICTS`."""
+SELECTED_CASES = {
+    "prove": {16: range(2, 7), 19: range(2, 9), 31: range(2, 6)},
+    "bmc": {16: range(1, 7), 19: [0], 31: range(2, 6)},
+    "upgrade": {16: [7], 19: [8], 31: [4], 43: [7]},
+}
+"""The expensive commands instead get these cases of each seed, which are so small that all must be decided."""
 REAL_INPUT_SEED = 1038
 MIN_VERDICTS = 3
 TOOLS = ("tlc", "rumur")
@@ -25,23 +32,37 @@ def list_cases(seed):
     return list(iter_cases(draw_protocol(seed)))
 
 
+def count_verdicts(outcomes):
+    return outcomes.total() - outcomes[REFUSED] - outcomes[UNDECIDED]
+
+
+def compare(command, seed, case):
+    try:
+        return COMPARISONS[command](case)
+    except Exception as error:
+        error.add_note(f"seed {seed}:\n{case.protocol.source.text}")
+        raise
+
+
 @pytest.mark.parametrize(
     "command",
     [pytest.param(name, marks=[pytest.mark.external(name)] if name in TOOLS else []) for name in COMPARISONS],
 )
-def test_command_agrees_with_reference(command):
-    verdicts = 0
-    for seed in (*SEEDS, *range(20, 80)):
-        if seed not in SEEDS and verdicts >= MIN_VERDICTS:
-            break
-        cases = list_cases(seed)
-        for case in cases if command in ON_EVERY_CASE else (*cases[1:2], *cases[-1:]):
-            try:
-                verdicts += COMPARISONS[command](case) not in (REFUSED, UNDECIDED)
-            except Exception as error:
-                error.add_note(f"seed {seed}:\n{case.protocol.source.text}")
-                raise
-    assert verdicts >= MIN_VERDICTS
+def test_command_agrees_with_reference(command, monkeypatch):
+    outcomes = Counter()
+    if command in SELECTED_CASES:
+        monkeypatch.setitem(LIMITS_SECONDS, command, 600)
+        for seed, indexes in SELECTED_CASES[command].items():
+            for index in indexes:
+                outcomes[compare(command, seed, list_cases(seed)[index])] += 1
+                assert not outcomes[UNDECIDED], (seed, index)
+    else:
+        for seed in (*SEEDS, *range(20, 80)):
+            if seed not in SEEDS and count_verdicts(outcomes) >= MIN_VERDICTS:
+                break
+            cases = list_cases(seed)
+            outcomes.update(compare(command, seed, case) for case in (*cases[1:2], *cases[-1:]))
+    assert count_verdicts(outcomes) >= MIN_VERDICTS
 
 
 @pytest.mark.parametrize("command", [name for name in COMPARISONS if name not in TOOLS])

@@ -36,7 +36,7 @@ from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import NAT
 from tests.compiler import needs_compiler
 from tests.modelcheck.proof.bmc.test_search import compare_violations
-from tests.modelcheck.proof.controls_support import list_refuted_goals, prove_as_written
+from tests.modelcheck.proof.controls_support import has_refuted_instance, prove_as_written
 from tests.modelcheck.proof.search.counters import specs
 from tests.modelcheck.proof.trusted.rewrites.test_counter_sets import walk_together
 from tests.properties import protocols, relation_support
@@ -167,8 +167,9 @@ def compare_proofs_of_handlers(seed: int) -> bool:
         if not isinstance(handler.event, OnStart) and any(step.state is None for step in steps):
             proof = prove(alone.setting.protocol, ProofOptions((None,), search=False, seconds=0.1))
             assert not proof.proved, (found, handler.span.line)
-            fixed = prove_as_written(alone.setting.protocol, max(alone.model.sizes), 5.0)
-            is_compared |= bool(list_refuted_goals(fixed))
+            size = max(alone.model.sizes)
+            assert not prove_as_written(alone.setting.protocol, size, 5.0).proved, (found, handler.span.line)
+            is_compared = is_compared or has_refuted_instance(proof, size)
     return is_compared
 
 
