@@ -12,7 +12,7 @@ from importlib import import_module
 import pytest
 
 from oneleader.cli.main import GC_THRESHOLD_OBJECTS
-from oneleader.modelcheck.base import earlier_runs
+from oneleader.modelcheck.base import budgets, earlier_runs
 from oneleader.modelcheck.compilation_check import requests
 from oneleader.modelcheck.native.compilation import build
 from tests.paths import ROOT
@@ -29,6 +29,8 @@ os.environ["OPENBLAS_NUM_THREADS"] = "1"
 # Thousands of tests search a small model, so the compilation check compares only a few states of each. Its own
 # tests restore the budget.
 requests.BUDGET_STEPS = 60
+# The default random walks would compile four more models for each command. `default_walks` restores them.
+budgets.WALK_STEPS = 0
 
 register_profiles()
 
@@ -89,6 +91,12 @@ def quickly_compiled() -> Iterator[None]:
         patch.setattr(build, "MAX_LEVEL", build.UNOPTIMISED)
         patch.setenv("ONELEADER_CACHE", str(MACHINE_CACHE / "quickly-compiled"))
         yield
+
+
+@pytest.fixture
+def default_walks(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let the commands of one test take random walks, with a budget that is enough for a small spec."""
+    monkeypatch.setattr(budgets, "WALK_STEPS", 200_000)
 
 
 @pytest.fixture

@@ -5,6 +5,9 @@ They count states, steps or CPU seconds, so the load on a machine does not chang
 The limit of a single solver query is beside that query.
 """
 
+WALK_STEPS = 8_000_000
+"""The successors that the default random walks generate, in all their models together. With 0, there are no walks."""
+
 # The prover's searches for a violation
 
 SHALLOW_SEARCH_STATES = 100_000
@@ -89,7 +92,9 @@ SHORTENING_WORDS = 2_000_000
 A state counts once for each of its 64-bit words, because a larger state takes longer.
 """
 WALK_SHORTENING_WORDS = 400_000
-"""The same after random walks, whose build is not optimized."""
+"""The same after `--sample`, whose build is not optimized."""
+UNREDUCED_SHORTENING_FACTOR = 8
+"""How many more states it gets in a model without partial-order reduction, whose states have fewer successors."""
 
 # `replay`
 

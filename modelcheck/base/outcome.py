@@ -92,6 +92,8 @@ class SamplingInfo:
 
     seed: int
     walks: int
+    is_default: bool = False
+    """Whether they ran without `--sample`."""
 
 
 @immutable

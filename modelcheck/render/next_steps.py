@@ -62,7 +62,8 @@ def _suggest_next_steps(exploration: Exploration) -> Iterator[str]:
     if exploration.answer is Answer.VIOLATED and exploration.trace is not None:
         yield from suggest_smaller_tick(exploration.model.protocol, exploration.model.faults)
         if outcome is not None and not exploration.has_shortest_run:
-            yield f"{SHORTEST_RUN_ADVICE}{'' if outcome.sampled is None else ' instead of --sample'}."
+            is_sample = outcome.sampled is not None and not outcome.sampled.is_default
+            yield f"{SHORTEST_RUN_ADVICE}{' instead of --sample' if is_sample else ''}."
     if exploration.answer is not Answer.UNKNOWN:
         return
     if outcome is None:

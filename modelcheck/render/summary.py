@@ -31,6 +31,7 @@ from oneleader.modelcheck.render.report import describe_bounds, describe_coverag
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.models import describe_fixed_constants, describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
+from oneleader.modelcheck.search.walks import WalkViolation
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import PropertyKind
@@ -45,6 +46,7 @@ class Findings:
         printed_remarks: The remarks that the user has already seen, which are not repeated.
         standard: A standard property that is violated too, if the counterexample is about a declared one.
         unrun_count: The number of planned checks that did not run, because an earlier one ended the command.
+        walked: A violation that random walks have found beyond the bounds.
     """
 
     verdicts: tuple[Verdict, ...]
@@ -53,6 +55,7 @@ class Findings:
     printed_remarks: Collection[str] = ()
     standard: str | None = None
     unrun_count: int = 0
+    walked: WalkViolation | None = None
 
     @property
     def explorations(self) -> list[Exploration]:
@@ -110,7 +113,7 @@ def summarize_findings(findings: Findings, spec: str, width: int = COLUMNS) -> S
             *format_briefly("Assumptions", list_assumptions(columns), width),
         ]
         advice = list(suggest_for_conditions(findings.explorations))
-    if findings.answer is Answer.HOLDS:
+    if findings.answer is Answer.HOLDS and findings.walked is None:
         advice.append(f"To prove safety, run `oneleader prove {spec}`. For details, pass -v.")
     context = (
         format_heading(findings.decisive.protocol),
@@ -186,12 +189,34 @@ def _explain_answer(findings: Findings, advice: Iterable[str], width: int) -> It
     steps = [] if findings.answer is Answer.HOLDS else list(list_next_steps(findings.verdicts, blocked))
     if findings.standard is not None:
         steps.append(f"To see the run that violates {findings.standard}, pass -p {findings.standard}.")
+    if (walked := findings.walked) is not None:
+        if findings.violated is None or findings.violated.trace is walked.trace:
+            steps[:0] = ["To cover the violation beyond the bounds, add this line to the spec:", walked.check_line]
+        if findings.answer is not Answer.VIOLATED:
+            steps.append("To get exit status 1 for such a violation, pass --strict.")
     yield from format_section("Next step", [*steps, *advice], width)
     yield f"{findings.decisive.protocol.name}: {state_answer(findings)}"
 
 
+def describe_walk_violation(walked: WalkViolation) -> str:
+    """Name the property, the length of the run and its bounds."""
+    steps = count(len(walked.trace), "step")
+    return format_violation(f"{walked.within}: {walked.property_name}: violated after {steps}")
+
+
 def state_answer(findings: Findings) -> str:
-    """Return the verdict. If the only fault is that something is never reached, it starts with what holds."""
+    """Return the verdict, together with any violation beyond the bounds."""
+    walked, violated = findings.walked, findings.violated
+    if walked is None:
+        return _state_bounded_answer(findings)
+    beyond = f"violated beyond the bounds ({describe_walk_violation(walked)})"
+    if violated is not None and violated.trace is walked.trace:
+        return beyond
+    return f"{_state_bounded_answer(findings)}, {'but' if findings.answer is not Answer.VIOLATED else 'and'} {beyond}"
+
+
+def _state_bounded_answer(findings: Findings) -> str:
+    """Return the verdict of the checks. If something is merely never reached, it starts with what holds."""
     if findings.violated is not None:
         return f"violated ({_describe_violations(findings, findings.violated)})"
     if findings.answer is Answer.UNKNOWN:

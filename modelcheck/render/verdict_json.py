@@ -40,6 +40,7 @@ from oneleader.modelcheck.render.verdict_schema import (
     TimeAssumed,
     TimerTimes,
     VerdictFile,
+    ViolationBeyondBounds,
 )
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult
@@ -50,13 +51,16 @@ from oneleader.modelcheck.search.verdict import (
     Verdict,
     collect_needs,
 )
+from oneleader.modelcheck.search.walks import WalkViolation
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.environment import step_of
 from oneleader.spec.protocol import Clocks, Fault
 
 
-def verdict_to_json(verdict: Verdict, beyond: DeepeningResult | None = None) -> dict[str, Any]:
-    """Convert a verdict, and optionally the results of `--for`, to values that `json.dumps` accepts."""
+def verdict_to_json(
+    verdict: Verdict, beyond: DeepeningResult | None = None, walked: WalkViolation | None = None
+) -> dict[str, Any]:
+    """Convert a verdict, and optionally the results of `--for` and the walks, to values that `json.dumps` accepts."""
     protocol, coverage = verdict.protocol, verdict.coverage
     return to_builtins(
         VerdictFile(
@@ -83,8 +87,13 @@ def verdict_to_json(verdict: Verdict, beyond: DeepeningResult | None = None) -> 
             needs={name: convert_needs(needs) for name, needs in collect_needs(verdict.explorations).items()} or UNSET,
             tested=verdict.tested or UNSET,
             beyond=UNSET if beyond is None else _convert_beyond(beyond),
+            beyond_bounds=UNSET if walked is None else _convert_walked(walked),
         )
     )
+
+
+def _convert_walked(walked: WalkViolation) -> ViolationBeyondBounds:
+    return ViolationBeyondBounds(walked.property_name, walked.within, trace_to_json(walked.trace))
 
 
 def _convert_beyond(finding: DeepeningResult) -> BeyondPart:

@@ -358,6 +358,14 @@ class BeyondPart(Part):
     ]
 
 
+class ViolationBeyondBounds(Part):
+    """A violation that random walks found with more processes or larger bounds than the checks have."""
+
+    property: str
+    within: Annotated[str, with_description("Sizes and bounds that contain the run, for `--within` or a `check`.")]
+    trace: Annotated[TraceFile, with_description("The counterexample.")]
+
+
 class VerdictFile(Part):
     """The output of `oneleader check --json` for one check. Several checks give an array of these objects."""
 
@@ -394,4 +402,8 @@ class VerdictFile(Part):
     beyond: Annotated[
         BeyondPart | UnsetType,
         with_description("Present only on the last check, if `--for` was passed and all checks hold."),
+    ] = UNSET
+    beyond_bounds: Annotated[
+        ViolationBeyondBounds | UnsetType,
+        with_description("Present only on the last check that ran. It affects `answer` only with `--strict`."),
     ] = UNSET

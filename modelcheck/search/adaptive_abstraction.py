@@ -37,8 +37,9 @@ class AbstractingSearch(SearchSequence):
         abstraction: Abstraction,
         after: int,
         limits: Limits,
+        on_large: Callable[[], None] | None = None,
     ) -> None:
-        super().__init__(limits)
+        super().__init__(limits, on_large)
         self._plain = plain
         self._abstract = abstract
         self._after = after

@@ -39,9 +39,13 @@ def _measure_growth(outcome: Outcome) -> float | None:
 
 
 class SearchSequence:
-    """A series of searches that share a time limit. Use it as a context manager."""
+    """A series of searches that share a time limit. Use it as a context manager.
 
-    def __init__(self, limits: Limits) -> None:
+    `on_large` is called if the first search does not finish.
+    """
+
+    def __init__(self, limits: Limits, on_large: Callable[[], None] | None) -> None:
+        self._on_large = on_large
         self._limits = limits
         self._exit_stack = ExitStack()
         self._last: RunningSearch | None = None
@@ -80,7 +84,12 @@ class SearchSequence:
         self.resume_remarks = self._get_last().resume_remarks
         is_short = outcome.status is Status.DEPTH and 5 * max_states <= SHORT_SEARCH_STATES
         if is_short and (_measure_growth(outcome) or SLOW_GROWTH) < SLOW_GROWTH:
-            return self._run_search(plain, watch, 5 * max_states)
+            outcome = self._run_search(plain, watch, 5 * max_states)
+        if outcome.status is Status.DEPTH and self._on_large is not None:
+            try:
+                self._on_large()
+            except KeyboardInterrupt:
+                return replace(outcome, status=Status.CANCELLED)
         return outcome
 
     def _get_last(self) -> RunningSearch:
@@ -90,6 +99,19 @@ class SearchSequence:
     def trace(self, hit: Hit) -> Trace | None:
         """Return the trace of the first violation."""
         return self._traces[hit] if hit in self._traces else self._get_last().trace(hit)
+
+
+class RestartingSearch(SearchSequence):
+    """A plain search that calls `on_large` after `after` states, and then starts again."""
+
+    def __init__(self, plain: Search, after: int, limits: Limits, on_large: Callable[[], None]) -> None:
+        super().__init__(limits, on_large)
+        self._plain = plain
+        self._after = after
+
+    def run(self, watch: Watch | None = None) -> Outcome:
+        first = self._run_first_search(self._plain, watch, self._after)
+        return self._run_search(self._plain, watch) if first.status is Status.DEPTH else first
 
 
 class ReducingSearch(SearchSequence):
@@ -107,8 +129,9 @@ class ReducingSearch(SearchSequence):
         after: int,
         shortening_states: int,
         limits: Limits,
+        on_large: Callable[[], None] | None = None,
     ) -> None:
-        super().__init__(limits)
+        super().__init__(limits, on_large)
         self._plain = plain
         self._reduced = reduced
         self._after = after

@@ -41,7 +41,7 @@ from oneleader.modelcheck.native.states.fingerprints import bound_collision_prob
 from oneleader.modelcheck.native.states.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.adaptive_abstraction import AbstractingSearch
-from oneleader.modelcheck.search.adaptive_por import ReducingSearch, Search
+from oneleader.modelcheck.search.adaptive_por import ReducingSearch, RestartingSearch, Search
 from oneleader.modelcheck.search.memoizing_engine import MemoizingSearch, can_memoize
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
 from oneleader.modelcheck.search.python_engine import PythonSearch
@@ -154,7 +154,7 @@ def prepare_native_engine(model: Model, options: Options, *, is_long: bool = Fal
     def abstract(abstraction: Abstraction) -> Search:
         request_abstraction_check(model, abstraction, options.run)
         try:
-            return prepare_native_engine(abstraction.model, options, is_long=True).search
+            return prepare_native_engine(abstraction.model, replace(options, on_large_search=None), is_long=True).search
         except (CompilerNotFoundError, CompilationError) as problem:
             raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
 
@@ -163,9 +163,12 @@ def prepare_native_engine(model: Model, options: Options, *, is_long: bool = Fal
         if after is None or limits.max_depth is not None or not limits.stop_at_violation:
             return plain(left)
         may_abstract = not limits.max_states and _find_native_option(options) is None
+        on_large = options.on_large_search if may_abstract else None
         if may_abstract and (abstraction := find_abstraction(model)) is not None:
-            return AbstractingSearch(plain, abstract, abstraction, after, left)
-        return ReducingSearch(plain, reduced, after, shortening_states, left) if steps_commute(model) else plain(left)
+            return AbstractingSearch(plain, abstract, abstraction, after, left, on_large)
+        if steps_commute(model):
+            return ReducingSearch(plain, reduced, after, shortening_states, left, on_large)
+        return plain(left) if on_large is None else RestartingSearch(plain, after, left, on_large)
 
     active_reductions = tuple(sorted(reductions.names - {SYMMETRY}))
     return Engine(

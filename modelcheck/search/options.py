@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import typing
+from collections.abc import Callable
 from dataclasses import field, replace
 from enum import Enum
 from pathlib import Path
@@ -108,6 +109,8 @@ class Options:
     """The states that the Python engine has already explored in this command. See `no_compiler`."""
     race: ProofRace | None = field(default=None, compare=False, metadata=TRANSIENT)
     """The proof that may replace the safety searches."""
+    on_large_search: Callable[[], None] | None = field(default=None, compare=False, metadata=TRANSIENT)
+    """Called when a safety search has passed its first budget of states. It may raise to end the search."""
 
     @property
     def run(self) -> RunContext:

@@ -51,7 +51,9 @@ def run_series(
     python_states = 0
     with (
         open_race(tracker.models, prover, options.run) as race,
-        BackgroundExplorer(tracker.models, replace(options, race=race), partial(explore, may_defer=True)) as background,
+        BackgroundExplorer(
+            tracker.models, replace(options, race=race, on_large_search=None), partial(explore, may_defer=True)
+        ) as background,
     ):
         for check, next_check in zip_longest(checks, checks[1:]):
             verdict = run_check(

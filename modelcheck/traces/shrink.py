@@ -11,8 +11,9 @@ from contextlib import suppress
 from dataclasses import replace
 from random import Random
 
-from oneleader.modelcheck.semantics.model import Model, State, Step, Successor
+from oneleader.modelcheck.semantics.model import Model, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import FAILURE, CheckedProperty, is_hit_in_state, is_hit_in_step
+from oneleader.modelcheck.semantics.reference import attempt_step, take_initial_step
 from oneleader.modelcheck.semantics.renaming import rename_step
 from oneleader.modelcheck.traces.step_cache import EVALUATION_COST, StepCache, list_similar_packets
 from oneleader.modelcheck.traces.trace import Trace, is_behaviour
@@ -32,6 +33,34 @@ def is_hit(model: Model, checked: CheckedProperty, state: State, successor: Succ
     if checked.in_step:
         return is_hit_in_step(model, checked, state, successor.state)
     return is_hit_in_state(model, checked, successor.state)
+
+
+def replay_to_hit(model: Model, steps: Sequence[Step], checked: CheckedProperty) -> Trace | None:
+    """Return the run with these steps, or None unless it stays within the bounds and ends in a hit of the property."""
+    start = take_initial_step(model)
+    if start.state is None or start.beyond is not None:
+        return None
+    # The loss of a message that a queue holds twice has several results, so there may be several runs.
+    runs: dict[State, tuple[Successor, ...]] = {start.state: ()}
+    for number, step in enumerate(steps, 1):
+        if not _has_allowed_arguments(model, step):
+            return None
+        earlier, runs = runs, {}
+        for state, taken in earlier.items():
+            for successor in attempt_step(model, state, step):
+                if number == len(steps) and is_hit(model, checked, state, successor):
+                    return Trace(model, start.state, (*taken, successor))
+                if successor.state is not None and successor.beyond is None:
+                    runs.setdefault(successor.state, (*taken, successor))
+    return Trace(model, start.state, ()) if not steps and is_hit(model, checked, start.state, start) else None
+
+
+def _has_allowed_arguments(model: Model, step: Step) -> bool:
+    if step.kind is not StepKind.INPUT or step.process is None:
+        return True
+    event = model.get_input(step.process.kind, step.name)
+    caps = (model.caps.inputs.get((step.process.kind, event.qualify(item))) for item in event.parameters)
+    return all(cap is None or (value or 0) <= cap for cap, value in zip(caps, step.given, strict=True))
 
 
 def shrink_trace(trace: Trace, checked: CheckedProperty) -> Trace:

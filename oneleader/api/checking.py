@@ -6,19 +6,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
 from threading import Event
 from typing import Any
 
 from oneleader.api.errors import InputError, make_run, public, require_positive
 from oneleader.api.results import Counterexample, Progress, Result, ignore
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.summary import Findings, describe_findings, describe_passed_size
 from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
+from oneleader.modelcheck.search.check_walks import CheckWalks, SearchesSuperseded
 from oneleader.modelcheck.search.checks import Options, recall_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
@@ -31,6 +33,8 @@ from oneleader.modelcheck.search.options import (
 from oneleader.modelcheck.search.proof_race import SafetyProver
 from oneleader.modelcheck.search.series import run_series
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Exploration, Verdict, collect_needs
+from oneleader.modelcheck.search.walk_plan import WalkScope
+from oneleader.modelcheck.search.walks import WalkViolation
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS, QUORUMS_INTERSECT, property_names
@@ -45,7 +49,17 @@ from oneleader.spec.typechecking.overrides import check_from, parse_fairness, pa
 class CheckResult(Result):
     """The result of `check`. Its `answer` is `"holds within bounds"`, `"violated"` or `"unknown"`."""
 
-    def __init__(self, verdicts: Sequence[Verdict], planned: int, beyond: DeepeningResult | None = None) -> None:
+    def __init__(
+        self,
+        verdicts: Sequence[Verdict],
+        planned: int,
+        beyond: DeepeningResult | None = None,
+        walked: WalkViolation | None = None,
+        *,
+        is_interrupted: bool = False,
+    ) -> None:
+        self.walked = walked
+        self.is_interrupted = is_interrupted or any(verdict.is_interrupted for verdict in verdicts)
         self.planned_verdicts = tuple(verdicts)
         self.beyond = beyond
         self.verdicts = (*verdicts, *([beyond.violated] if beyond is not None and beyond.violated is not None else []))
@@ -70,6 +84,11 @@ class CheckResult(Result):
             ),
             None,
         )
+
+    @property
+    def beyond_bounds(self) -> Counterexample | None:
+        """A run that violates a property beyond the bounds of the checks. It affects `answer` only with `strict`."""
+        return None if self.walked is None else Counterexample(self.walked.trace)
 
     @property
     def reason(self) -> str:
@@ -101,13 +120,14 @@ class CheckResult(Result):
 
         last = len(self.planned_verdicts) - 1
         documents = [
-            verdict_to_json(verdict, self.beyond if index == last else None)
+            verdict_to_json(verdict, self.beyond, self.walked) if index == last else verdict_to_json(verdict)
             for index, verdict in enumerate(self.verdicts)
         ]
         return documents[0] if len(documents) == self._planned == 1 else documents
 
     def to_text(self) -> str:
-        chart = self.counterexample.to_text() + "\n" if self.counterexample else ""
+        shown = self.counterexample or self.beyond_bounds
+        chart = shown.to_text() + "\n" if shown else ""
         return chart + "".join(f"{line}\n" for line in self.summarize())
 
     def summarize(self) -> list[str]:
@@ -119,7 +139,11 @@ class CheckResult(Result):
         """The input of the text renderers."""
         beyond = [line.strip() for line in format_raised_bounds(self.beyond)] if self.beyond is not None else []
         return Findings(
-            self.verdicts, self._worst, tuple(beyond), unrun_count=self._planned - len(self.planned_verdicts)
+            self.verdicts,
+            self._worst,
+            tuple(beyond),
+            unrun_count=self._planned - len(self.planned_verdicts),
+            walked=self.walked,
         )
 
     @property
@@ -140,6 +164,7 @@ def check(
     fairness: str | None = None,
     timed: str | None = None,
     given: Mapping[str, str] | None = None,
+    strict: bool = False,
     seconds: float | None = None,
     jobs: int | None = None,
     cancel: Event | None = None,
@@ -160,6 +185,7 @@ def check(
         timed: Timing assumptions that extend or replace the spec's, such as `"drift 1 in 20"`.
         given: The values of some `given` constants for one cluster, such as `{"weight": "2,1,1"}`. Only the size of
             that cluster is checked. By default, all values that satisfy the spec's assumptions are checked.
+        strict: Whether a violation that random walks find beyond the bounds makes the answer `"violated"`.
         seconds: A time limit for the whole call, after which the answer is unknown.
         jobs: The number of cores to use. By default, all of them are used.
         cancel: An event that another thread can set to stop the call.
@@ -185,9 +211,9 @@ def check(
         has_time_limit=seconds is not None,
     )
     options = _add_default_engine(plan.options, run).with_limits(seconds=seconds or 0.0)
-    result = run_checks(replace(plan, options=options), run, on_size=run.report)
-    for verdict in result.verdicts:
-        verdict.raise_if_interrupted()
+    result = run_checks(replace(plan, options=options, is_strict=strict), run, on_size=run.report)
+    if result.is_interrupted:
+        raise KeyboardInterrupt
     return result
 
 
@@ -210,6 +236,9 @@ class CheckPlan:
     beyond_seconds: float = 0.0
     whole: Protocol | None = None
     """The spec to compare with its text, if `protocol` omits some of its properties."""
+    walks: WalkScope | None = None
+    """How far the random walks may go, or None if there are none."""
+    is_strict: bool = False
 
 
 def plan_checks(
@@ -238,7 +267,9 @@ def plan_checks(
         recovery_prover=ScheduleProver(),
         recovery_budget=0 if properties or has_time_limit else RECOVERY_BUDGET_STATES,
     )
-    return CheckPlan(protocol, selected, options)
+    sizes = tuple(sizes for item in selected for row in item.rows for sizes in row.sizes)
+    scope = WalkScope(sizes if within is not None or given else None, raises_bounds=within is None)
+    return CheckPlan(protocol, selected, options, walks=scope)
 
 
 def _fix_constants(
@@ -281,36 +312,53 @@ def run_checks(
     on_verdict: Callable[[Verdict], None] = ignore,
     on_remark: Callable[[str], None] = ignore,
     on_size: Callable[[str], None] = ignore,
+    on_beyond: Callable[[WalkViolation], None] = ignore,
 ) -> CheckResult:
     """Run the planned checks until one is violated, and then raise the bounds if that was requested.
 
     After Ctrl-C, return the partial result. `on_verdict` receives each verdict as soon as it is known, and `on_remark`
     receives notes about the engine, such as a missing C compiler. `on_size` receives a line for each size that holds.
+    `on_beyond` receives a violation beyond the bounds, unless the plan is strict.
     """
     protocol = plan.protocol
-    verdicts: list[Verdict] = []
+    searched: list[Verdict] = []
     beyond = None
     with ExitStack() as cleanup:
         wait_for_source_check = cleanup.enter_context(check_source_beside(plan.whole or protocol, run))
         options = plan.options.with_run(cleanup.enter_context(allow_precompilation(run)))
 
+        scope = plan.walks if options.sampling is None and budgets.WALK_STEPS else None
+        walks = CheckWalks(protocol, plan.checks, options, scope, plan.is_strict, on_beyond, on_remark)
+
         def announce(explorations: Sequence[Exploration]) -> None:
+            walks.passed += explorations
             on_size(describe_passed_size(explorations))
 
-        series = run_series(protocol, plan.checks, options, on_remark, announce, _choose_prover(plan, run))
-        cleanup.enter_context(closing(series))
+        searching = replace(options, on_large_search=None if scope is None else walks.run_before_large_search)
+        series = run_series(protocol, plan.checks, searching, on_remark, announce, _choose_prover(plan, run))
         try:
-            for verdict, check in zip(series, plan.checks, strict=False):
-                verdicts.append(
-                    verdict if verdict.is_interrupted else add_blocking_bounds(protocol, check, verdict, options)
-                )
-                wait_for_source_check()
-                on_verdict(verdicts[-1])
+            with closing(series), suppress(SearchesSuperseded):
+                for verdict, check in zip(series, plan.checks, strict=False):
+                    searched.append(
+                        verdict if verdict.is_interrupted else add_blocking_bounds(protocol, check, verdict, options)
+                    )
+                    wait_for_source_check()
+                    on_verdict(searched[-1])
+                    if verdict.answer is not Answer.VIOLATED and not any(
+                        item.is_interrupted or item.is_deferred for item in verdict.explorations
+                    ):
+                        walks.run()
+                    if walks.is_interrupted:
+                        break
+            verdicts = walks.conclude(searched)
         except EngineUnavailableError as problem:
             raise InputError(str(problem)) from None
-        if plan.beyond_seconds and all(verdict.answer is Answer.HOLDS for verdict in verdicts):
+        if not searched or verdicts[-1] is not searched[-1]:
+            wait_for_source_check()
+            on_verdict(verdicts[-1])
+        if plan.beyond_seconds and not walks.is_interrupted and all(item.answer is Answer.HOLDS for item in verdicts):
             beyond = raise_bounds(protocol, verdicts[-1], plan.checks[-1], options, plan.beyond_seconds)
-    return CheckResult(verdicts, len(plan.checks), beyond)
+    return CheckResult(verdicts, len(plan.checks), beyond, walks.beyond, is_interrupted=walks.is_interrupted)
 
 
 def _choose_prover(plan: CheckPlan, run: RunContext) -> SafetyProver | None:

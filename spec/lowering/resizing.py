@@ -29,10 +29,12 @@ def resize_checks(
         restrictions = format_restrictions(protocol, row) if is_bounded else []
         return ", ".join((*(f"{size} {name}" for size, name in zip(sizes, names, strict=True)), *restrictions))
 
-    return tuple(dict.fromkeys(format_row(row, count) for count in counts for row in _select(checks, index, count)))
+    return tuple(
+        dict.fromkeys(format_row(row, count) for count in counts for row in select_closest_rows(checks, index, count))
+    )
 
 
-def _select(checks: Sequence[Check], index: int, count: int) -> Iterator[Row]:
+def select_closest_rows(checks: Sequence[Check], index: int, count: int) -> Iterator[Row]:
     """Yield the rows whose size is closest to `count`, starting with the one that excludes the fewest faults.
 
     A row of another check is left out if it adds neither founders nor faults, because it only has other bounds.

@@ -27,6 +27,7 @@ from oneleader.spec.types import kind_of
 WORST_NETWORK = Network(loss=True, duplication=True, reordering=True)
 """The default network, for a spec that declares none."""
 NETWORK_WORDS = ("loss", "duplication", "reordering", "reliable")
+MAX_CHANNEL = 16
 MAX_SIZE = 15
 
 
@@ -230,8 +231,10 @@ def read_row(row: syntax.CheckRow, names: Names) -> Row:
         elif part.variable.text == "channel" and part.kind is None:
             if channel is not None:
                 raise names.report("E0209", "`channel` is bounded twice", part.span, "remove this duplicate")
-            if not 1 <= part.limit <= 16:
-                raise names.report("E0505", f"invalid channel capacity: {part.limit}", part.span, "expected 1 to 16")
+            if not 1 <= part.limit <= MAX_CHANNEL:
+                raise names.report(
+                    "E0505", f"invalid channel capacity: {part.limit}", part.span, f"expected 1 to {MAX_CHANNEL}"
+                )
             channel = part.limit
         else:
             for bound in _read_bounds(part, names):

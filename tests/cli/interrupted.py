@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from oneleader.cli.main import main
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
 
 
@@ -40,6 +41,7 @@ def _watch_cache(log: Path, number: int, count: int) -> None:
 
 
 if __name__ == "__main__":
+    budgets.WALK_STEPS = 0  # They save no work unit.
     os.setsid()
     signal.signal(signal.SIGINT, signal.default_int_handler)  # also where the tests run in the background
     _watch_cache(Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3]))

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import ctypes
+from array import array
 from collections.abc import Callable
 from ctypes import byref, c_double, c_uint32, c_uint64, c_void_p
+from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import Reductions
@@ -14,12 +16,13 @@ from oneleader.modelcheck.native.bindings.engine import (
     Explorer,
     NumberOverflowError,
     Words,
-    compile_model,
     run_cancellable,
 )
 from oneleader.modelcheck.native.bindings.trace_reconstruction import without_loops
-from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
-from oneleader.modelcheck.native.generation.emit import emit
+from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED, Target, clamp_level, load
+from oneleader.modelcheck.native.compilation.precompile import finish_build, start_build
+from oneleader.modelcheck.native.compilation.tiers import Optimizer
+from oneleader.modelcheck.native.generation.emit import ModelSource, emit
 from oneleader.modelcheck.native.generation.features import emit_features
 from oneleader.modelcheck.native.source import declare_functions, read_c_source
 from oneleader.modelcheck.semantics.model import Model
@@ -33,6 +36,7 @@ class _Options(ctypes.Structure):
     _fields_ = [
         ("seed", c_uint64),
         ("walks", c_uint64),
+        ("steps", c_uint64),
         ("memory_bytes", c_uint64),
         ("seconds", c_double),
         ("threads", c_uint32),
@@ -53,17 +57,36 @@ def compile_walker(model: Model, reductions: Reductions, run: RunContext = DEFAU
 
     Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
     """
+    emitted, target = _emit_walker(model, reductions, run)
+    start = array("Q", emitted.program.start).tobytes() if emitted.program.loads_start else b""
+    library = load(finish_build(target, run), start)
+    for source in ("search.c", "walk.c"):
+        declare_functions(library, source)
+    return Explorer(emitted, library, Optimizer(library))
+
+
+def precompile_walker(model: Model, reductions: Reductions, run: RunContext) -> None:
+    """Start the build of a later `compile_walker`. Raises UnsupportedModelError or CompilerNotFoundError."""
+    start_build(_emit_walker(model, reductions, run)[1], run)
+
+
+def _emit_walker(model: Model, reductions: Reductions, run: RunContext) -> tuple[ModelSource, Target]:
+    """Return the code and its library, which serves all assignments of the constants."""
     emitted = emit(model, reductions)
-    extended = emitted.extend(
-        emit_features(emitted.layout), *map(read_c_source, ("random.c", "swarm_weights.c", "walk.c"))
-    )
-    explorer = compile_model(extended, QUICKLY_COMPILED, run)
-    declare_functions(explorer.core, "walk.c")
-    return explorer
+    sources = emit_features(emitted.layout), *map(read_c_source, ("random.c", "swarm_weights.c", "walk.c"))
+    program = replace(emitted.program.extend(*sources), loads_start=emitted.program.has_constants)
+    level = clamp_level(min(QUICKLY_COMPILED, run.max_optimization))
+    return replace(emitted, program=program), Target(program.text, level)
 
 
 def walk(
-    explorer: Explorer, limits: Limits, seed: int, walks: int = 0, watch: Callable[[Progress], None] | None = None
+    explorer: Explorer,
+    limits: Limits,
+    seed: int,
+    walks: int = 0,
+    watch: Callable[[Progress], None] | None = None,
+    *,
+    steps: int = 0,
 ) -> WalkResult:
     """Run random walks until a property is violated or a limit is reached.
 
@@ -73,13 +96,14 @@ def walk(
         seed: The random seed.
         walks: The maximum number of walks, or 0 for no limit.
         watch: Called periodically with the progress.
+        steps: The budget of the default walks in generated successors, or 0. They also end once no state is new.
 
     Raises:
         NumberOverflowError: A multiplication overflowed 64 bits.
     """
     library, emitted = explorer.core, explorer.emitted
     max_depth = MAX_WALK_STEPS if limits.max_depth is None else limits.max_depth
-    options = _Options(seed, walks, limits.memory_bytes, limits.seconds, limits.threads, max_depth)
+    options = _Options(seed, walks, steps, limits.memory_bytes, limits.seconds, limits.threads, max_depth)
     handle = c_void_p(library.walks_new(byref(options)))
     if handle.value is None:
         raise MemoryError("not enough memory to start the random walks")
@@ -140,7 +164,7 @@ def walk(
             frozenset(name for i, name in enumerate(emitted.bounds.names) if counters.bounds >> i & 1),
             library.walks_seconds(handle),
             counters.bytes,
-            SamplingInfo(seed, counters.walks),
+            SamplingInfo(seed, counters.walks, is_default=bool(steps)),
         )
         return WalkResult(outcome, path)
     finally:

@@ -21,6 +21,7 @@
 struct walk_options {
     uint64_t seed;
     uint64_t walks;        /* 0: no limit */
+    uint64_t steps;        /* a budget of listed successors, which is spent only while states are new; 0: none */
     uint64_t memory_bytes; /* 0: USUAL_BYTES */
     double seconds;        /* 0: no limit */
     uint32_t threads;
@@ -74,7 +75,7 @@ struct walks {
     pthread_mutex_t mutex;
     pthread_cond_t wake;
     uint32_t waiting, in_round;
-    uint64_t turn;
+    uint64_t turn, walks_at_new_state;
     _Atomic uint32_t taken;
     _Atomic int stop, cancel;
     int done, status;
@@ -298,6 +299,7 @@ static void learn(struct walks *s, struct walked *l)
 /* Merge the walks of a round in order. All walkers must be waiting. Returns whether there is another round. */
 static int round_finish(struct walks *s)
 {
+    const uint64_t states_before = s->figures.states;
     for (uint32_t i = 0; i < s->in_round; i++) {
         struct walked *l = s->round + i;
         s->figures.steps += l->steps;
@@ -310,6 +312,11 @@ static int round_finish(struct walks *s)
         forget_all(s);
     if (s->way && (!s->options.walks || s->options.walks > s->figures.walks + FURTHER))
         s->options.walks = s->figures.walks + FURTHER;
+    if (s->figures.states > states_before)
+        s->walks_at_new_state = s->figures.walks;
+    const int has_stalled = s->figures.walks > 2 * s->walks_at_new_state + FURTHER;
+    if (s->options.steps && (s->figures.steps >= s->options.steps || has_stalled))
+        s->options.walks = s->figures.walks;
     const uint64_t left = s->options.walks > s->figures.walks ? s->options.walks - s->figures.walks
                                                               : s->options.walks ? 0 : ROUND;
     s->in_round = left < ROUND ? (uint32_t)left : ROUND;

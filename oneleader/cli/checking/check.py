@@ -16,7 +16,7 @@ from click.exceptions import Exit
 
 from oneleader.api.checking import CheckPlan, CheckResult, find_counterexample, plan_checks, run_checks
 from oneleader.cli.options.checking import CheckOptions
-from oneleader.cli.output.annotations import annotate_verdict
+from oneleader.cli.output.annotations import annotate_beyond_bounds, annotate_verdict
 from oneleader.cli.output.console import (
     exit_on_error,
     fail,
@@ -52,7 +52,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, Lookahead
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation, start_engine_build
 from oneleader.modelcheck.render.report import report
-from oneleader.modelcheck.render.summary import Findings, describe_findings, summarize_findings
+from oneleader.modelcheck.render.summary import Findings, describe_findings, describe_walk_violation, summarize_findings
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.exploration import RemarkCallback
 from oneleader.modelcheck.search.options import (
@@ -64,6 +64,7 @@ from oneleader.modelcheck.search.options import (
 )
 from oneleader.modelcheck.search.standard_violation import find_standard_violation
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
+from oneleader.modelcheck.search.walks import WalkViolation
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
@@ -117,7 +118,8 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
         with exit_on_error(), open_announcer(request.progress) as announce:
             on_verdict = partial(_report, request, options, remark)
             checks_run = replace(context.until(deadline), lookahead=lookahead)
-            result = run_checks(replace(plan, options=options), checks_run, on_verdict, remark, announce)
+            on_beyond = partial(_show_beyond_bounds, request, remark)
+            result = run_checks(replace(plan, options=options), checks_run, on_verdict, remark, announce, on_beyond)
         if result.beyond is not None and result.beyond.violated is not None:
             _report(request, options, remark, result.beyond.violated)
         witness = _show_witnesses(result, request, options.with_run(context.until(deadline)), remark)
@@ -131,7 +133,7 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
             save_trace(result.counterexample.trace, request.trace, request.spec)
         elif witness is not None and request.trace is not None:
             save_witness(witness, request.trace, request.spec, f"the run that reaches {witness.witness}")
-        if any(verdict.is_interrupted for verdict in result.verdicts) or (result.beyond and result.beyond.interrupted):
+        if result.is_interrupted or (result.beyond and result.beyond.interrupted):
             raise BatchInterruptedError(result.exit_status)
         outcomes = (search.outcome for search in result.findings.explorations if not search.has_final_run)
         may_be_shorter = any(not hit.is_shortest for outcome in filter(None, outcomes) for hit in outcome.violations)
@@ -139,12 +141,25 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
         raise (UnfinishedExit if has_more_to_do else Exit)(result.exit_status)
 
 
+def _show_beyond_bounds(request: CheckOptions, remark: RemarkCallback, walked: WalkViolation) -> None:
+    """Print a violation while the searches go on. Output for programs gets only a remark on standard error."""
+    description = describe_walk_violation(walked)
+    annotate_beyond_bounds(walked.trace, description)
+    if request.as_json or request.format != CHART:
+        remark(f"beyond the bounds, {description}; to stop at this violation, pass --strict")
+        return
+    show_context(["Random walks have found a violation beyond the bounds of the checks."], walked.trace)
+    print_verdict(["This check covers the run:", f"    {walked.check_line}", ""])
+    with handle_output_errors():
+        sys.stdout.flush()
+
+
 def _show_witnesses(
     result: CheckResult, request: CheckOptions, options: Options, remark: RemarkCallback
 ) -> Trace | None:
     """Print the runs that reach the properties named with `--property`, and return the first."""
     is_wanted = request.properties and not request.sample and (request.trace is not None or not request.as_json)
-    if not is_wanted or result.findings.violated or any(verdict.is_interrupted for verdict in result.verdicts):
+    if not is_wanted or result.findings.violated or result.is_interrupted:
         return None
     from oneleader.api.finding import find_witnesses  # msgspec is slow to import.
 
@@ -166,7 +181,11 @@ def _print_findings(findings: Findings, request: CheckOptions, options: Options)
     if not request.verbose:
         context = summarize_findings(findings, str(request.spec), width).context
         show_context(context, None if violated is None else violated.trace)
-    if violated is not None and not any(verdict.is_interrupted for verdict in findings.verdicts):
+    if (
+        violated is not None
+        and findings.walked is None
+        and not any(verdict.is_interrupted for verdict in findings.verdicts)
+    ):
         options.run.report("checking whether a standard property fails too")
         findings = replace(findings, standard=find_standard_violation(violated, options))
     if request.verbose:
@@ -278,7 +297,11 @@ def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
     liveness = {declared.name for declared in protocol.properties if declared.kind in LIVENESS_KINDS}
     if request.sample and options.only is not None and options.only <= liveness:
         fail(f"--sample cannot check the liveness property `{min(options.only)}`; remove --sample or --property")
-    return replace(plan, options=options, beyond_seconds=_parse_extra_seconds(request.beyond))
+    if request.strict and (request.sample or request.find is not None):
+        fail("--strict cannot be combined with --sample or --find, which stay within the bounds")
+    if request.nodes is not None and plan.walks is not None:  # Its bounds are the spec's, and not the user's choice.
+        plan = replace(plan, walks=replace(plan.walks, raises_bounds=True))
+    return replace(plan, options=options, is_strict=request.strict, beyond_seconds=_parse_extra_seconds(request.beyond))
 
 
 def _choose_engine(request: CheckOptions) -> EngineOptions:

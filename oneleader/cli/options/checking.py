@@ -34,8 +34,8 @@ REDUCTIONS = ("symmetry", "dead-variables", "dead-messages", "always-armed", "pa
 class CheckOptions:
     """Model-check a spec and show a counterexample if there is one.
 
-    The command explores every reachable state within the bounds of the spec's `check` declarations. Exit status: 0
-    holds within bounds, 1 violated, 2 bad input, 3 unknown.
+    The command explores every reachable state within the bounds of the spec's `check` declarations, and takes
+    random walks beyond them. Exit status: 0 holds within bounds, 1 violated, 2 bad input, 3 unknown.
 
     Examples:
       oneleader check vote_forgotten
@@ -67,6 +67,9 @@ class CheckOptions:
             shown="none",
         ),
     ] = None
+    strict: Annotated[
+        bool, Option("Stop with status 1 if random walks find a violation beyond the bounds of the checks.")
+    ] = False
     nodes: Nodes = None
     within: Annotated[
         str | None,

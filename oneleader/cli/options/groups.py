@@ -23,7 +23,7 @@ SECTIONS = {
     ),
     "Search": (
         "--engine --without --reduce-after --hash-compaction --depth --for --sample --walks --seed --search --fresh "
-        "--prove --trials --samples"
+        "--strict --prove --trials --samples"
     ),
     "Upgrades": "--upgrades --begin --back",
     "Time, memory and cores": (

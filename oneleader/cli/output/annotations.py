@@ -45,6 +45,12 @@ def annotate_verdict(verdict: Verdict) -> None:
     _annotate("error", protocol.source, span, f"check {verdict.check}: {verdict.answer.value}", verdict.reason)
 
 
+def annotate_beyond_bounds(trace: Trace, message: str) -> None:
+    """Warn about a violation that does not affect the exit status."""
+    protocol = trace.model.protocol
+    _annotate("warning", protocol.source, _locate(protocol, trace, None), "check: violated beyond the bounds", message)
+
+
 def annotate_proof(protocol: Protocol, result: ProofResult) -> None:
     """Annotate a proof that failed."""
     if not result:

@@ -104,6 +104,7 @@ def print_verdict(lines: Iterable[str]) -> None:
         for words, style in RESULT_STYLES.items():
             # A result is a whole cell of a table, or follows the spec's name in the verdict line.
             text.highlight_regex(rf"(?m)(?<=  )(?:{words})(?=  |$)|^\w+: (?:{words})\b.*", style)
+        text.highlight_regex(r"violated\s+beyond\s+the\s+bounds.*", RESULT_STYLES["violated"])
         print_styled(text, sys.stdout)
 
 

@@ -311,7 +311,7 @@ def test_repeated_ctrl_c_prints_no_traceback() -> None:
 @pytest.mark.parametrize("form", [(), ("--json",)])
 def test_broken_pipe_does_not_change_exit_status(form: tuple[str, ...]) -> None:
     with subprocess.Popen(
-        cli_command("check", RAFT, "--check", "quick", "--no-progress", *form),
+        cli_command("check", RAFT, "--within", "3 nodes, term <= 2", "--no-progress", *form),
         cwd=ROOT,
         env=cli_environment(),
         stdout=subprocess.PIPE,
@@ -329,7 +329,7 @@ def test_broken_pipe_does_not_change_exit_status(form: tuple[str, ...]) -> None:
 def test_full_stdout_device_exits_with_2() -> None:
     with Path("/dev/full").open("w") as full:
         done = subprocess.run(
-            cli_command("check", RAFT, "--check", "quick", "--no-progress"),
+            cli_command("check", RAFT, "--within", "3 nodes, term <= 2", "--no-progress"),
             cwd=ROOT,
             env=cli_environment(),
             stdout=full,

@@ -1,0 +1,212 @@
+"""Look for a safety violation with a fixed budget of random walks, within and beyond the bounds of the checks.
+
+The walks use a fixed seed and no reductions, whose analyses have time limits. Their result therefore depends only on
+the spec, and is cached.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+from oneleader.modelcheck.analysis.number_bounds import compute_caps
+from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.outcome import Limits, Outcome, Status
+from oneleader.modelcheck.base.run import STOP_ERRORS, OutOfTimeError, RunContext
+from oneleader.modelcheck.native.bindings.engine import NumberOverflowError
+from oneleader.modelcheck.native.bindings.random_walk import compile_walker, precompile_walker, walk
+from oneleader.modelcheck.native.bindings.trace_reconstruction import reconstruct_trace
+from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
+from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
+from oneleader.modelcheck.search.answers import decide_exploration, iter_property_results
+from oneleader.modelcheck.search.exploration import report_bad_initial_state
+from oneleader.modelcheck.search.models import DEFAULT_CHANNEL, describe_sizes
+from oneleader.modelcheck.search.no_compiler import has_compiler
+from oneleader.modelcheck.search.options import EngineKind, Options
+from oneleader.modelcheck.search.reuse import recall, remember
+from oneleader.modelcheck.search.shortening import recover_trace
+from oneleader.modelcheck.search.verdict import Exploration
+from oneleader.modelcheck.search.walk_plan import WalkScope, WalkTarget, plan_walks
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
+from oneleader.modelcheck.semantics.model import Model, Step
+from oneleader.modelcheck.semantics.properties import list_checked_properties
+from oneleader.modelcheck.traces.explain import explain_violation
+from oneleader.modelcheck.traces.shrink import Shrinker, replay_to_hit
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.configuration import format_restrictions
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import Check, Protocol, Row
+
+SEED = 1
+MEMORY_BYTES = 2**26
+ORDINARY_STATE_WORDS = 32
+"""A model with larger states gets fewer steps, because each takes longer."""
+NATIVE_ERRORS = (CompilerNotFoundError, CompilationError, UnsupportedModelError, NumberOverflowError, MemoryError)
+
+_Walked = tuple[Outcome, tuple[Step, ...]]
+"""The outcome of the walks in one model, and the steps to its violation if it has one."""
+
+
+@immutable
+class WalkViolation:
+    """A run that the walks have found. `within` is a row of a check that contains it, and `check` an unused name."""
+
+    outcome: Outcome
+    trace: Trace
+    check: str
+    within: str
+
+    @property
+    def check_line(self) -> str:
+        return f"check {self.check}: {self.within}"
+
+    @property
+    def property_name(self) -> str:
+        return self.outcome.violations[0].checked.name
+
+    def move_to(self, model: Model) -> WalkViolation | None:
+        """Return the same violation in a model with other bounds, or None if that model does not contain it."""
+        own, checked = self.trace.model, self.outcome.violations[0].checked
+        if (model.sizes, model.given, model.network, model.faults) != (own.sizes, own.given, own.network, own.faults):
+            return None
+        if checked not in list_checked_properties(model):
+            return None
+        trace = replay_to_hit(model, [successor.step for successor in self.trace.steps], checked)
+        return (
+            None if trace is None else replace(self, trace=replace(trace, violation=explain_violation(trace, checked)))
+        )
+
+    def to_exploration(self, options: Options) -> Exploration:
+        model, outcome = self.trace.model, self.outcome
+        answer, reason = decide_exploration(model, outcome, outcome.violations[0], self.trace, False, options.run)
+        return Exploration(
+            model=model,
+            engine="native",
+            threads=options.limits.threads,
+            symmetric=False,
+            symmetry="off: not used by the default random walks",
+            reductions=(),
+            outcome=outcome,
+            answer=answer,
+            reason=reason,
+            properties=tuple(iter_property_results(model, outcome, False, ())),
+            trace=self.trace,
+        )
+
+
+def can_walk(options: Options) -> bool:
+    """Return whether the native engine is available. Python would take too few steps to find anything."""
+    return options.choice.engine is not EngineKind.PYTHON and has_compiler()
+
+
+def find_walk_violation(
+    protocol: Protocol, checks: Sequence[Check], scope: WalkScope, options: Options, safe: Sequence[Model] = ()
+) -> WalkViolation | None:
+    """Return the first violation that the walks find. They skip the models that are known to be `safe`.
+
+    Raises like `options.run.check`, unless a violation is known by then. Its outcome then has the status of the stop.
+    """
+    if not budgets.WALK_STEPS or not checks or not can_walk(options):
+        return None
+    targets = [
+        target
+        for target in plan_walks(protocol, checks, scope, options)
+        if target.model not in safe and report_bad_initial_state(target.model) is None
+    ]
+    # With their own lookahead, the compilers of the later models stop at a violation.
+    with allow_precompilation(replace(options.run, lookahead=None)) as run:
+        limits = Limits(options.limits.threads, MEMORY_BYTES, max_depth=options.limits.max_depth, run=run)
+        for index, target in enumerate(targets):
+            model = target.model
+            key = "walks", model, target.steps, limits.max_depth
+            walked: _Walked | None = recall(key, run, model.protocol.properties)
+            if walked is None:
+                run.check()
+                run.report(f"random walks with {describe_sizes(model)} ({index + 1} of {len(targets)})")
+                _precompile(targets[index:], limits.threads, run)
+                try:
+                    walked = _walk(target, limits)
+                except NATIVE_ERRORS:
+                    continue
+                if walked[0].status in (Status.WALKS, Status.VIOLATION):
+                    remember(key, walked, run, model.protocol.properties)
+            if walked[0].violations:
+                return _fit_bounds(protocol, target, *walked)
+    return None
+
+
+def _precompile(targets: Sequence[WalkTarget], count: int, run: RunContext) -> None:
+    for target in targets[:count] if count > 1 else ():
+        with suppress(*NATIVE_ERRORS):
+            precompile_walker(target.model, Reductions(), run)
+
+
+def _walk(target: WalkTarget, limits: Limits) -> _Walked:
+    explorer = compile_walker(target.model, Reductions(), limits.run)
+    steps = target.steps * ORDINARY_STATE_WORDS // max(explorer.emitted.layout.words, ORDINARY_STATE_WORDS)
+    result = walk(explorer, limits, SEED, steps=max(steps, 1))
+    outcome, trace = recover_trace(result.outcome, partial(reconstruct_trace, explorer, result.way))
+    if not outcome.violations:
+        if outcome.status in (Status.CANCELLED, Status.TIME):
+            limits.run.check()
+            raise KeyboardInterrupt if outcome.status is Status.CANCELLED else OutOfTimeError
+        return outcome, ()
+    hit, status = outcome.violations[0], outcome.status
+    if trace is None:  # Only a second Ctrl-C loses the violation.
+        trace = reconstruct_trace(explorer, result.way, hit)
+    shrinker = Shrinker(trace, hit.checked)
+    try:
+        if status is Status.VIOLATION:
+            limits.run.report(f"{hit.checked.name} is violated; shortening the run")
+            shrinker.shrink(limits.run.check)
+    except STOP_ERRORS as error:
+        status = Status.from_error(error)
+    taken = tuple(successor.step for successor in shrinker.get_trace().steps)
+    return replace(outcome, status=status, hits=(replace(hit, length=len(taken)),)), taken
+
+
+def _fit_bounds(protocol: Protocol, target: WalkTarget, outcome: Outcome, steps: Sequence[Step]) -> WalkViolation:
+    """Lower the raised bounds for as long as they contain the run."""
+    checked = outcome.violations[0].checked
+
+    def replay(row: Row) -> Trace | None:
+        try:
+            caps = compute_caps(protocol, row.sizes[0], row.bounds)
+        except SpecError:  # The declared bounds may exclude the initial state.
+            return None
+        return replay_to_hit(replace(target.model, caps=caps, channel=row.channel or DEFAULT_CHANNEL), steps, checked)
+
+    row = target.row
+    while lower := next((item for item in _iter_lower_rows(row, target.declared) if replay(item) is not None), None):
+        row = lower
+    trace = replay_to_hit(target.model, steps, checked) if row == target.row else replay(row)
+    assert trace is not None, "the reference semantics has already taken these steps"
+    name = "deeper"
+    while any(check.name == name for check in protocol.checks):
+        name += "_still"
+    within = ", ".join(
+        (describe_cluster(protocol, row.sizes[0]), *format_restrictions(protocol, _name_fields(protocol, row)))
+    )
+    return WalkViolation(outcome, replace(trace, violation=explain_violation(trace, checked)), name, within)
+
+
+def _name_fields(protocol: Protocol, row: Row) -> Row:
+    """Spell the fields of records as the spec does, unless a bound needs its only qualifier for the process type."""
+    variables = protocol.kinds[0].variables if len(protocol.kinds) == 1 else ()
+    fields = ((item, item.name.removeprefix(f"{item.whole}_")) for item in variables if item.whole)
+    names = {item.name: f"{item.whole}.{name}" for item, name in fields if name.isidentifier() and name != item.name}
+    bounds = (replace(bound, variable=names.get(bound.variable, bound.variable)) for bound in row.bounds)
+    return replace(row, bounds=tuple(bounds))
+
+
+def _iter_lower_rows(row: Row, declared: Row) -> Iterator[Row]:
+    for at, bound in enumerate(row.bounds):
+        if bound.limit > declared.bounds[at].limit:
+            yield replace(row, bounds=(*row.bounds[:at], replace(bound, limit=bound.limit - 1), *row.bounds[at + 1 :]))
+    if row.channel is not None and row.channel > (declared.channel or DEFAULT_CHANNEL):
+        yield replace(row, channel=row.channel - 1)
