@@ -31,6 +31,7 @@ from oneleader.modelcheck.proof.explain.explanations import explain_failed_proof
 from oneleader.modelcheck.proof.explain.findings import Announcement, Diagnosis, Finding, Findings
 from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness, load_violation, save_violation
 from oneleader.modelcheck.proof.explain.suggestions import suggest_clauses
+from oneleader.modelcheck.proof.explain.walk_violations import refute_by_walks
 from oneleader.modelcheck.proof.handover import Handover
 from oneleader.modelcheck.proof.induction import prove
 from oneleader.modelcheck.proof.other_properties import prove_other_properties
@@ -88,6 +89,7 @@ class ProofTask:
         failure: The reason why it has failed, if one is known.
         should_save: Whether it has found an invariant that later runs may reuse.
         was_thorough: Whether its search has gone at least as far as that of a comparison would.
+        has_walked: Whether the random walks have spent their budget.
     """
 
     original: Protocol
@@ -110,6 +112,7 @@ class ProofTask:
     failure: ProofFailure | None = None
     should_save: bool = False
     was_thorough: bool = False
+    has_walked: bool = False
     findings: Findings = field(init=False)
 
     def __post_init__(self) -> None:
@@ -214,6 +217,26 @@ def _search_for_shallow_bug(task: ProofTask, run: RunContext) -> Conclusion | Re
     """Look for a bug that the first check, if any, is too small for. Inference fails on it only after minutes."""
     checks = _list_shallow_checks(task)
     return _refute(replace(task, verdicts=[]), task.original, checks, run, budgets.SHALLOW_SEARCH_STATES)
+
+
+def _walk(task: ProofTask, run: RunContext) -> Conclusion | Reason:
+    options = task.options
+    trace = refute_by_walks(
+        task.original,
+        task.violation_sizes,
+        run,
+        options.network,
+        options.faults,
+        ends_command=task.purpose.is_standalone,
+    )
+    task.has_walked = True
+    return _conclude_from(None if trace is None else describe_violation(trace), task)
+
+
+def _should_walk(task: ProofTask) -> bool:
+    """Return whether to walk now. That is cheaper than a search for an invariant, but not than a proof alone."""
+    is_open = task.has_failed or (task.options.search and (task.stored_proof or task.proof) is None)
+    return is_open and task.purpose.seeks_violation and not task.has_walked and budgets.WALK_STEPS > 0
 
 
 def _search_with_large_arguments(task: ProofTask, run: RunContext) -> Conclusion | Reason:
@@ -387,6 +410,10 @@ def _after_the_preflight_share(task: ProofTask) -> float:
     return deadline if deadline == math.inf else deadline - (1 - PREFLIGHT_TIME_SHARE) * task.options.search_seconds
 
 
+def _after_the_overtime(task: ProofTask) -> float:
+    return task.options.search_deadline + task.options.overtime_seconds
+
+
 def _has_other_checks(task: ProofTask) -> bool:
     # Without a proved size, they have already run to explain the failure.
     proof = task.stored_proof or (task.proof if _has_proved_size(task) else None)
@@ -432,6 +459,7 @@ STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
         deadline=_after_the_preflight_share,
         budget=lambda _: budgets.BRIEF_SEARCH_SECONDS,
     ),
+    Strategy("looking for a bug with random walks", _walk, _should_walk, _after_the_preflight_share),
     Strategy(
         "looking for a bug that needs a large argument",
         _search_with_large_arguments,
@@ -444,6 +472,7 @@ STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
         budget=lambda _: budgets.COUNTEREXAMPLE_SEARCH_SECONDS,
     ),
     Strategy("proving the safety properties", _prove_safety, applies=lambda task: task.stored_proof is None),
+    Strategy("the proof is incomplete; taking random walks", _walk, _should_walk, _after_the_overtime),
     Strategy("finding out why the proof is incomplete", _explain_failure, applies=_needs_explanation),
     Strategy("looking for properties that can be proved", _prove_other_properties, applies=_needs_explanation),
     Strategy("looking for a bug beyond the bounds of the checks", _search_for_deep_bug, applies=_may_have_deep_bug),

@@ -14,6 +14,7 @@ from oneleader.api.checking import recall_explorations
 from oneleader.cli.output.console import fail, print_prose
 from oneleader.modelcheck.base.budgets import GENERATION_CHECK_SECONDS
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
 from oneleader.modelcheck.render.violation import format_violation
@@ -21,6 +22,9 @@ from oneleader.modelcheck.search.checks import Options, explore_within_cpu, run_
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.search.walk_plan import WalkScope
+from oneleader.modelcheck.search.walks import WalkViolation, find_walk_violation
+from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Check, Protocol
 
@@ -78,11 +82,24 @@ def list_warnings(
                 f"the check `{check.name}` of {spec} did not finish in time, so it may have missed a violation; "
                 f"run `oneleader check {spec} --check {check.name}`"
             )
+    if (walked := _walk(protocol)) is not None:
+        return conclude(f"{walked.within}: {walked.property_name}: violated", "check --strict")
     if (trace := load_violation(protocol, [None], DEFAULT_RUN)) is not None:
         assert trace.violation is not None
         reason = f"{describe_sizes(trace.model)}: {trace.violation.property}: violated after {len(trace)} steps"
         return conclude(reason, "prove")
     return warnings
+
+
+def _walk(protocol: Protocol) -> WalkViolation | None:
+    """Take the random walks of `check`, unless the spec is one of the correct built-in ones."""
+    built_in = list_builtin_specs(PROTOCOLS).get(protocol.name)
+    if built_in is not None and built_in.read_text(encoding="utf-8") == protocol.source.text:
+        return None
+    found = find_walk_violation(protocol, protocol.checks, WalkScope(), Options().with_limits(threads=DEFAULT_RUN.jobs))
+    if found is not None and found.outcome.status is Status.CANCELLED:
+        raise KeyboardInterrupt
+    return found
 
 
 def _warn_about_leadership(protocol: Protocol, spec: Path | str) -> Iterator[str]:

@@ -36,8 +36,9 @@ from oneleader.spec.immutable import immutable
 RefuseUnsafe = Annotated[
     bool,
     Option(
-        "Run all of the spec's checks, without liveness, for a few seconds per size. If one finds a violation, or an "
-        "earlier `prove` has found one, write nothing and exit with status 1. If the time runs out, warn and continue."
+        "Run all of the spec's checks, without liveness, for a few seconds per size. If they or the random walks "
+        "find a violation, or an earlier `prove` has found one, write nothing and exit with status 1. "
+        "If the time runs out, warn and continue."
     ),
 ]
 

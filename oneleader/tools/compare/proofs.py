@@ -23,6 +23,7 @@ from oneleader.modelcheck.proof.established import (
 )
 from oneleader.modelcheck.proof.explain.counterexamples import describe_violation
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
+from oneleader.modelcheck.proof.explain.walk_violations import refute_by_walks
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute, share_proof
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.recovery.extend import add_recovery, is_election_promising
@@ -65,14 +66,18 @@ def prove_sizes(
     """Prove what can be proved for these sizes and for any number of nodes, unless an earlier command has tried that.
 
     Unless a proof `is_required`, the slow search for an invariant runs only if a recovery proof is likely to follow,
-    and if a bounded check (`is_violated`) has found no counterexample. `on_search` is called before that is decided.
+    and if neither a bounded check (`is_violated`) nor random walks have found a counterexample.
+    `on_search` is called before that is decided.
     """
     sizes, is_violated = (*nodes, None), cache(is_violated)
     records: Records = {size: record for size, record in load_records(protocol, run).items() if size in sizes}
 
     def should_search() -> bool:
         on_search()
-        return is_required or (is_election_promising(protocol) and not is_violated())
+        if is_required:
+            return True
+        is_wanted = is_election_promising(protocol) and not is_violated()
+        return is_wanted and refute_by_walks(protocol, [min(nodes)], run) is None
 
     if len(records) == len(sizes) and not is_required:
         violation = load_violation(protocol, nodes, run)

@@ -13,7 +13,7 @@ from pathlib import Path
 from oneleader.modelcheck.base.jobs import can_fork, start_job
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.proved import ProvedTolerance
@@ -21,6 +21,7 @@ from oneleader.modelcheck.fault_tolerance.replay import ReplayedTolerance
 from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
 from oneleader.modelcheck.fault_tolerance.stored import StoredTolerance
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
+from oneleader.modelcheck.proof.explain.walk_violations import refute_by_walks
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, split_goal
 from oneleader.modelcheck.search.checks import Options
@@ -216,7 +217,10 @@ def _recall_or_analyze_sizes(
     for size, model in zip(sizes, models, strict=True):
         analyzed.append(replace(size, model=model))
         earlier = load_violation(protocol, [size.nodes], run) if request.proofs is None else None
-        result = results[size.nodes] = _add_violation(_add_violation(size, proofs.violation), earlier)
+        result = _add_violation(size, proofs.violation)
+        if request.proofs is None and size.nodes in unproved:  # A report already has the prover's walks.
+            result = _add_walks(result, protocol, options)
+        result = results[size.nodes] = _add_violation(result, earlier)
         preview.conclude(size.nodes, size.tolerance, _name_safety(result))
     is_repeatable = search.is_repeatable and not options.limits.seconds
     if stored is None and is_repeatable and all(size.explored.engine == "native" for size in analyzed):
@@ -262,6 +266,16 @@ def _analyze_sizes(
             yield analyze_size(
                 protocol, row, nodes, assumptions, replayed, options, *evidence, is_brief=request.is_brief
             )
+
+
+def _add_walks(size: SizeResult, protocol: Protocol, options: Options) -> SizeResult:
+    if size.explored.answer is Answer.VIOLATED:
+        return size
+    try:
+        trace = refute_by_walks(protocol, [size.nodes], options.run.within(options.limits.seconds or None))
+    except OutOfTimeError:
+        return size
+    return _add_violation(size, trace)
 
 
 def _add_violation(size: SizeResult, trace: Trace | None) -> SizeResult:
