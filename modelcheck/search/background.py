@@ -102,6 +102,15 @@ class BackgroundExplorer:
         result = None if future.exception() else future.result()
         return None if result is None else read(result, _list_shared(model))
 
+    def find_violation(self) -> Exploration | None:
+        """Return a violation that a worker has delivered and nobody has taken, without waiting."""
+        for index, future in sorted(self._futures.items()):
+            if future.done() and not future.cancelled() and not future.exception() and future.result() is not None:
+                exploration: Exploration = read(future.result(), _list_shared(self._models[index]))
+                if exploration.answer is Answer.VIOLATED:
+                    return exploration
+        return None
+
     def _read_progress(self, index: int) -> str:
         line = self._progress[index * PROGRESS_BYTES : (index + 1) * PROGRESS_BYTES]
         return line.rstrip(b"\0").decode(errors="ignore")

@@ -69,6 +69,9 @@ def run_series(
             )
             verdict = _complete_coverage(verdict, check, options, tracker)
             python_states += count_python_states(verdict.explorations)
+            if verdict.is_interrupted and verdict.answer is Answer.UNKNOWN and (found := background.find_violation()):
+                waiting += _add_violation(verdict, found, checks, options)
+                break
             if waiting or any(search.is_deferred for search in verdict.explorations):
                 waiting.append(verdict)
             else:
@@ -76,6 +79,17 @@ def run_series(
             if verdict.answer is Answer.VIOLATED or verdict.is_interrupted:
                 break
     yield from _check_deferred(waiting, options, tracker)
+
+
+def _add_violation(verdict: Verdict, found: Exploration, checks: Sequence[Check], options: Options) -> list[Verdict]:
+    """Return an interrupted verdict together with a worker's violation, which may belong to a later check."""
+    protocol = verdict.protocol
+    if found.model in verdict.skipped_models:
+        skipped = tuple(model for model in verdict.skipped_models if model != found.model)
+        return [build_verdict(protocol, verdict.check, [*verdict.explorations, found], skipped)]
+    check = next(check for check in checks if found.model in plan_models(protocol, check, options))
+    skipped = tuple(model for model in plan_models(protocol, check, options) if model != found.model)
+    return [verdict, build_verdict(protocol, check.name, [found], skipped)]
 
 
 def _complete_coverage(verdict: Verdict, check: Check, options: Options, tracker: _Tracker) -> Verdict:
