@@ -56,6 +56,13 @@ RUNS = {
     "compile_tiers": TinyRun(
         "--runs 1", {"SPECS": (TINY_SPEC,), "WARM_UP_SPEC": TINY_SPEC, "LEVELS": ("-O0",)}, saves=False
     ),
+    "counterexamples": TinyRun(
+        "--limit 600",
+        {"SPECS": (Path("spec/broken/half_is_enough.elect"),)},
+        has_goals=True,
+        saves=False,
+        expected_output="| yes |",
+    ),
     "disk": TinyRun("--folder {directory}", {"MODELS": {"tiny": SMALL_SEARCH}, "TIMES": 2}, has_goals=True),
     "encoding_check": TinyRun("ring_axiom_does_not_wrap", expected_output="1 of 1"),
     "explorer": TinyRun("--terms 2 --runs 1 --without-peers", has_goals=True),
