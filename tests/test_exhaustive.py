@@ -10,8 +10,12 @@ from importlib import import_module
 from pathlib import Path
 from types import ModuleType, UnionType
 
+import pytest
+
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, LIVENESS_KINDS, PropertyKind
 from tests.paths import ROOT
+
+pytestmark = pytest.mark.slow
 
 PACKAGES = ("spec", "modelcheck", "codegen", "runtime", "oneleader")
 OPEN = (

@@ -17,6 +17,8 @@ from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.released.places import DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0
 
+pytestmark = pytest.mark.slow
+
 COPIES = {
     "runtime/base/text_file.py": "spec/text_file.py",
     "oneleader/redirects.py": "runtime/base/redirects.py",

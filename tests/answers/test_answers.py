@@ -13,7 +13,7 @@ from tests.answers.store import KEY_HEX_DIGITS, STORE_VARIABLE, Answer, add_answ
 from tests.paths import ROOT
 from tests.support.commands import cli_environment
 
-pytestmark = pytest.mark.real_solvers
+pytestmark = [pytest.mark.slow, pytest.mark.real_solvers]
 
 
 @pytest.mark.parametrize(

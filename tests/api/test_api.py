@@ -17,6 +17,8 @@ from tests.paths import ROOT
 from tests.released.places import DEBF372C
 from tests.released.today import answer
 
+pytestmark = pytest.mark.slow
+
 ELDEST = DEBF372C / "eldest.elect"
 REFERENCE = (ROOT / "docs" / "reference" / "python-api.md").read_text(encoding="utf-8")
 MEASURED = re.compile(r'"(\w*seconds|\w*bytes)": [0-9.e-]+')

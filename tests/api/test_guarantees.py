@@ -19,6 +19,8 @@ from tests.released.places import V0_3_0
 from tests.released.proofs_support import check_report, read_report
 from tests.released.today import answer
 
+pytestmark = pytest.mark.slow
+
 CHOOSER = V0_3_0 / "chooser.elect"
 GOLDEN = ROOT / "tests" / "api" / "golden"
 WITHOUT_CHOICE = (

@@ -12,6 +12,8 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.native.compilation.blocked_compiler import BlockedCompiler
 from tests.modelcheck.proof.search.test_previous_invariant import SPEC as STAGES
 
+pytestmark = pytest.mark.slow
+
 ENDLESS = "9 nodes, term <= 9"
 
 

@@ -6,6 +6,8 @@ from bench.applications import EXAMPLES, RUNS, open_cluster
 from tests.runtime.application.package_support import write_package
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 # A lease that lapses on a busy machine would turn a hand-over into a failover.
 PATIENT = 'handover = "1 min"\ntimers.election = "3 s .. 4 s"'
 

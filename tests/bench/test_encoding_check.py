@@ -3,10 +3,14 @@
 import subprocess
 import sys
 
+import pytest
+
 from bench import encoding_check, mutation, saved
 from bench.encoding_check import DetectionResult
 from bench.measure import ROOT
 from bench.tables import RESULTS, read_block
+
+pytestmark = pytest.mark.slow
 
 FAULTS = encoding_check.read_faults()
 

@@ -10,6 +10,8 @@ from bench.rewrites import REWRITES
 from bench.tables import RESULTS, read_block
 from oneleader import api
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("rewrite", REWRITES, ids=lambda rewrite: rewrite.__name__)
 def test_rewrite_changes_some_election_and_keeps_all_valid(rewrite):

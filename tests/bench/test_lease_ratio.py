@@ -22,6 +22,8 @@ from bench.tables import read_block
 from oneleader.spec.typechecking.typecheck import load
 from tests.compiler import needs_compiler
 
+pytestmark = pytest.mark.slow
+
 SHIPPED = Timers(renew=10_000, retry=2_000, delay=500, tick=500, drift=10)
 
 

@@ -23,6 +23,8 @@ from bench.tables import RESULTS, read_block
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 
 def make_finished_process(output: str) -> FinishedProcess:
     return FinishedProcess(0, output, 2.0, 1.5, 0)

@@ -13,6 +13,8 @@ from bench.measure import FinishedProcess
 from bench.regressions import Edit, Fault, Result
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 FAULTS = regressions.read_faults()
 TEST = "test_a.py::test_b[c - d]"
 # Each run of pytest is its exit status, its output and what it records as failed.

@@ -11,6 +11,8 @@ from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.parsing.parser import parse
 from oneleader.spec.source import Source
 
+pytestmark = pytest.mark.slow
+
 FAULTS = source_check.read_faults()
 
 

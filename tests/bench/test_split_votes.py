@@ -11,6 +11,8 @@ from oneleader.tools.tune.estimates import estimate_mean, estimate_probability
 from oneleader.tools.tune.trials import measure_failovers
 from oneleader.tools.tune.world import World
 
+pytestmark = pytest.mark.slow
+
 CONFIDENCE = 0.9999
 """The confidence level of each comparison, which is high enough for a few dozen of them. The seeds are fixed."""
 CHAINS = (

@@ -20,6 +20,8 @@ from tests.bench.tiny import RUNS, SAVED
 from tests.compiler import needs_compiler
 from tests.paths import PYTHONPATH, ROOT
 
+pytestmark = pytest.mark.slow
+
 COMMANDS = sorted(path.stem for path in (ROOT / "bench").glob("*.py") if "__main__" in path.read_text("utf-8"))
 SUBPROCESSES = {"search": "explorer", "proof_parts": "proofs"}
 """Modules that are not benchmarks, each with a benchmark that runs it as a child process."""

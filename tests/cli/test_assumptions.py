@@ -8,6 +8,8 @@ from oneleader.tools.given import GivenValuesError, choose_given_values
 from tests.constants_support import CHIEF, INVARIANT, MANY_CHIEFS, WEIGHTS, parse
 from tests.support.commands import BAD_INPUT, HOLDS, VIOLATED, run_cli
 
+pytestmark = pytest.mark.slow
+
 SMALL = CHIEF.replace("3 nodes", "2 nodes")
 PYTHON = ("--engine", "python")
 

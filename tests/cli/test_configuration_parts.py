@@ -23,6 +23,8 @@ from oneleader.tools.compare.sizes import check_after
 from oneleader.tools.explorer.settings import Settings, build_setup, format_sizes_field
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 PYTHON = Options(choice=EngineOptions(EngineKind.PYTHON))
 CASES = {
     "sizes": ("safety claim: size(node) < 3\ncheck small: {} nodes", "2", "3"),

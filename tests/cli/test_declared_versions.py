@@ -14,7 +14,7 @@ from tests.paths import ROOT
 from tests.support.commands import DEPRECATION_FILTERS
 from tests.support.tools import NEWEST_PYTHON, OLDEST_PYTHON, PROJECT
 
-pytestmark = pytest.mark.real_solvers
+pytestmark = [pytest.mark.slow, pytest.mark.real_solvers]
 
 EXTRAS = ("certificates", "etcd", "figures", "metrics", "postgresql", "recheck", "zookeeper")
 """Ray and Zig are left out because of their size."""

@@ -8,6 +8,8 @@ from oneleader import api
 from oneleader.spec.builtin import choose_display_names
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("file", "edit", "title"),

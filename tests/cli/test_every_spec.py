@@ -14,6 +14,8 @@ from oneleader.tools.compare import proofs
 from oneleader.tools.report import certificates
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 COMMAND_LINES = [
     "show {spec}",
     "fmt --check {spec}",

@@ -10,6 +10,8 @@ import pytest
 from oneleader import api
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 QUICK = ("--bounds", "term <= 1", "--trials", "20", "--samples", "100", "--no-prove", "--jobs", "1", "--json")
 
 

@@ -16,6 +16,8 @@ import pytest
 from tests.paths import ROOT
 from tests.support.archives import unpack_tar
 
+pytestmark = pytest.mark.slow
+
 THEIRS = ("spec", "runtime")
 GIT_FORMS = ("git", "zip", "clone", "clone without symlinks")
 COMMANDS = {

@@ -24,6 +24,8 @@ from oneleader.spec.builtin import list_builtin_specs
 from tests.paths import PYTHONPATH
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 RELEASED = {
     "bmc": "--within --depth --property -p --induction --network --faults --time --json --format --trace --progress "
     "--no-progress",

@@ -8,6 +8,8 @@ import pytest
 from oneleader.modelcheck.search import exploration
 from tests.released.today import answer
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol stuck
 
 process node:

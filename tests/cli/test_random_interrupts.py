@@ -13,6 +13,8 @@ from tests.paths import ROOT
 from tests.support.commands import cli_command, cli_environment
 from tests.support.waiting import TIMEOUT_SECONDS
 
+pytestmark = pytest.mark.slow
+
 COMMANDS = {
     "check": ("check", "bench/edits/draining.elect", "--nodes", "5", "--property", "a_leader_is_followed"),
     "prove": ("prove", "bench/edits/flexible.elect", "--fresh", "--nodes", "3,9,11"),

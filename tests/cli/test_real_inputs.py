@@ -19,6 +19,8 @@ from tests.modelcheck.proof.controls_support import assert_refuted, assert_refut
 from tests.modelcheck.trace_validation.runs import hand_made, validate_files
 from tests.support.commands import BAD_INPUT, HOLDS, UNKNOWN, VIOLATED, run_cli
 
+pytestmark = pytest.mark.slow
+
 HEAD = """protocol p
 type entry = (index: nat, holders: set of node)
 process node:

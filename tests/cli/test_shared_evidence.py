@@ -32,7 +32,7 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.proof.trusted.runtime_models.guarantees_support import decide_guarantees
 from tests.support.commands import run_cli
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 CORRECT = """protocol votes
 process node:

@@ -22,6 +22,8 @@ from tests.golden import assert_golden
 from tests.modelcheck.upgrades.specs import CHOICES, VOTES
 from tests.support.commands import HOLDS, UNKNOWN, VIOLATED, run_cli
 
+pytestmark = pytest.mark.slow
+
 GOLDEN = Path(__file__).parent / "golden"
 COUNTER = """protocol counter
 

@@ -13,7 +13,7 @@ from oneleader.cli.output.console import print_verdict
 from tests.compiler import needs_compiler
 from tests.support.commands import HOLDS, UNKNOWN, VIOLATED, run_cli
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 
 COUNTER = """protocol counter
 

@@ -13,7 +13,7 @@ from tests.codegen.deployment_support import files
 from tests.codegen.kubernetes_support import BROKEN_IMAGE, CORE, ControlPlane, Kubelet, get_json, patch
 from tests.runtime.transport.certificates import authority
 
-pytestmark = pytest.mark.external("kubernetes")
+pytestmark = [pytest.mark.slow, pytest.mark.external("kubernetes")]
 
 APP = "production-election"
 STATEFUL_SETS = "/apis/apps/v1/namespaces/default/statefulsets"

@@ -17,7 +17,7 @@ from tests.properties.declarations import Tape
 from tests.properties.relation_support import text_of
 from tests.support.lean import run_lean
 
-pytestmark = pytest.mark.external("lean")
+pytestmark = [pytest.mark.slow, pytest.mark.external("lean")]
 EACH = 6
 
 

@@ -15,6 +15,8 @@ from oneleader.modelcheck.semantics.reference import list_successors, take_initi
 from tests.exported import model_of
 from tests.support.lean import run_lean
 
+pytestmark = pytest.mark.slow
+
 DUEL = (Path(__file__).parent / "duel.elect").read_text(encoding="utf-8")
 EACH = 3
 """The number of different steps to test for each message, action and fault."""

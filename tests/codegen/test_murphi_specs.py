@@ -17,7 +17,7 @@ from tests.exported import SHIPPED, UNTIMED
 from tests.spec.broken_support import promised, untimed_names
 from tests.support.rumur import run_rumur
 
-pytestmark = pytest.mark.external("rumur")
+pytestmark = [pytest.mark.slow, pytest.mark.external("rumur")]
 
 
 @pytest.mark.parametrize("name", untimed_names())

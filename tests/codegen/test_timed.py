@@ -30,7 +30,7 @@ from tests.support.tlc import run_tlc
 from tests.timed import BAG, HOLDING, HOLDS, LATE, VIOLATED
 
 GOLDEN = Path(__file__).parent / "golden"
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 
 @cache

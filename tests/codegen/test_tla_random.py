@@ -13,7 +13,7 @@ from tests.properties.protocols import Explored, models
 from tests.support.profiles import examples
 from tests.support.tlc import run_tlc
 
-pytestmark = pytest.mark.external("tlc")
+pytestmark = [pytest.mark.slow, pytest.mark.external("tlc")]
 
 
 @given(models(limit=300))

@@ -21,7 +21,7 @@ from tests.exported import SHIPPED, UNTIMED
 from tests.spec.broken_support import promised, untimed_names
 from tests.support.tlc import run_tlc
 
-pytestmark = pytest.mark.external("tlc")
+pytestmark = [pytest.mark.slow, pytest.mark.external("tlc")]
 
 PRODUCTION_MEMBERS = SHIPPED / "production_members.elect"
 MEMBERSHIP_CHANGES = """

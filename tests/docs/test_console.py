@@ -26,6 +26,8 @@ from oneleader.cli.output.status_line import LOGGED_STATUS
 from tests.docs.markdown import PAGES, Block, apply_diff, blocks, replace_block_text
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 HAS_SOLVER = importlib.util.find_spec("z3") is not None
 SEPARATOR = "\x1e"
 ELISION = "..."

@@ -15,6 +15,8 @@ from tests.runtime.cluster.runbook_support import follow
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 FILES = {block.option("file"): block.text for block in blocks(ROOT / "docs/how-to/deploy.md")}
 
 

@@ -22,6 +22,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.docs.markdown import PAGES, Block, blocks_of
 
+pytestmark = pytest.mark.slow
+
 ELSEWHERE = ("wrong",)
 BLOCKS = [b for b in blocks_of("elect") if not b.option("file") and not set(ELSEWHERE) & set(b.info)]
 

@@ -11,6 +11,8 @@ from tests.paths import ROOT
 from tests.runtime.application.package_support import write_package
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 EXAMPLE = ROOT / "docs/examples/postgresql"
 
 

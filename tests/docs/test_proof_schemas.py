@@ -20,6 +20,8 @@ from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 NAMES = ("proof", "recheck", "bmc", "trace")
 SCHEMAS = {name: build_exact_schema(name) for name in NAMES}
 REGISTRY: Registry[Any] = Registry().with_resources(

@@ -6,11 +6,15 @@ import subprocess
 import sys
 from contextlib import ExitStack
 
+import pytest
+
 from oneleader import api
 from tests.docs.markdown import blocks
 from tests.paths import ROOT
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually
+
+pytestmark = pytest.mark.slow
 
 FILES = {block.option("file"): block.text for block in blocks(ROOT / "docs/quick-start.md")}
 

@@ -20,6 +20,8 @@ from oneleader.spec.typechecking.overrides import check_from, parse_faults, pars
 from oneleader.spec.typechecking.typecheck import check
 from tests.docs.schemas import build_exact_schema
 
+pytestmark = pytest.mark.slow
+
 SCHEMAS = {name: build_exact_schema(name) for name in ("verdict.schema.json", "trace.schema.json")}
 REGISTRY: Registry[Any] = Registry().with_resources(
     (name, Resource.from_contents(schema)) for name, schema in SCHEMAS.items()

@@ -6,7 +6,7 @@ from tests.engines.hosts_support import APP, LONG_TIMERS, NEEDS_ENGINES, boot_ho
 from tests.runtime.cluster.runbook_support import format_toml
 from tests.support.waiting import eventually
 
-pytestmark = NEEDS_ENGINES
+pytestmark = [pytest.mark.slow, *NEEDS_ENGINES]
 PORTS = {"node1": 8001, "node2": 8002, "node3": 8003}
 
 

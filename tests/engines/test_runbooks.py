@@ -14,7 +14,7 @@ from tests.modelcheck.proof.trusted.runtime_models.edits_support import UP_TO_DA
 from tests.released.places import V0_5_0, locate_programs
 from tests.support.waiting import eventually
 
-pytestmark = NEEDS_ENGINES
+pytestmark = [pytest.mark.slow, *NEEDS_ENGINES]
 
 
 def start_new_node(cluster, name):

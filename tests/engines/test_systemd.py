@@ -6,7 +6,7 @@ from tests.engines.hosts_support import APP, NEEDS_ENGINES, run_on_all
 from tests.engines.systemd_support import quote_guide, read_property
 from tests.support.waiting import eventually
 
-pytestmark = NEEDS_ENGINES
+pytestmark = [pytest.mark.slow, *NEEDS_ENGINES]
 under_run = pytest.mark.parametrize("cluster", ["run"], indirect=True)
 
 

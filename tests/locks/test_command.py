@@ -16,6 +16,8 @@ from tests.locks.stores_support import start_python
 from tests.support.commands import run_cli
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 RUN = ("-m", "oneleader", "run")
 LONG_SLOT = ("--once-per", "270000h")
 """A slot that does not end during a test."""

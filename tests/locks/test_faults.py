@@ -32,6 +32,8 @@ from tests.locks.replica import SLOT_SECONDS, TTL_SECONDS
 from tests.locks.stores_support import ENVIRONMENT, STORES, Store
 from tests.runtime.coordination.standins.proxy import proxy_to
 
+pytestmark = pytest.mark.slow
+
 REPLICAS = 3
 SLOTS = 500
 MIN_GRANTS = 30

@@ -15,6 +15,8 @@ import pytest
 from oneleader import Lock, Once, RejectedError
 from tests.locks.stores_support import start_python
 
+pytestmark = pytest.mark.slow
+
 AS_USER = """
 import os, sys, oneleader.locks.lock, oneleader.runtime.coordination.file
 user, umask = map(int, sys.argv[2:])

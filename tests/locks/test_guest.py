@@ -24,6 +24,8 @@ from tests.locks.stores_support import STORES, Store, start_python
 from tests.support.processes import wait_until_blocked
 from tests.support.waiting import TIMEOUT_SECONDS, eventually, eventually_async
 
+pytestmark = pytest.mark.slow
+
 NOON = datetime(2020, 1, 1, 12, tzinfo=UTC)
 PROLOGUE = "import asyncio, os, signal, sys, threading, time, oneleader\nurl, name = sys.argv[1:3]\n"
 

@@ -21,7 +21,10 @@ from tests.support.ports import free_ports
 from tests.support.tools import UWSGI_PACKAGES
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
-pytestmark = pytest.mark.parametrize("store", [STORES["postgresql"], STORES["redis"]], indirect=True)
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.parametrize("store", [STORES["postgresql"], STORES["redis"]], indirect=True),
+]
 CALLS = 8
 WORK = """
 import asyncio, os, time, oneleader

@@ -22,6 +22,8 @@ from tests.paths import ROOT
 from tests.support.archives import unpack_tar
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 MAX_WHEEL_BYTES = 500_000
 LONG_SLOT = "270000h"
 USE_STORE = f"""

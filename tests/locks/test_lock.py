@@ -24,6 +24,8 @@ from tests.support.ports import free_ports
 from tests.support.processes import wait_until_blocked
 from tests.support.waiting import TIMEOUT_SECONDS
 
+pytestmark = pytest.mark.slow
+
 
 def test_threads_that_share_a_lock_exclude_each_other(store: Store, name: str) -> None:
     lock, events = Lock(store.url, name), []

@@ -21,6 +21,8 @@ from oneleader.runtime.coordination.file import FileRecord
 from tests.locks.stores_support import STORES, Store, start_python, with_postgresql
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 NOON = datetime(2020, 1, 1, 12, tzinfo=UTC)
 HOUR = timedelta(hours=1)
 

@@ -32,7 +32,7 @@ from tests.support.postgresql import USER, PostgresServer, run_pgbouncer, run_po
 from tests.support.tools import PSYCOPG_C
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
-pytestmark = pytest.mark.external("postgresql")
+pytestmark = [pytest.mark.slow, pytest.mark.external("postgresql")]
 NOON = datetime(2020, 1, 1, 12, tzinfo=UTC)
 LEVELS = ["read committed", "repeatable read", "serializable"]
 

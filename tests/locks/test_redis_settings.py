@@ -23,6 +23,8 @@ from tests.runtime.transport.certificates import authority
 from tests.support.commands import run_cli
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 NOON = datetime(2020, 1, 1, 12, tzinfo=UTC)
 PROGRAMS = [pytest.param(name, marks=pytest.mark.external(name)) for name in ("redis", "valkey")]
 

@@ -22,7 +22,11 @@ from tests.support.commands import cli_command
 from tests.support.processes import process_state
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
-pytestmark = [pytest.mark.external("tini"), pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.external("tini"),
+    pytest.mark.skipif(sys.platform != "linux", reason="reads /proc"),
+]
 
 SIGNALS = sorted(signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP})
 LAST = max(SIGNALS)

@@ -17,6 +17,8 @@ from oneleader.locks.claims import JobClaims, create_owner
 from oneleader.locks.schedules import parse_schedule
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 CHANGES = [
     (zone, datetime.fromisoformat(day).replace(tzinfo=UTC))
     for zone, days in {

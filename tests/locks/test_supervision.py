@@ -23,7 +23,10 @@ from tests.locks.stores_support import ENVIRONMENT, start_python
 from tests.support.commands import run_cli
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="other systems cannot find every descendant")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(sys.platform != "linux", reason="other systems cannot find every descendant"),
+]
 RUN = ("-m", "oneleader", "run")
 WRAPPERS = {
     "timeout": "timeout 600 {}; true",

@@ -12,7 +12,7 @@ from tests.properties.agreement import COMPARISONS, LIMITS_SECONDS, REFUSALS, RE
 from tests.properties.cases import Case, iter_cases
 from tests.properties.whole_language import draw_protocol
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 SEEDS = (16, 19)
 """A command gets two cases of each of these specs, and of further ones until it has given `MIN_VERDICTS`."""

@@ -18,7 +18,7 @@ from tests.properties.engines_support import everything, lengths
 from tests.properties.relation_support import Encoded
 from tests.properties.test_unusual_constructs import compare_formulas
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 SHAKE = """input shake(k: int -1..1, who: node?):
     delta := k

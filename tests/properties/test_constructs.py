@@ -2,8 +2,12 @@
 
 from itertools import combinations, product
 
+import pytest
+
 from tests.properties.constructs import find_constructs, list_constructs
 from tests.properties.whole_language import FIRST_REAL_INPUT_SEED, draw_protocol
+
+pytestmark = pytest.mark.slow
 
 SAMPLE_SIZE = 600
 TIME = {

@@ -17,7 +17,7 @@ from tests.modelcheck.native import models
 from tests.properties.engines_support import everything
 from tests.properties.partial_order_support import hold_against
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 PLACES, WORDS, MOVES = 7, 5, 16
 KINDS = ("one", "other")

@@ -32,7 +32,7 @@ from tests.properties.differences_support import drawn, searched
 from tests.properties.protocols import Explored, models, timed_models
 from tests.support.profiles import examples
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 
 def with_a_mistake(protocol: Protocol, chance: Random) -> Protocol | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
@@ -21,6 +22,8 @@ from oneleader.modelcheck.proof.trusted.certificate.drup import (
 )
 from tests.modelcheck.proof.trusted.certificate.formulas import accepts, allows, has_model, search_proof
 from tests.support.profiles import examples
+
+pytestmark = pytest.mark.slow
 
 LITERALS = st.integers(1, 5).flatmap(lambda name: st.sampled_from((name, -name)))
 CLAUSES = st.lists(LITERALS, min_size=1, max_size=4).map(tuple)

@@ -3,6 +3,7 @@
 import dataclasses
 from typing import Any
 
+import pytest
 from hypothesis import HealthCheck, assume, given, settings
 
 from oneleader.spec.diagnostics import SpecError
@@ -12,6 +13,8 @@ from oneleader.spec.source import Source, Span
 from tests.properties.specs import mutated_texts
 from tests.properties.texts import grammatical_texts
 from tests.support.profiles import examples
+
+pytestmark = pytest.mark.slow
 
 
 def without_places(tree: Any) -> Any:

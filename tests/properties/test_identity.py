@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
@@ -16,6 +17,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.properties.protocols import Explored, in_full, models, texts
 from tests.support.profiles import examples
+
+pytestmark = pytest.mark.slow
 
 SLOW = (HealthCheck.too_slow, HealthCheck.data_too_large, HealthCheck.filter_too_much)
 CLAIM = re.compile(r"^(safety|reachable|step|invariant|recovers) claim", re.MULTILINE)

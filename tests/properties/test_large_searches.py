@@ -32,7 +32,7 @@ from tests.properties.test_liveness import claims, is_small
 from tests.properties.test_partial_order import commuting_models
 from tests.support.profiles import examples
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 
 @drawn

@@ -35,7 +35,7 @@ from tests.modelcheck.liveness import specs
 from tests.properties.liveness_support import drawn
 from tests.properties.protocols import Explored, lossy_models, models, timed_models
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 LIMIT = 4000
 """States of a future that the reference is asked about."""
 

@@ -38,7 +38,7 @@ from tests.compiler import needs_compiler
 from tests.properties.differences_support import drawn, searched
 from tests.properties.protocols import Explored, in_full, models
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 TIGHT = "tight"
 ONLY = frozenset({TIGHT})
 LITTLE = Limits(memory_bytes=2**21, threads=1)

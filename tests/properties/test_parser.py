@@ -13,6 +13,8 @@ from oneleader.spec.source import Source
 from tests.properties.specs import ADDITIONS, SHIPPED, mutated_texts
 from tests.support.profiles import examples
 
+pytestmark = pytest.mark.slow
+
 
 def refusal(text: str) -> SpecError | None:
     """Return the error for a text. Anything but a SpecError with locations in the text fails the test."""

@@ -37,7 +37,7 @@ from tests.properties.partial_order_support import hold_against
 from tests.properties.protocols import Explored, bounded, choosing, founding, in_full, texts
 from tests.support.profiles import examples
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 FAULTS = ("none", "restart", "restart", "restart up to 1", "crash", "crash up to 1", "disk loss", "disk loss up to 1")
 

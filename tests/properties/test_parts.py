@@ -20,7 +20,7 @@ from tests.properties.engines_support import drawn, lengths, referred
 from tests.properties.protocols import Explored, models
 from tests.support.profiles import examples
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 memories = st.sampled_from([1, 20_000, 1 << 30])
 

@@ -4,6 +4,7 @@ from dataclasses import replace
 from functools import cache
 from itertools import product
 
+import pytest
 from hypothesis import HealthCheck, Phase, assume, event, given, settings
 from hypothesis import strategies as st
 
@@ -27,6 +28,8 @@ from oneleader.modelcheck.semantics.reference import list_successors, take_initi
 from oneleader.spec.protocol import Property, PropertyKind
 from tests.properties.protocols import in_full, texts
 from tests.support.profiles import examples
+
+pytestmark = pytest.mark.slow
 
 random_cases = settings(
     max_examples=examples(60), suppress_health_check=list(HealthCheck), phases=[Phase.explicit, Phase.generate]

@@ -10,6 +10,8 @@ import re
 from collections import Counter
 from random import Random
 
+import pytest
+
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.refinement.as_text import describe_unmatched_step
 from oneleader.modelcheck.refinement.pair import build_refinement_mapping
@@ -19,6 +21,8 @@ from oneleader.modelcheck.semantics.reference import list_successors, take_initi
 from tests.properties.declarations import Tape
 from tests.properties.protocols import bounded, choosing, founding, text_of, waiting
 from tests.support.profiles import examples
+
+pytestmark = pytest.mark.slow
 
 SIZE, WALKS, LENGTH = 2, 3, 8
 STATEMENT = re.compile(r"^( +)(\w+ :=|send |broadcast |reset |stop ).*$", re.MULTILINE)

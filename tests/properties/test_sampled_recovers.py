@@ -24,7 +24,7 @@ from tests.properties.liveness_support import drawn
 from tests.properties.protocols import Explored, lossy_models, models
 from tests.properties.test_liveness import claims, is_small
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 
 @needs_compiler

@@ -2,6 +2,7 @@
 
 from collections import Counter
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -27,6 +28,8 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import MapType, OptionType, ProcessType, SetType, Type, Value, in_range
 from tests.properties.protocols import Explored, models
 from tests.support.profiles import examples
+
+pytestmark = pytest.mark.slow
 
 SOME = 25
 """The number of states of a model to test. They are spread evenly over all of its states."""

@@ -32,7 +32,7 @@ from tests.modelcheck.native.generation.emit_support import CASES
 from tests.properties.liveness_support import drawn
 from tests.properties.protocols import models
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 
 def build_raft_model(bounds="term <= 2"):

@@ -27,7 +27,7 @@ from tests.modelcheck.liveness.specs import CLAIMS, RAFT, model, without_propert
 from tests.properties.liveness_support import drawn
 from tests.properties.protocols import Explored, models
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 WANTED = (frozenset((REBASED,)), frozenset((REBASED, DEAD_MESSAGES, ALWAYS_ARMED)))
 LIMIT = 600
 

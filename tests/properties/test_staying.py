@@ -12,7 +12,7 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import claim_of, model, recovered
 from tests.support.profiles import examples
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 QUORUMS = ("2 * size(s & members) > size(members)", "members <= s", "size(s & members) >= 2", "size(s - members) > 0")
 CHANGES = ("members + {n}", "members - {n}", "{self, n}")

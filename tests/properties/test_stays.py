@@ -34,7 +34,7 @@ drawn = settings(
     suppress_health_check=SLOW,
     phases=[one for one in Stage if one is not Stage.shrink],
 )
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 LIMIT, FEWER = 20_000, 3_000
 """States that the reference looks at."""
 

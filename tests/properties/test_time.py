@@ -22,7 +22,7 @@ from tests.properties.protocols import Explored, timed_models
 
 STATE_COUNTS = re.compile(r"[\d,]+ of [\d,]+ (?=states?\b)")
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 
 @needs_compiler

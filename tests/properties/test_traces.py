@@ -5,6 +5,7 @@ from dataclasses import replace
 from xml.etree import ElementTree
 
 import jsonschema
+import pytest
 from hypothesis import HealthCheck, given, reject, settings
 from hypothesis import strategies as st
 
@@ -31,6 +32,8 @@ from oneleader.modelcheck.traces.trace import Trace, is_behaviour
 from tests.docs.schemas import build_exact_schema
 from tests.properties.protocols import Explored, models
 from tests.support.profiles import examples
+
+pytestmark = pytest.mark.slow
 
 SCHEMA = build_exact_schema("trace")
 VALIDATOR = jsonschema.Draft202012Validator(SCHEMA)

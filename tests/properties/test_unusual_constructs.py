@@ -45,7 +45,7 @@ from tests.properties.engines_support import everything, lengths
 from tests.properties.expressions import Around, Expressions, Spot
 from tests.properties.relation_support import Encoded, for_any_number, states_of
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 DEPTH = 3
 

@@ -13,6 +13,8 @@ from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.runtime.simulation.world import Link
 from tests.recipes.recipes_support import CONFLICTS, RECIPES, edit_production, read_settings
 
+pytestmark = pytest.mark.slow
+
 MEMBERS = [f"node{number}=127.0.0.1:{number}" for number in (1, 2, 3)]
 
 

@@ -10,6 +10,8 @@ from tests.recipes.recipes_support import RECIPES, edit_production, read_setting
 from tests.support.commands import run_cli
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 WARNINGS = {"action": "actions = ", "up_to_date": "confirm-restored"}
 
 

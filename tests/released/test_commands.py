@@ -13,6 +13,8 @@ from tests.released.places import AB86A01, DEBF372C, RELEASES
 from tests.released.questions import keys_of, schema_keys
 from tests.released.today import answer, commands
 
+pytestmark = pytest.mark.slow
+
 
 def load_recordings(name):
     """Return the entries of a recording of each release as pytest parameters: directory, key and value."""

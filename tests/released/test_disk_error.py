@@ -13,7 +13,7 @@ import pytest
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually
 
-pytestmark = [pytest.mark.skipif(sys.platform != "linux", reason="needs prlimit")]
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="needs prlimit")]
 
 # Each program prints a token, and steps down when it reads a line. The next election then has to write.
 KEEPS_ITS_NODE = """

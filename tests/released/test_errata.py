@@ -6,6 +6,8 @@ from oneleader.modelcheck.proof.trusted.certificate.recheck import ERRATA
 from tests.released.places import V0_3_0, V0_4_0, extract
 from tests.released.proofs_support import check_report, recheck
 
+pytestmark = pytest.mark.slow
+
 AUTHOR = "oneleader 0.3.0 (build 64b6ab7daf3c)"
 
 

@@ -13,6 +13,8 @@ from tests.paths import ROOT
 from tests.released.places import AB86A01
 from tests.released.today import answer
 
+pytestmark = pytest.mark.slow
+
 RAFT = {"node": node.PROCESS}
 LEASE = {"client": client.PROCESS, "lock_service": lock_service.PROCESS, "storage": storage.PROCESS}
 

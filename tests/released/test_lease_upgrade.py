@@ -1,8 +1,12 @@
 """A cluster of 0.2.0 gets the lease layer and rejoining node by node, and can roll back."""
 
+import pytest
+
 from tests.paths import ROOT
 from tests.released.nodes import Cluster, cluster
 from tests.support.waiting import eventually
+
+pytestmark = pytest.mark.slow
 
 FIXTURES = ROOT / "tests" / "released" / "5a99942a"
 CONFIG = FIXTURES / "production" / "cluster.toml"

@@ -19,6 +19,8 @@ from tests.released.places import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, locate
 from tests.runtime.coordination.servers import started
 from tests.support.postgresql import run_postgresql
 
+pytestmark = pytest.mark.slow
+
 RELEASES = {"0.2.0": V0_2_0, "0.3.0": V0_3_0, "0.4.0": V0_4_0, "0.5.0": V0_5_0, "0.6.0": V0_6_0}
 CALENDARS = ("day", "week", "month", "30_2_*_*_*")
 STORES = [

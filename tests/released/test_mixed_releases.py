@@ -10,6 +10,8 @@ from tests.released.places import V0_4_0, locate_programs
 from tests.runtime.cluster.runbook_support import follow, wait_for
 from tests.support.idle_clock import run_at_once
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def install_released(monkeypatch):

@@ -22,6 +22,8 @@ from tests.released.questions import keys_of, names_of_metrics, told
 from tests.released.today import answer
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 SERVED = json.loads((AB86A01 / "served.json").read_text(encoding="utf-8"))
 
 

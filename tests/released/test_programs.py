@@ -21,6 +21,8 @@ from tests.released.questions import describe_interface, keys_of, names_of_metri
 from tests.released.today import answer
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 RELEASES = (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0)
 with_each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 

@@ -16,6 +16,8 @@ from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 from tests.released.today import answer
 
+pytestmark = pytest.mark.slow
+
 RAFT_CERTIFICATES = [AB86A01 / "certificate-raft.tar.gz", DEBF372C / "certificate.tar.xz"]
 
 

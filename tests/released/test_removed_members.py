@@ -12,6 +12,8 @@ from tests.released.places import V0_4_0, V0_5_0, locate_programs
 from tests.runtime.cluster.runbook_support import follow
 from tests.support.idle_clock import run_at_once
 
+pytestmark = pytest.mark.slow
+
 PACKAGE = "production_members_election"
 
 

@@ -10,6 +10,8 @@ from tests.docs.schemas import DIRECTORY, iter_parts
 from tests.released.outputs import read_outputs
 from tests.released.places import RELEASES
 
+pytestmark = pytest.mark.slow
+
 SCHEMAS = {path.name: json.loads(path.read_text(encoding="utf-8")) for path in sorted(DIRECTORY.iterdir())}
 REGISTRY = Registry().with_resources((name, Resource.from_contents(schema)) for name, schema in SCHEMAS.items())
 

@@ -21,6 +21,8 @@ from tests.released.today import answer
 from tests.support.commands import run_cli
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 SPEC = V0_3_0 / "veteran.elect"
 CONFIG = V0_3_0 / "veteran" / "cluster.toml"
 GOLDEN = ROOT / "tests" / "released" / "golden"

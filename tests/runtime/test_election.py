@@ -15,6 +15,8 @@ from tests.runtime.node_support import SECONDS, SHORT
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 
 def configure(directory, count=1, **more):
     members = {f"web-{number}": f"127.0.0.1:{port}" for number, port in enumerate(free_ports(count))}

@@ -23,6 +23,8 @@ from tests.runtime.cluster.runbook_support import follow, wait_for
 from tests.support.idle_clock import run_on_idle_clock
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 FORK_AND_EXIT = """
 import asyncio, contextlib, os, socket, sys, threading
 from oneleader import AsyncElection

@@ -2,6 +2,9 @@
 
 import grimp
 import networkx as nx
+import pytest
+
+pytestmark = pytest.mark.slow
 
 RUNTIME = "oneleader.runtime"
 

@@ -17,6 +17,8 @@ from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.main import BAD_CONFIG, FAILED, main
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 
 def ends(folder: Path, text: str, node1: str = "127.0.0.1:0") -> int:
     """With which status a node does."""

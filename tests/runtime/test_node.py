@@ -22,6 +22,8 @@ from oneleader.runtime.transport.tcp import TcpTransport
 from tests.runtime.node_support import LONG, SHORT, cluster_of_three, settings
 from tests.support.idle_clock import run_on_idle_clock
 
+pytestmark = pytest.mark.slow
+
 IGNORE_IMMEDIATE_RETURN = pytest.mark.filterwarnings("ignore:the leadership block returned immediately")
 
 

@@ -15,6 +15,8 @@ from oneleader.runtime.threads import Election, leadership
 from tests.runtime.node_support import settings
 from tests.runtime.threads_support import STANDS, others
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["others"]  # a fixture
 
 SECONDS = 20.0

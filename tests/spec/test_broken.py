@@ -27,6 +27,8 @@ from tests.spec.broken_support import (
     text_of,
 )
 
+pytestmark = pytest.mark.slow
+
 EXPECTED_WARNINGS = {"lease_without_fence": ["W0605"]}
 """That nothing reads what was written is the flaw itself."""
 

@@ -10,6 +10,8 @@ from oneleader.spec.parsing import parser
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 SPEC = "protocol p\n\nprocess node:\n    ready: bool = false\n\naction go:\n    ready := true\n\ncheck one: 2 nodes\n"
 
 

@@ -17,6 +17,8 @@ from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.spec.first_attempts import ATTEMPTS, BASE, Attempt
 
+pytestmark = pytest.mark.slow
+
 
 @cache
 def problems(text: str) -> tuple[Diagnostic, ...]:

@@ -9,6 +9,8 @@ from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.source_check.compare import compare_with_text
 from oneleader.modelcheck.upgrades.mixed_cluster import UpgradeMode, World, build_mixed_cluster
 
+pytestmark = pytest.mark.slow
+
 HEAD = """protocol meaning
 type stamp = (round: nat, owner: node?)
 type mode_type = calm | b_round

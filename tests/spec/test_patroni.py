@@ -6,6 +6,8 @@ import pytest
 
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("durations", "status"),

@@ -24,6 +24,8 @@ from tests.paths import ROOT
 from tests.spec.protocols_support import PROVED
 from tests.support.rumur import run_rumur
 
+pytestmark = pytest.mark.slow
+
 PROTOCOLS = ROOT / "spec" / "protocols"
 QUICK_ONLY = {
     *("bully_timed", "client_go", "consul_lock", "curator_latch", "curator_selector", "etcd_election", "members"),

@@ -10,6 +10,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.template import new_spec
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 TEXT = new_spec("lighthouse")
 CHECKS = {one.name: one for one in check(Source("lighthouse.elect", TEXT))[0].checks}
 

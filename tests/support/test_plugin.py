@@ -11,6 +11,8 @@ from tests.support.commands import cli_environment
 from tests.support.profiles import THOROUGH_EXAMPLES
 from tests.tiers.lists import EXEMPT, EXHAUSTIVE
 
+pytestmark = pytest.mark.slow
+
 CASES = """
 @pytest.mark.parametrize("number", range(10))
 def test_sweep(number): pass

@@ -12,6 +12,8 @@ from tests.support import lean, rumur, tlc
 from tests.support.commands import cli_environment
 from tests.support.records import RECORDS_PATH, Record, read_records, update_records
 
+pytestmark = pytest.mark.slow
+
 TESTS = """
 import os, pytest
 from dataclasses import dataclass

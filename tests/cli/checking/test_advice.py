@@ -13,6 +13,8 @@ from oneleader.modelcheck.proof.trusted.result import RecoveryGap
 from tests.compiler import needs_compiler
 from tests.support.commands import VIOLATED, run_cli
 
+pytestmark = pytest.mark.slow
+
 ALARM = """protocol alarm
 process node:
     rung: bool = false

@@ -16,6 +16,8 @@ import pytest
 from tests.paths import PYTHONPATH, ROOT
 from tests.support.commands import cli_command, cli_environment, run_cli, run_cli_process
 
+pytestmark = pytest.mark.slow
+
 RAFT = "spec/protocols/raft.elect"
 BROKEN = "spec/broken/takeover.elect"
 CLEAN, VIOLATED, BAD_INPUT, UNKNOWN = 0, 1, 2, 3

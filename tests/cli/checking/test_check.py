@@ -17,6 +17,8 @@ from tests.compiler import needs_compiler
 from tests.paths import ROOT
 from tests.support.commands import BAD_INPUT, HOLDS, UNKNOWN, VIOLATED, cli_command, cli_environment, run_cli
 
+pytestmark = pytest.mark.slow
+
 run = partial(run_cli, "check", cwd=ROOT)
 
 

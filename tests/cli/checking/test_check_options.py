@@ -12,7 +12,7 @@ from oneleader.spec.protocol import FaultKind, PropertyKind
 from tests.compiler import needs_compiler
 from tests.support.commands import run_cli
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 
 SPEC = """\
 protocol duty

@@ -11,6 +11,8 @@ from tests.cli.checking.diff_support import valid
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 RAFT = ROOT / "spec" / "protocols" / "raft.elect"
 SMALL = ("--within", "3 nodes, term <= 1")
 ALIKE, DIFFERENT, BAD_INPUT, UNKNOWN = 0, 1, 2, 3

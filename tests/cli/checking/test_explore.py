@@ -18,6 +18,8 @@ from tests.paths import PYTHONPATH, ROOT
 from tests.support.commands import run_cli
 from tests.support.tools import find_chromium
 
+pytestmark = pytest.mark.slow
+
 COMMAND = (sys.executable, "-m", "oneleader", "explore")
 ENVIRONMENT = {**os.environ, "PYTHONPATH": PYTHONPATH}
 PATIENCE = 60_000

@@ -14,6 +14,8 @@ from tests.paths import ROOT
 from tests.released.places import V0_5_0
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 PASSES, FAILS, BAD_INPUT, UNKNOWN = range(4)
 RELEASED = {
     "safety": "vote_forgotten",

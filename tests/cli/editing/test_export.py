@@ -13,6 +13,8 @@ from tests.paths import ROOT
 from tests.support.commands import run_cli
 from tests.support.tlc import run_tlc
 
+pytestmark = pytest.mark.slow
+
 DUEL = "tests/codegen/duel.elect"
 NOTHING = "protocol p\nprocess node:\n    b: bool = false\naction a:\n    b := not b\ncheck small: 2 nodes\n"
 

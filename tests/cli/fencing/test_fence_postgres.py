@@ -24,6 +24,8 @@ from tests.support.ports import free_ports
 from tests.support.waiting import eventually
 from tests.tools.fence.postgresql_support import Writer
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["server"]  # a fixture
 
 TABLE = "CREATE TABLE IF NOT EXISTS written (place serial, what text)"

@@ -13,6 +13,8 @@ from oneleader.spec.analysis.renewal import find_other_timers
 from tests.recipes import recipes_support
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 HEARTBEAT = "    timer heartbeat: 60 ms\n"
 SMALL = """protocol small
 process node:

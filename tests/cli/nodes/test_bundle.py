@@ -27,6 +27,8 @@ from tests.paths import ROOT
 from tests.support.commands import run_cli
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 RAFT = "spec/protocols/raft.elect"
 MADE = "raft_election-1.0-py3-none-any.whl"
 

@@ -27,6 +27,8 @@ from tests.paths import ROOT
 from tests.support.processes import command_lines
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 COMMAND = (sys.executable, "-m", "tests.chaos")
 PATIENCE = 60.0
 REAL = ("--network", "namespaces", "--disks", "images")

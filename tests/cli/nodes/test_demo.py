@@ -24,6 +24,8 @@ from tests.paths import ROOT
 from tests.support.commands import cli_command
 from tests.support.processes import command_lines
 
+pytestmark = pytest.mark.slow
+
 NODES = ("node1", "node2", "node3")
 LEADS = re.compile(r" s  (node[0-9]) elected leader \(token ([0-9]+)\)")
 

@@ -9,6 +9,8 @@ import pytest
 from tests.paths import ROOT
 from tests.support.commands import Result, run_cli
 
+pytestmark = pytest.mark.slow
+
 FILES = {
     "Dockerfile",
     "compose.node.toml",

@@ -13,6 +13,8 @@ from tests.cli.nodes.nodes_support import Nodes, nodes
 from tests.paths import PYTHONPATH
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 COMMAND = (sys.executable, "-m", "oneleader.generated.raft")
 
 

@@ -16,6 +16,8 @@ from oneleader.cli.options.nodes import GenerateOptions
 from tests.paths import PYTHONPATH, ROOT
 from tests.support.commands import cli_command, run_cli
 
+pytestmark = pytest.mark.slow
+
 RUNTIME = ROOT / "runtime"
 RAFT = "spec/protocols/raft.elect"
 DONE, BAD_INPUT = 0, 2

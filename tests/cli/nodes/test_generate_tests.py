@@ -18,6 +18,8 @@ from oneleader.cli.output.console import write
 from tests.paths import ROOT
 from tests.support.commands import Result, run_cli, run_cli_process
 
+pytestmark = pytest.mark.slow
+
 RAFT = "spec/protocols/raft.elect"
 OTHERS = sorted(path.stem for path in ROOT.glob("spec/protocols/*.elect") if path.stem != "raft")
 REQUESTS = {

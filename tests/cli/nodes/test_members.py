@@ -22,6 +22,8 @@ from tests.support.commands import run_cli
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 SPEC = list_builtin_specs()["production_members"]
 
 

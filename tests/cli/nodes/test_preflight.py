@@ -13,6 +13,8 @@ from tests.compiler import needs_compiler
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 BROKEN = ROOT / "spec" / "broken"
 
 

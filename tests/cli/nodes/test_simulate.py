@@ -21,6 +21,8 @@ from tests.docs.schemas import build_exact_schema
 from tests.paths import ROOT
 from tests.support.commands import cli_command, run_cli
 
+pytestmark = pytest.mark.slow
+
 RAFT = "spec/protocols/raft.elect"
 BROKEN = "spec/broken/leader_takes_new_term.elect"
 WRONG = (BROKEN, "--runs", "60")

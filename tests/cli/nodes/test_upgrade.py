@@ -17,6 +17,8 @@ from tests.paths import PYTHONPATH
 from tests.support.commands import Result, run_cli
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 
 def has_joined(cluster: Nodes, number: int, protocol: str) -> bool | None:
     """Whether a node runs this protocol, and is connected to both others, and they to it."""

@@ -15,6 +15,8 @@ from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 SCHEMA = build_exact_schema("validate-logs")
 GOLDEN = ROOT / "tests" / "cli" / "golden"
 MAP = r"""identity = 'I am (\w+)'

@@ -17,7 +17,7 @@ from tests.paths import PYTHONPATH
 from tests.spec.control_characters_support import CONTROLS, HOSTILE, write_spec
 from tests.support.commands import cli_command
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 
 # Only Linux allows file names that are not UTF-8.
 NAME = "odd\x1b[2J\udcff.elect" if sys.platform == "linux" else "odd\x1b[2J.elect"

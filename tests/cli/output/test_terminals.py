@@ -17,6 +17,8 @@ from oneleader.runtime.base.terminal import print_fitted
 from tests.paths import ROOT
 from tests.support.commands import cli_command, run_cli
 
+pytestmark = pytest.mark.slow
+
 BROKEN = ROOT / "spec" / "broken" / "vote_forgotten.elect"
 
 

@@ -7,9 +7,13 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from tests.cli.nodes.nodes_support import Nodes
 from tests.cli.proving.certificates_support import FILES
 from tests.support.waiting import eventually
+
+pytestmark = pytest.mark.slow
 
 NODE = (sys.executable, "-m", "oneleader.generated.raft")
 

@@ -12,6 +12,8 @@ from tests.paths import PYTHONPATH, ROOT
 from tests.spec.protocols_support import PROVED
 from tests.support.commands import cli_command, run_cli
 
+pytestmark = pytest.mark.slow
+
 RAFT = str(ROOT / "spec" / "protocols" / "raft.elect")
 
 

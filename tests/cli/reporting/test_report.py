@@ -28,6 +28,8 @@ from tests.paths import ROOT
 from tests.support.commands import run_cli
 from tests.tools.report.made import configure
 
+pytestmark = pytest.mark.slow
+
 RAFT = Path("raft")
 
 

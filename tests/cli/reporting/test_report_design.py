@@ -26,6 +26,8 @@ from tests.released.proofs_support import check_report
 from tests.support.commands import run_cli
 from tests.tools.report.page_support import HOSTILE, Tags
 
+pytestmark = pytest.mark.slow
+
 CONFIG = """
 cluster = "SECRET"
 state = "/SECRET/{node}.db"

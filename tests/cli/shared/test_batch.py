@@ -10,6 +10,8 @@ import yaml
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol flag
 
 process node:

@@ -13,6 +13,8 @@ from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.overrides import check_from
 from tests.support.commands import BAD_INPUT, HOLDS, run_cli
 
+pytestmark = pytest.mark.slow
+
 COUNTER = """protocol counter
 process node:
     count: nat = 0

@@ -19,6 +19,8 @@ from tests.compiler import needs_compiler
 from tests.paths import ROOT
 from tests.support.commands import BAD_INPUT, HOLDS, UNKNOWN, VIOLATED, cli_environment, run_cli
 
+pytestmark = pytest.mark.slow
+
 INTERRUPTED = 130
 SIMULATE = ("simulate", "raft", "--runs", "4", "--seconds", "1", "--jobs", "1")
 SMALL = ("--within", "3 nodes, term <= 1")

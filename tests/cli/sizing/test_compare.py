@@ -22,6 +22,8 @@ from tests.docs.schemas import build_exact_schema
 from tests.paths import ROOT
 from tests.support.commands import cli_command, run_cli
 
+pytestmark = pytest.mark.slow
+
 RAFT = str(ROOT / "spec" / "protocols" / "raft.elect")
 RING = str(ROOT / "spec" / "protocols" / "ring.elect")
 HALF = str(ROOT / "spec" / "broken" / "half_is_enough.elect")

@@ -15,7 +15,7 @@ from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.support.commands import BAD_INPUT, run_cli
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 SCHEMA = Draft202012Validator(build_exact_schema("compare"))
 QUICK = {"bounds": "term <= 1", "trials": 20, "samples": 300, "jobs": 1}
 

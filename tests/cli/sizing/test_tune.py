@@ -26,6 +26,8 @@ from tests.docs.schemas import build_exact_schema
 from tests.paths import ROOT
 from tests.support.commands import cli_command, run_cli
 
+pytestmark = pytest.mark.slow
+
 RAFT = "spec/protocols/raft.elect"
 SCHEMA = build_exact_schema("tune")
 VALIDATOR = Draft202012Validator(SCHEMA)

@@ -14,6 +14,8 @@ from tests.codegen.python.emitted import Beside, protocol_of, texts_of
 from tests.codegen.python.every_state_support import model_at
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 
 def beside(model: Model, limit: int | None = None) -> tuple[Beside, int]:
     """Goes through the reachable states, one of each orbit, and compares all steps of each."""

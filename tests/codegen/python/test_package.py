@@ -33,6 +33,8 @@ from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.properties.protocols import model_of
 
+pytestmark = pytest.mark.slow
+
 NAMES = (
     *("class", "len", "state", "now", "armed", "me", "done", "Now", "messages", "initial", "send", "broadcast"),
     *("effects", "everyone", "frozenset", "int", "bool", "str", "tuple", "State", "Step", "Turn", "Message", "def"),

@@ -23,6 +23,8 @@ from tests.modelcheck.semantics.sampled_steps_support import FAILS
 from tests.paths import ROOT
 from tests.support.sweeps import sample_specs
 
+pytestmark = pytest.mark.slow
+
 GOLDEN = Path(__file__).parents[1] / "golden/testing"
 PLACE = PackageLocation("elected", "..", "elected.runtime", "tests")
 STEPS = Steps([], [{"node": 3}], 10, True, ())

@@ -17,6 +17,8 @@ from oneleader.modelcheck.semantics.initial_states import close_gaps
 from oneleader.modelcheck.semantics.model import Model
 from tests.compiler import needs_compiler
 
+pytestmark = pytest.mark.slow
+
 TEXT = """protocol ranks
 process node:
     given rank: int 1..6

@@ -25,6 +25,8 @@ from oneleader.spec.typechecking.overrides import check_from
 from oneleader.spec.typechecking.typecheck import check, load
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 RAFT = ROOT / "spec" / "protocols" / "raft.elect"
 
 

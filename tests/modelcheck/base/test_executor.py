@@ -19,6 +19,8 @@ from oneleader.modelcheck.base.threads import allow_fork_beside_own_threads
 from oneleader.modelcheck.proof.trusted.parallel import map_forked
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 ORPHANS = """
 import os, time
 from oneleader.modelcheck.base import executor

@@ -20,6 +20,8 @@ from oneleader.modelcheck.sharded.worker_pool import LocalPool
 from tests.support.commands import cli_environment
 from tests.support.waiting import TIMEOUT_SECONDS
 
+pytestmark = pytest.mark.slow
+
 LIBRARIES = ("/threading.py", "/subprocess.py", "/concurrent/futures/", "/pysat/")
 
 

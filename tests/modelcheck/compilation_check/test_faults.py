@@ -14,6 +14,8 @@ from tests.golden import assert_golden
 from tests.modelcheck.compilation_check.faults_support import FAULTS, GENERATOR, SPECS, Fault, plant
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 IN_THE_GATE = {
     "inferred-bound-too-low",
     "initial-state",

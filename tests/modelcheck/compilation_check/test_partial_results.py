@@ -13,6 +13,8 @@ from oneleader.tools.compare.check_results import check_size
 from oneleader.tools.report import collect
 from tests.modelcheck.compilation_check.faults_support import FAULTS, SPECS, plant
 
+pytestmark = pytest.mark.slow
+
 OPTIONS = Options().with_run(RunContext(jobs=1))
 STUCK = "recovers impossible: false\n"
 

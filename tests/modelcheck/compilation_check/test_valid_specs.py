@@ -12,6 +12,8 @@ from tests.paths import ROOT
 from tests.properties.whole_language import draw_protocol
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 BUILT_IN = sorted(path.stem for path in (ROOT / "spec/protocols").glob("*.elect"))
 
 

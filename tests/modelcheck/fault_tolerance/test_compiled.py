@@ -23,7 +23,7 @@ from oneleader.spec.typechecking.overrides import parse_faults
 from tests.compiler import needs_compiler
 from tests.modelcheck.fault_tolerance.reference_support import spec
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 
 CASES = [
     ("protocols/raft", "2 nodes, term <= 2"),

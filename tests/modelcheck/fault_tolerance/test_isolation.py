@@ -24,6 +24,8 @@ from oneleader.spec.typechecking.overrides import check_from
 from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 SPECS = ROOT / "spec"
 SHIPPED = {
     "protocols/raft": "2 nodes, term <= 1",

@@ -33,6 +33,8 @@ from oneleader.spec.typechecking.overrides import check_from
 from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.fault_tolerance.reference_support import spec
 
+pytestmark = pytest.mark.slow
+
 S, K, D, U = Answer.SURVIVES, Answer.KEEPS, Answer.DOES_NOT, Answer.UNKNOWN
 
 

@@ -21,6 +21,8 @@ from oneleader.tools.compare.tolerance import evaluate_tolerance
 from tests.modelcheck.fault_tolerance.reference_support import spec
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 HEAVY = Path(__file__).with_name("heavy.elect")
 WEIGHTS = ((("node", "weight"), (2, 1, 1)),)
 

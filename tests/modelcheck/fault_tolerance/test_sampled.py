@@ -24,7 +24,7 @@ from tests.golden import assert_golden
 from tests.modelcheck.fault_tolerance.reference_support import spec
 from tests.paths import ROOT
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 SCHEMA = Draft202012Validator(build_exact_schema("compare"))
 QUICK = {"trials": 5, "samples": 50, "jobs": 1, "prove": False}
 VOTING = """protocol voting

@@ -19,7 +19,7 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import edit_spec, model, recovered, run_leads_to
 from tests.support.commands import VIOLATED, run_cli
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 engines = pytest.mark.parametrize("native", [True, False], ids=["native", "python"])
 
 CASES = Path(__file__).parent / "cases"

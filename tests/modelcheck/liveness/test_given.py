@@ -19,6 +19,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol one_of_two
 process node:
     busy: bool = false

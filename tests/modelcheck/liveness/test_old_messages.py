@@ -17,7 +17,7 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import RAFT, edit_spec, model, recovered
 from tests.support.commands import HOLDS, run_cli
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 engines = pytest.mark.parametrize("native", [True, False], ids=["native", "python"])
 
 ASKS_ONCE = """\

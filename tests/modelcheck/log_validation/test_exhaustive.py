@@ -12,6 +12,8 @@ from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, take_initial_step
 from tests.support.profiles import examples
 
+pytestmark = pytest.mark.slow
+
 NODES = 3
 MAX_TERM = 2
 SPEC = """

@@ -6,6 +6,8 @@ import pytest
 
 from tests.modelcheck.log_validation.logs_support import read_recording, validate, write_logs
 
+pytestmark = pytest.mark.slow
+
 FILTERS = {
     ("etcd", "etcd-text-3"): "leader became elected vote leader|vote leader|candidate follower -follower -candidate "
     "-cast -received -leader -became -restart|newRaft",

@@ -12,6 +12,8 @@ from oneleader.modelcheck.log_validation.log_map import load_map
 from oneleader.modelcheck.log_validation.scan_process import scan_files
 from tests.modelcheck.log_validation.logs_support import SPECS, load_spec, read_recording, validate, write_logs
 
+pytestmark = pytest.mark.slow
+
 RECORDINGS = {
     "etcd-text-3": "etcd",
     "etcd-json-5": "etcd",

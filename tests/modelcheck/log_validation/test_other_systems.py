@@ -16,6 +16,8 @@ from tests.modelcheck.log_validation.logs_support import (
     write_with_gaps,
 )
 
+pytestmark = pytest.mark.slow
+
 RECORDINGS = {"hashicorp-raft": "hashicorp-nomad", "nats": "nats-3", "zookeeper": "zookeeper-3"}
 WINS = {"hashicorp-raft": "election won", "nats": r"_meta_\] Switching to leader", "zookeeper": "Have quorum of"}
 

@@ -4,6 +4,8 @@ import pytest
 
 from tests.modelcheck.log_validation.logs_support import validate
 
+pytestmark = pytest.mark.slow
+
 A, B, C = (letter * 16 for letter in "abc")
 VOTERS = [f"{{Suffrage:Voter ID:{name} Address:{name}:1}}" for name in "abc"]
 CAMPAIGN = 'entering candidate state: node="Node at a:1 [Candidate]" term=3'

@@ -23,6 +23,8 @@ from tests.modelcheck.log_validation.logs_support import (
     write_with_gaps,
 )
 
+pytestmark = pytest.mark.slow
+
 NAMES = ("etcd-text-3", "etcd-json-5", "sentinel-3", "sentinel-5")
 
 

@@ -6,6 +6,8 @@ from oneleader.modelcheck.log_validation.search import Search
 from oneleader.modelcheck.log_validation.timeline import Timeline
 from tests.modelcheck.log_validation.logs_support import read_recording, validate
 
+pytestmark = pytest.mark.slow
+
 # For each node, the ranges of lines of `etcd-json-5-transfers` that its files have.
 GAP_AFTER_HEARTBEAT = {
     0: [(102, 130), (130, 273)],

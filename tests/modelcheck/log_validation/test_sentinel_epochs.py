@@ -19,6 +19,8 @@ from tests.modelcheck.log_validation.logs_support import (
 )
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 SERVERS = ("redis", "valkey")
 START_OF_FAILOVER = "epoch with voted_for=self"
 

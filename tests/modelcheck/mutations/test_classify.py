@@ -27,7 +27,7 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.graphs.checkpoint_support import TRIES
 from tests.modelcheck.mutations.classify_support import PROMISES
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 NOT_DURABLE = "line 4: remove `durable` from `promised`"
 NOT_SENT = "line 18: remove `broadcast ask()`"
 NOT_ASKED = "line 26: make `if quorum(promises)` always true"

@@ -13,6 +13,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 SMALL = """protocol small
 
 process node:

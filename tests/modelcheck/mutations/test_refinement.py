@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from oneleader.modelcheck.mutations.classify import KilledMutant
 from oneleader.modelcheck.mutations.mutants import generate_mutants
 from oneleader.modelcheck.mutations.refinement import REFINES
@@ -9,6 +11,8 @@ from oneleader.modelcheck.mutations.survey import SurveyRun
 from oneleader.modelcheck.search.checks import Options
 from tests.modelcheck.refinement.verdict_support import CORE
 from tests.modelcheck.upgrades.specs import protocol
+
+pytestmark = pytest.mark.slow
 
 LEADERLESS = CORE.replace("leader if mode == busy with token count", "")
 SAME = LEADERLESS.replace("protocol core", "protocol full") + "refines core\ncheck quick: 2 nodes, count <= 1\n"

@@ -15,7 +15,7 @@ from tests.modelcheck.native.partial_order_support import COUNTING
 from tests.properties.engines_support import everything
 from tests.properties.partial_order_support import hold_against, reduced_explorer
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 LOOKING = """
 reachable unanswered: count == 2 and (exists ask() from a to b: b == self) and forall answer() from a to b: false

@@ -36,6 +36,8 @@ from oneleader.modelcheck.proof.trusted.solving import discharge
 from tests.golden import assert_golden
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 STAGES = """protocol relay
 process node:
     first: bool = false

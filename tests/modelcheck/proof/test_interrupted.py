@@ -19,7 +19,7 @@ from oneleader.modelcheck.proof.trusted import solvers
 from oneleader.modelcheck.proof.trusted.solvers import check_interruptibly, open_z3_pool, z3_answers
 from oneleader.modelcheck.search import exploration
 
-pytestmark = pytest.mark.real_solvers
+pytestmark = [pytest.mark.slow, pytest.mark.real_solvers]
 
 HOLES = 30
 PIGEONS = [f"pigeon{number}" for number in range(HOLES + 1)]

@@ -30,6 +30,8 @@ from tests.modelcheck.proof.search.ic3.specs_support import CERTIFICATE, OWN, lo
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 from tests.support.archives import unpack_tar
 
+pytestmark = pytest.mark.slow
+
 ADDITIONS = ("reduced", "recovery", "unused_in_recovery")
 """The fields of the stored certificate that need format 6. Its recovery schedules call an input."""
 PENDING = """protocol pending

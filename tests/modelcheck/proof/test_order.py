@@ -11,6 +11,8 @@ from oneleader.modelcheck.proof.search import searches
 from oneleader.modelcheck.proof.trusted.result import RecoveryGap
 from tests.support.commands import HOLDS, run_cli
 
+pytestmark = pytest.mark.slow
+
 ELECTION = """protocol election
 process node:
     voted: bool = false

@@ -18,6 +18,8 @@ from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.controls_support import prove_as_written
 from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 
+pytestmark = pytest.mark.slow
+
 ONE_VOTE = """
 protocol counted
 

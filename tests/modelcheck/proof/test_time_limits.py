@@ -30,6 +30,8 @@ from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.proof.search.test_previous_invariant import SPEC as STAGES
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("solver_name", ["glucose4", "cadical153"])
 def test_deadline_stops_a_sat_solver(solver_name):

@@ -11,6 +11,8 @@ from oneleader.spec.formatting.show import show
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol ballots
 process node ordered:
     durable round: nat = 0

@@ -25,6 +25,8 @@ from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.controls_support import assert_refuted
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 
+pytestmark = pytest.mark.slow
+
 WATCHDOG = """protocol watchdog
 
 process node:

@@ -14,6 +14,8 @@ from oneleader.spec.builtin import list_builtin_specs
 from tests.modelcheck.upgrades.specs import protocol
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 QUORUM = "leader_holds_quorum"
 VOTES = """process node ordered:
     leads: bool = false

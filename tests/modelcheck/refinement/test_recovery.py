@@ -18,6 +18,8 @@ from oneleader.spec.typechecking.overrides import check_from
 from tests.modelcheck.proof.controls_support import expect_refutation
 from tests.modelcheck.upgrades.specs import protocol
 
+pytestmark = pytest.mark.slow
+
 FULL, CORE = (list_builtin_specs()[name].read_text(encoding="utf-8") for name in ("production_members", "members"))
 SILENT = FULL.replace("    send newer(term) to pre_candidate\n", "    pass\n")
 

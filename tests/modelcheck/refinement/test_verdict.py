@@ -19,6 +19,8 @@ from oneleader.spec.diagnostics import SpecError
 from tests.modelcheck.refinement.verdict_support import CORE, FULL
 from tests.modelcheck.upgrades.specs import protocol
 
+pytestmark = pytest.mark.slow
+
 
 def edit_spec(text: str, before: str, after: str) -> str:
     assert text.count(before) == 1, before

@@ -22,6 +22,8 @@ from tests.golden import assert_golden
 from tests.modelcheck.behaviours import find_shortest_trace, run
 from tests.timed import HOLDING, SLEPT
 
+pytestmark = pytest.mark.slow
+
 GOLDEN = Path(__file__).parent / "golden"
 NAP = """
 protocol nap

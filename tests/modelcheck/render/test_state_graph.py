@@ -21,6 +21,8 @@ from oneleader.modelcheck.semantics.reference import list_successors
 from tests.golden import assert_golden
 from tests.modelcheck.behaviours import LOCKS, RAFT, SPLIT, model_of
 
+pytestmark = pytest.mark.slow
+
 GOLDEN = Path(__file__).parent / "golden"
 SVG = "{http://www.w3.org/2000/svg}"
 

@@ -19,6 +19,8 @@ from tests.golden import assert_golden
 from tests.modelcheck.behaviours import RAFT, forgetful_trace, locks_trace, split_trace, witness_trace
 from tests.modelcheck.trace_validation.runs import simulated, validate_files
 
+pytestmark = pytest.mark.slow
+
 SCHEMA = build_exact_schema("trace")
 VALIDATOR = jsonschema.Draft202012Validator(SCHEMA)
 TRACES = [forgetful_trace(), split_trace(), split_trace(5), locks_trace(), witness_trace()]

@@ -19,7 +19,7 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
 from tests.modelcheck.native.partial_order_support import COUNTING
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 WRONG = replace(models.model(COUNTING, (3,)), only=frozenset({"of_both"}))
 RIGHT = replace(

@@ -18,6 +18,8 @@ from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.overrides import check_from
 from oneleader.spec.typechecking.typecheck import load
 
+pytestmark = pytest.mark.slow
+
 OPTIONS = Options(Limits(threads=2), EngineOptions(EngineKind.PYTHON), only=frozenset({"one_leader_per_token"}))
 
 

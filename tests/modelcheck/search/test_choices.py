@@ -18,6 +18,8 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 TEXT = """protocol gossip
 process node:
     told: set of node = {}

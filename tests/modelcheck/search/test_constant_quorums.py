@@ -23,6 +23,8 @@ from tests.compiler import needs_compiler
 from tests.constants_support import ASSUMPTION, CHIEF, MANY_CHIEFS, WEIGHTS, parse
 from tests.properties.partial_order_support import hold_against
 
+pytestmark = pytest.mark.slow
+
 
 def list_models(text, **options):
     protocol = parse(text)

@@ -14,6 +14,8 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 CheckSummary = tuple[str, str, dict[str, tuple[str, int | None]], frozenset[str]]
 
 

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
+
 from oneleader.modelcheck.search.checks import Options, explore, run_check
 from oneleader.modelcheck.search.combine import combine_answers
 from oneleader.modelcheck.search.exploration import report_unstarted
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+
+pytestmark = pytest.mark.slow
 
 TEXT = """protocol p
 process node:

@@ -11,7 +11,7 @@ from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.compiler import needs_compiler
 from tests.modelcheck.upgrades.specs import protocol
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 OUTGROWN = """protocol outgrown
 process node ordered:

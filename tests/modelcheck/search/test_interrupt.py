@@ -24,6 +24,8 @@ from oneleader.tools.fault_injection.counterexample import find_split_brain_orde
 from tests.modelcheck.semantics.oracle_support import model
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def pressed_before_each_search(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -11,6 +11,8 @@ from oneleader.modelcheck.search.exploration import report_unstarted
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
 from oneleader.modelcheck.search.verdict import Answer
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol pair
 process node:
     is_set: bool = false

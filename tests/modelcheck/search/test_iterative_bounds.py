@@ -7,6 +7,8 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 SPEC = """
 protocol counter
 

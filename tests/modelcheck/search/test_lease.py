@@ -14,7 +14,7 @@ from tests.paths import ROOT
 
 SPEC = (ROOT / "spec/protocols/lease.elect").read_text(encoding="utf-8")
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 
 def shortest(text: str, name: str, checked: str, timed: str = "") -> int | None:

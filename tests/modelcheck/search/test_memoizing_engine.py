@@ -16,6 +16,8 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.overrides import check_from, parse_faults
 
+pytestmark = pytest.mark.slow
+
 GREETING = """protocol greeting
 
 process node:

@@ -10,7 +10,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
 from oneleader.spec.typechecking.typecheck import check
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 SPEC = """
 protocol beacon

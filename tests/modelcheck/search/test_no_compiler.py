@@ -15,6 +15,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 # A model with N nodes has 2^N states.
 SPEC = """protocol flags
 

@@ -12,7 +12,7 @@ from oneleader.modelcheck.search.checks import Options, plan_models
 from oneleader.spec.protocol import Fault, FaultKind
 from tests.compiler import needs_compiler
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 COUNTERS = """protocol counters
 process node:

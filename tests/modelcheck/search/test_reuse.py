@@ -28,6 +28,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking import typecheck
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol flags
 
 process node:

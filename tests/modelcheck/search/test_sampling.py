@@ -10,7 +10,7 @@ from oneleader.modelcheck.search.checks import Options, explore
 from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 FAR = """
 protocol far

@@ -25,7 +25,7 @@ from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 # The queues rule out a recovery proof.
 DIALS = """protocol dials
 process node:

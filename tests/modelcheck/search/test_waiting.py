@@ -11,6 +11,8 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 TEXT = """protocol p
 process client:
     sent: bool = false

@@ -18,6 +18,8 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 RING = """protocol ring
 process node ordered:
     given id: distinct int 1..3

@@ -16,6 +16,8 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.typechecking.overrides import check_from
 from tests.modelcheck.semantics.oracle_support import model, protocol
 
+pytestmark = pytest.mark.slow
+
 # nodes, terms, states, orbits, changing steps without and with symmetry, depth
 TABLE = [
     (3, 2, 6_140, 1_061, 18_867, 3_269, 13),

@@ -24,6 +24,8 @@ from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.explorer.steps import Replayer
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 RAFT = (ROOT / "spec" / "protocols" / "raft.elect").read_text(encoding="utf-8")
 
 STAND_1, STAND_2, STAND_3 = (f"node{number}: timeout election" for number in (1, 2, 3))

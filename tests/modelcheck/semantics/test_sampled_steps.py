@@ -25,6 +25,8 @@ from tests.modelcheck.semantics.sampled_steps_support import FAILS
 from tests.paths import ROOT
 from tests.support.sweeps import sample_specs
 
+pytestmark = pytest.mark.slow
+
 SPECS = sorted([*ROOT.glob("spec/protocols/*.elect"), *ROOT.glob("spec/broken/*.elect")])
 
 

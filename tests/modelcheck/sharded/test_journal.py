@@ -16,7 +16,7 @@ from oneleader.modelcheck.sharded.worker_pool import LocalPool
 from tests.compiler import needs_compiler
 from tests.modelcheck.sharded.searches import Mortal, by_workers, in_one_table
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 
 
 def test_search_resumes_with_different_workers_and_limits(holding: Explorer, tmp_path: Path) -> None:

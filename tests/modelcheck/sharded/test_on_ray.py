@@ -26,7 +26,7 @@ from tests.modelcheck.sharded.clusters import cluster_of
 from tests.modelcheck.sharded.searches import by_team, in_one_table, parted_explorer
 
 # Ray leaves files open, and warns of its own future.
-pytestmark = [pytest.mark.external("ray"), needs_compiler, pytest.mark.filterwarnings("ignore")]
+pytestmark = [pytest.mark.slow, pytest.mark.external("ray"), needs_compiler, pytest.mark.filterwarnings("ignore")]
 
 RESTART_REMARK = "was restarted"
 

@@ -14,7 +14,7 @@ from oneleader.modelcheck.sharded.worker_pool import WorkerPlacement
 from tests.compiler import needs_compiler
 from tests.modelcheck.sharded.searches import Mortal, by_team, in_one_table
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 
 LIMITS = Limits(max_depth=8)
 RESTART_REMARK = "was restarted"

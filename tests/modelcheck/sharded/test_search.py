@@ -19,7 +19,7 @@ from oneleader.modelcheck.sharded.worker_pool import LocalPool
 from tests.compiler import needs_compiler
 from tests.modelcheck.sharded.searches import Mortal, by_team, by_workers, in_one_table
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 
 ON_DISK = "states were spilled to disk"
 

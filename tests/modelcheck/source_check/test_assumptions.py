@@ -9,6 +9,8 @@ from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol layout
 process node:
     given weight: int 1..3

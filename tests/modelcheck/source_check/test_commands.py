@@ -26,7 +26,7 @@ from tests.modelcheck.proof.search.counters import specs
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
 from tests.support.commands import HOLDS, UNKNOWN, VIOLATED, run_cli
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 SPEC = """protocol climb
 process node:

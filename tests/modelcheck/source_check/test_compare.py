@@ -19,6 +19,8 @@ from oneleader.spec.syntax import HandlerItem
 from tests.golden import assert_golden
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 HERE = Path(__file__).parent
 VALUES, CLOCKS = (HERE / "specs" / f"{name}.elect" for name in ("values", "clocks"))
 BUILT_IN = list_builtin_specs()

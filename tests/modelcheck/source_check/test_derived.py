@@ -10,6 +10,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.traversal import transform_tree, walk_nodes
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 TEXT = """protocol derived
 process node ordered:
     given zone: int 0..1

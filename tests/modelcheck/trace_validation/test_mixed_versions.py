@@ -33,6 +33,8 @@ from tests.modelcheck.trace_validation.runs import Files, edit_line, hand_made, 
 from tests.modelcheck.upgrades.specs import CHOICES, VOTES, protocol
 from tests.successor import SPEC, successor
 
+pytestmark = pytest.mark.slow
+
 OLD, NEW = protocol(VOTES), protocol(CHOICES)
 BEGIN = ("choice = voted_for", "voted_for = choice")
 NODE = Name("node", 0)

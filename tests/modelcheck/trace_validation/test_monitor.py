@@ -30,6 +30,8 @@ from tests.runtime.seeded_bugs_support import (
     stopped_timer_fires,
 )
 
+pytestmark = pytest.mark.slow
+
 RAFT = ROOT / "spec" / "protocols" / "raft.elect"
 BROKEN_SOON = ROOT / "spec" / "broken" / "leader_takes_new_term.elect"
 

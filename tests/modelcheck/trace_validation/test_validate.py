@@ -38,6 +38,8 @@ from tests.modelcheck.trace_validation.walks import record_walk
 from tests.paths import ROOT
 from tests.support.profiles import examples
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("seed", range(12))
 def test_validate_accepts_traces_of_real_nodes(seed: int) -> None:

@@ -10,6 +10,8 @@ from tests.modelcheck.behaviours import (
     model_of,
 )
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol explained
 
 process node:

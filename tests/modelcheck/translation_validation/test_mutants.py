@@ -22,6 +22,8 @@ from tests.modelcheck.translation_validation.mutants import (
 from tests.modelcheck.translation_validation.mutants_support import reason
 from tests.properties.protocols import model_of
 
+pytestmark = pytest.mark.slow
+
 
 def behaves(mutant: Mutant) -> None:
     """That a mutant does as the reference semantics in many states."""

@@ -11,6 +11,8 @@ from oneleader.modelcheck.translation_validation.source import UnsupportedSource
 from tests.codegen.python.emitted import found_in
 from tests.modelcheck.translation_validation.mutants import subjects
 
+pytestmark = pytest.mark.slow
+
 HEARTBEAT = "    if t > now.term:\n        catch_up(now, t)\n    step_down(now)\n"
 START = '    now.reset("election")\n    return True\n\n\ndef on_timeout'
 VOTES = "    now.votes = now.votes | frozenset({voter})\n"

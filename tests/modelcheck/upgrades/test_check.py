@@ -19,7 +19,7 @@ from oneleader.spec.protocol import Protocol
 from tests.compiler import needs_compiler
 from tests.modelcheck.upgrades.specs import ASKS_FIRST, CHOICES, PLEAS, VOTES, protocol
 
-pytestmark = [pytest.mark.usefixtures("quickly_compiled"), needs_compiler]
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled"), needs_compiler]
 
 
 def run_upgrade_check(

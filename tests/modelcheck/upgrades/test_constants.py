@@ -9,6 +9,8 @@ from oneleader.modelcheck.upgrades.mixed_cluster import World, build_unchecked_c
 from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
 from tests.constants_support import parse
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol p
 process node:
     given weight: int 1..2

@@ -17,6 +17,8 @@ from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.upgrades.specs import ASKS_FIRST, CHOICES, FOUNDED, PLEAS, VOTES, protocol
 from tests.successor import SPEC, successor
 
+pytestmark = pytest.mark.slow
+
 
 def text(old: str, new: str, mode: UpgradeMode = UpgradeMode.ONCE) -> str:
     return build_mixed_cluster(protocol(old), protocol(new), World(), mode).protocol.source.text

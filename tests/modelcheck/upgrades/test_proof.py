@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.upgrades.mixed_cluster import World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.proof import prove_upgrade
@@ -10,6 +12,8 @@ from oneleader.spec.analysis.upgrade import parse_initializers
 from oneleader.spec.protocol import Protocol
 from tests.modelcheck.proof.search.counters.specs import ONE_REQUEST
 from tests.modelcheck.upgrades.specs import CHOICES, VOTES, protocol
+
+pytestmark = pytest.mark.slow
 
 
 def provable(text: str) -> Protocol:

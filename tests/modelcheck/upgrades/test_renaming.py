@@ -18,6 +18,8 @@ from oneleader.spec.traversal import find_nodes, find_reads
 from tests.modelcheck.upgrades.specs import protocol
 from tests.support.commands import Result, run_cli
 
+pytestmark = pytest.mark.slow
+
 FIRST_LEADS = """protocol p1
 type pair = (on: bool, extra: bool)
 process node ordered:

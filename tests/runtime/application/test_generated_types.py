@@ -18,6 +18,8 @@ from tests.paths import ROOT
 from tests.runtime.application.package_support import write_package, write_spec
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = """from service_elector import AsyncElection, Election
 async def use(election: AsyncElection, threaded: Election) -> int:
     await election.inputs.report({"node1"}, 1, None, "busy")

@@ -10,6 +10,8 @@ from tests.runtime.application.package_support import make_config, open_cluster
 from tests.support.idle_clock import run_on_idle_clock
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 TIMERS = {"election": "60 ms .. 100 ms", "heartbeat": "12 ms"}
 
 

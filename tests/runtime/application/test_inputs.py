@@ -15,6 +15,8 @@ from tests.runtime.application.package_support import make_config, open_cluster,
 from tests.support.commands import run_cli
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_async
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def election(package, tmp_path):

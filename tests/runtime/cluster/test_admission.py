@@ -17,6 +17,8 @@ from tests.runtime.cluster.admission_support import (
 from tests.runtime.lease.cluster_support import open_cluster
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 CLOCK = {"tokens-above": "clock"}
 
 

@@ -17,6 +17,8 @@ from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
 from tests.support.idle_clock import run_at_once
 from tests.support.proxy import Proxy
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(params=[None, V0_4_0, V0_5_0], ids=["today", "0.4.0", "0.5.0"])
 def start_release(request, monkeypatch):

@@ -7,6 +7,8 @@ import pytest
 from oneleader.runtime.services import founding
 from tests.runtime.cluster.runbook_support import NUMBERED, wait_for
 
+pytestmark = pytest.mark.slow
+
 
 async def start_waiting(hosts, names=NUMBERED[:3]):
     hosts.config |= {"bootstrap": "command", "members": {name: hosts.create_address() for name in names}}

@@ -10,6 +10,8 @@ from oneleader.runtime.cluster import membership
 from oneleader.runtime.leadership import leader_move
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
 
+pytestmark = pytest.mark.slow
+
 
 def take_snapshot(hosts):
     return [(node.disk.writes.load(), dict(node.settings.addresses)) for node in hosts.nodes.values()]

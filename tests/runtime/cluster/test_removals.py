@@ -11,6 +11,8 @@ from oneleader.runtime.storage import ForeignStateError
 from oneleader.runtime.transport.stats import Reason
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
 
+pytestmark = pytest.mark.slow
+
 
 def is_removed(node):
     return isinstance(node.replica.failure, RemovedError)

@@ -13,6 +13,8 @@ from tests.paths import ROOT
 from tests.runtime.cluster.admission_support import list_first, wipe
 from tests.runtime.lease.cluster_support import open_cluster
 
+pytestmark = pytest.mark.slow
+
 MARGIN = 1_000_000
 
 

@@ -15,6 +15,8 @@ from oneleader.runtime.main import main
 from oneleader.runtime.storage import ForeignStateError
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
 
+pytestmark = pytest.mark.slow
+
 with_each_spec = pytest.mark.parametrize("spec", [None, "production_members"], ids=["fixed", "changing"])
 with_each_naming = pytest.mark.parametrize("names", [NUMBERED, HOST_NAMES], ids=["numbers", "hosts"])
 

@@ -29,6 +29,8 @@ from oneleader.spec.typechecking.typecheck import check, load
 from tests.modelcheck.upgrades.specs import CHOICES, FOUNDED, VOTES, protocol
 from tests.successor import SPEC, successor
 
+pytestmark = pytest.mark.slow
+
 ME, EVERYONE, SIZES = Name("node", 0), {"node": frozenset(range(3))}, {"node": 3}
 OLD = Identity("votes", spec_names(protocol(VOTES)), "blue", SIZES, ME)
 NOTE = b"of the node"

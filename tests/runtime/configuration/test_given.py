@@ -26,6 +26,8 @@ from tests.runtime.node_support import SECONDS, SHORT
 from tests.support.commands import run_cli
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 TEXT = """protocol p
 process node:
     given rank: distinct int 1..2

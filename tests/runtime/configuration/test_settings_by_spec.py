@@ -12,6 +12,8 @@ from tests.paths import ROOT
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, follow, generate_files
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 PAGE = (ROOT / "docs" / "reference" / "node.md").read_text(encoding="utf-8")
 HEADER, _, *ROWS = (
     [cell.strip() for cell in line.strip("|").split("|")]

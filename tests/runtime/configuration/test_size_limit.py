@@ -13,6 +13,8 @@ from tests.runtime.cluster.runbook_support import follow
 from tests.runtime.lease.cluster_support import open_cluster
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 UP_TO_TWO = replace(
     PROCESS,
     confirmation=replace(PROCESS.confirmation, largest_size=2),

@@ -24,6 +24,8 @@ from oneleader.spec.typechecking.typecheck import check, load
 from tests.runtime.node_support import SECONDS
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 TERM_REPORT = re.compile(r"^(input tell_term.*|on ask.* if t <= term):\n(    .*\n)+", re.MULTILINE)
 
 

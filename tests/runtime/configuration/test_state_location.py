@@ -9,6 +9,8 @@ import pytest
 
 from oneleader import AsyncElection
 
+pytestmark = pytest.mark.slow
+
 CONFIG = {"cluster": "a", "state": "{node}.state", "members": {"node1": "127.0.0.1:0"}}
 
 

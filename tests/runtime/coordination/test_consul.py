@@ -15,6 +15,8 @@ from tests.runtime.coordination.standins.http import Asked, Fate, Said
 from tests.runtime.coordination.worlds import answered, closing, granted, granted_in_time, taken_when_told
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 KEY = "locks/orders"
 LONG = 3600
 

@@ -17,6 +17,8 @@ from tests.runtime.coordination.standins.proxy import proxy_to
 from tests.runtime.coordination.worlds import World, answered, granted, granted_in_time, taken_when_told
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 IMPATIENT = 0.5
 """A timeout for calls that are not to be answered."""
 

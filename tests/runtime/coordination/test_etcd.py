@@ -23,6 +23,8 @@ from tests.runtime.coordination.worlds import PATIENCE, answered, closing, grant
 from tests.runtime.transport.certificates import authority
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 MEMBERS = "/v3/cluster/member/list"
 
 

@@ -23,6 +23,8 @@ from oneleader.runtime.services.lock_hosting import CannotHostError, Host, hosti
 from oneleader.runtime.transport.addresses import Address, parse_address
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 LONGEST = 0.6
 TIMERS = {"election": "100 ms .. 200 ms", "heartbeat": "20 ms"}
 

@@ -25,6 +25,8 @@ from tests.runtime.coordination.worlds import answered, closing, granted, grante
 from tests.runtime.transport.certificates import authority
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 NAME = ("default", "orders")
 LONG = 60
 SOMEBODY: dict[str, Any] = {"holderIdentity": "somebody", "leaseDurationSeconds": 1, "leaseTransitions": 6}

@@ -18,6 +18,8 @@ from tests.runtime.coordination.standins.http import Fate, Standin
 from tests.runtime.coordination.standins.kubernetes import KubernetesStandin
 from tests.runtime.coordination.worlds import answered, closing, granted
 
+pytestmark = pytest.mark.slow
+
 LONG = 3600
 STEPS = 300
 CLIENTS = 3

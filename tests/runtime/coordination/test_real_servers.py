@@ -15,6 +15,7 @@ from tests.runtime.coordination.test_contract import *  # noqa: F403
 from tests.runtime.coordination.worlds import World
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.external("consul", "kubernetes"),
     pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning"),
 ]

@@ -32,6 +32,8 @@ from tests.runtime.coordination.transport_support import (
 )
 from tests.support.idle_clock import run_on_idle_clock
 
+pytestmark = pytest.mark.slow
+
 
 def test_second_client_takes_over_when_holder_stops(tmp_path: Path) -> None:
     async def main() -> None:

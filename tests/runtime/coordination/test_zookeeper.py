@@ -23,6 +23,8 @@ from tests.runtime.coordination.worlds import answered, closing, granted, grante
 from tests.runtime.transport.certificates import authority
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 
 def lock(server: Server, name: str, **named: Any) -> ZooKeeperLock:
     return ZooKeeperLock(f"127.0.0.1:{server.port}", f"/own/{name}-{os.getpid()}", **{"tick_time": 0.0, **named})

@@ -15,6 +15,8 @@ from tests.runtime.lease.cluster_support import Cluster, open_cluster
 from tests.runtime.replica_support import ONE, Scene
 from tests.support.waiting import eventually, eventually_async
 
+pytestmark = pytest.mark.slow
+
 
 def list_logged_exceptions(caplog):
     return [type(record.exc_info[1]) for record in caplog.records if record.exc_info]

@@ -17,6 +17,8 @@ from oneleader.runtime.lease.layer import NOTES, LeaseLayer, LeaseOwner, LeaseWo
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.storage import MemoryStorage
 
+pytestmark = pytest.mark.slow
+
 DRIFT, RATIO = 0.6, 4
 """With this drift and whole durations, floating-point arithmetic is exact."""
 STEP_COUNT = 150

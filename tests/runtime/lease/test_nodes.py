@@ -14,6 +14,8 @@ from oneleader.runtime.supervision.command import Command, allow_for_grace, run_
 from tests.runtime.lease.cluster_support import Cluster, open_cluster, wait_until_confirmed
 from tests.support.waiting import eventually, eventually_async
 
+pytestmark = pytest.mark.slow
+
 LONG_CLEANUP = "60 s"
 """With this setting, a successor can act during a test only if the promises to its predecessor are released."""
 

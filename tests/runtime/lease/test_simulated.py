@@ -13,6 +13,8 @@ from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.runtime.simulation.schedule import Fault, generate_faults, generate_requests, play
 from oneleader.runtime.simulation.world import Link
 
+pytestmark = pytest.mark.slow
+
 NAMES = [Name("node", number) for number in range(3)]
 FAULTS = (Fault.KILL, Fault.CUT, Fault.CUT, Fault.SEPARATE, Fault.PAUSE, Fault.REFUSE, Fault.CHANGE_TIMERS)
 DRIFT = 0.2

@@ -25,6 +25,8 @@ from tests.runtime.lease.cluster_support import Cluster, open_cluster
 from tests.runtime.node_support import SECONDS
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 LONG_CLEANUP = "60 s"
 """With this setting, a successor can act during a test only if the promises to its predecessor are released."""
 

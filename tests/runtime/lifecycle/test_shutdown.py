@@ -7,6 +7,8 @@ from tests.runtime.lease.cluster_support import open_cluster
 from tests.support.idle_clock import run_on_idle_clock
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("counts_stopped_peer", [False, True])
 def test_leader_waits_until_the_spec_allows_a_connected_successor(counts_stopped_peer, tmp_path):

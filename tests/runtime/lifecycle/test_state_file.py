@@ -23,6 +23,8 @@ from oneleader.runtime.process import Name
 from oneleader.runtime.rejoin import rollback_detection
 from oneleader.runtime.storage import Identity, Storage, StorageInUseError
 
+pytestmark = pytest.mark.slow
+
 IDENTITY = Identity("raft", PROCESS.spec, "orders", {"node": 3}, Name("node", 0))
 CONFIG = """
 cluster = "orders"

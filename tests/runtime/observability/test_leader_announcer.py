@@ -15,6 +15,8 @@ from oneleader.runtime.wire import Letter, codec_of
 from tests.runtime.node_support import SHORT, settings
 from tests.runtime.observability.leader_announcer_support import follow, led_by_the_first
 
+pytestmark = pytest.mark.slow
+
 
 def test_all_nodes_report_leader_and_reason(tmp_path: Path, ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:

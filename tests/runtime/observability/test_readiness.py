@@ -3,12 +3,16 @@
 import asyncio
 import json
 
+import pytest
+
 from oneleader.runtime.http import serving
 from tests.runtime.http_support import ANYWHERE, ask
 from tests.runtime.lease.cluster_support import open_cluster
 from tests.support.idle_clock import run_on_idle_clock
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually_async
+
+pytestmark = pytest.mark.slow
 
 
 async def restart_follower(cluster, *, crashes):

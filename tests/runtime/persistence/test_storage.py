@@ -37,6 +37,8 @@ from oneleader.runtime.storage import (
 )
 from tests.runtime.persistence.disk import Disk, Event, Files, Said, Sync, child, contents, put, traced
 
+pytestmark = pytest.mark.slow
+
 IDENTITY = Identity("raft", ("ab" * 32,), "blue", {"node": 3}, Name("node", 0))
 STATE, JOURNAL = "state", "state-journal"
 CLOSED_BYTES = 8192

@@ -16,6 +16,8 @@ from oneleader.runtime.persistence.errors import StateLostError
 from oneleader.runtime.process import Name
 from oneleader.runtime.storage import Identity, Storage, StorageError, StorageInUseError
 
+pytestmark = pytest.mark.slow
+
 IDENTITY = Identity("raft", ("5e",), "test", {"node": 3}, Name("node", 0))
 LOSSES = {
     "deleted": lambda path, old: path.unlink(),

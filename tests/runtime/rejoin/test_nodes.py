@@ -12,6 +12,8 @@ from tests.runtime.cluster.admission_support import ElectionWithoutRejoining
 from tests.runtime.lease.cluster_support import open_cluster, wait_until_confirmed
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 PATIENT = {"election": "2 s .. 2.5 s", "heartbeat": "30 ms"}
 """Timers with which a leader stays although the machine is busy."""
 

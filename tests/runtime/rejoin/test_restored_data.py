@@ -19,6 +19,8 @@ from tests.modelcheck.proof.trusted.runtime_models.edits_support import NEAR_MIS
 from tests.runtime.cluster.runbook_support import follow, generate_files, wait_for
 from tests.runtime.rejoin.test_nodes import read_files, replace_files
 
+pytestmark = pytest.mark.slow
+
 FIRST, SECOND, STALE = NAMES = [Name("node", number) for number in range(3)]
 
 

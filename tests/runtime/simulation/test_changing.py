@@ -23,6 +23,8 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.upgrades.specs import CHOICES, VOTES, protocol
 
+pytestmark = pytest.mark.slow
+
 SIZES = {"node": 3}
 Pair = tuple[Process[Any, Any], Process[Any, Any]]
 

@@ -19,6 +19,8 @@ from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.world import Link, Network
 from tests.runtime.simulation.cluster_support import LOSSY, QUICK, raft
 
+pytestmark = pytest.mark.slow
+
 
 def chaos(cluster: Cluster, seconds: float, seed: int) -> None:
     """Kills, restarts, pauses, cuts and heals at random moments."""

@@ -10,6 +10,8 @@ from oneleader.runtime.simulation.cluster import LeaseSettings, TwoLeadersError,
 from oneleader.runtime.simulation.schedule import Fault, FaultEvent, generate_faults, play
 from oneleader.runtime.simulation.world import Link
 
+pytestmark = pytest.mark.slow
+
 NAMES = [Name("node", number) for number in range(5)]
 LOSSY = Link(0.0005, 0.02, loss=0.05, duplication=0.05, late=0.02)
 SEEDS = range(30)

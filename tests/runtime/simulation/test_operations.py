@@ -16,6 +16,8 @@ from oneleader.tools.simulate.runs import load_processes
 from tests.modelcheck.proof.trusted.runtime_models.edits_support import edit
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 NAMES = [Name("node", number) for number in range(7)]
 LEASE = LeaseSettings(runs_blocks=True)
 ADD = "lead_with(members + {n})"

@@ -24,6 +24,8 @@ from oneleader.runtime.simulation.schedule import (
 from tests.runtime.seeded_bugs_support import forget_the_vote
 from tests.runtime.simulation.cluster_support import LOSSY, raft
 
+pytestmark = pytest.mark.slow
+
 NAMES = tuple(Name("node", number) for number in range(3))
 
 

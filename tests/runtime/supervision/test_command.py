@@ -27,6 +27,8 @@ from tests.runtime.observability.leader_announcer_support import led_by_the_firs
 from tests.runtime.threads_support import FOLLOWS, STANDS, others
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["others"]  # a fixture
 
 TRAPS = "trap 'echo told; exit 3' TERM; echo runs; while :; do sleep 0.02; done"

@@ -16,6 +16,8 @@ from oneleader.runtime.supervision.systemd import READY_WAIT_SECONDS, notify_sys
 from tests.runtime.cluster.runbook_support import NUMBERED, follow
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 WORKER = 'trap "echo signalled" HUP; echo started; read line; exit 2'
 
 

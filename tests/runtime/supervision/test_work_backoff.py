@@ -12,6 +12,8 @@ from tests.runtime.lease.cluster_support import Cluster
 from tests.support.idle_clock import run_on_idle_clock
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 FAST = {"election": "40 ms .. 60 ms", "heartbeat": "10 ms"}
 
 

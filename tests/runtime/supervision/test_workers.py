@@ -12,6 +12,8 @@ from tests.released.questions import told
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 ASGI = """
 import asyncio, os
 from oneleader import AsyncElection

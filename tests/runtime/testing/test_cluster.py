@@ -16,6 +16,8 @@ from tests.runtime.application.conftest import package as package
 from tests.runtime.application.package_support import NAMES, write_package
 from tests.support.waiting import TIMEOUT_SECONDS
 
+pytestmark = pytest.mark.slow
+
 
 @contextlib.asynccontextmanager
 async def serve(cluster, election_type=AsyncElection):

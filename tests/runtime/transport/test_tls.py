@@ -23,6 +23,8 @@ from tests.runtime.transport.certificates import authority, encrypted
 from tests.runtime.transport.nodes import ONE, TWO, joined, made, member, reserved, started
 from tests.support.waiting import eventually_async
 
+pytestmark = pytest.mark.slow
+
 
 @dataclass(frozen=True)
 class Files:

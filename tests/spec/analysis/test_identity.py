@@ -14,6 +14,8 @@ from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.support.sweeps import sample_specs
 
+pytestmark = pytest.mark.slow
+
 RAFT = (ROOT / "spec/protocols/raft.elect").read_text(encoding="utf-8")
 LEASE = (ROOT / "spec/protocols/lease.elect").read_text(encoding="utf-8")
 SHIPPED = sorted([*(ROOT / "spec/protocols").glob("*.elect"), *(ROOT / "spec/broken").glob("*.elect")])

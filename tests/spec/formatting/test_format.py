@@ -11,6 +11,8 @@ from oneleader.spec.source import Source
 from tests.golden import assert_golden
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 HERE = Path(__file__).parent
 SHIPPED = sorted([*ROOT.glob("spec/protocols/*.elect"), *ROOT.glob("spec/broken/*.elect")])
 

@@ -13,6 +13,8 @@ from oneleader.spec.parsing.tokens import EXPRESSION_WORDS, ITEM_WORDS, LITERAL_
 from tests.golden import assert_golden
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 GOLDEN = Path(__file__).parents[1] / "golden"
 RAFT = (ROOT / "spec" / "protocols" / "raft.elect").read_text(encoding="utf-8")
 NEVER_SENT = {7: None, 8: None, 11: None, 12: None, 13: None}

@@ -19,6 +19,8 @@ from oneleader.spec.typechecking.typecheck import check
 from tests.support.profiles import examples
 from tests.timed import HOLDING
 
+pytestmark = pytest.mark.slow
+
 SLEEPS = """
 protocol sleeps
 process node:

@@ -16,6 +16,8 @@ from oneleader.tools.lsp.rename import plan_rename, replace_spans
 from tests.paths import ROOT
 from tests.tools.lsp.texts import CURSOR, locate_in_text
 
+pytestmark = pytest.mark.slow
+
 PRODUCTION = list_builtin_specs()["production"].read_text(encoding="utf-8")
 LEARNER = """
 process learner:

@@ -34,6 +34,8 @@ from oneleader.tools.tune.estimates import Estimate
 from tests.docs.schemas import build_exact_schema
 from tests.tools.compare.made import LOCKS, RAFT, comparison, of_size, tolerance
 
+pytestmark = pytest.mark.slow
+
 VALIDATOR = Draft202012Validator(build_exact_schema("compare"))
 NEVER = Estimate(math.inf, 1.0, math.inf)
 

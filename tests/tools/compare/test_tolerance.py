@@ -15,6 +15,8 @@ from oneleader.spec.typechecking.overrides import check_from
 from oneleader.tools.compare.tolerance import Tolerance, compute_availability, evaluate_tolerance
 from tests.tools.compare.made import LOCKS, RAFT, make_scenario_result, tolerance
 
+pytestmark = pytest.mark.slow
+
 S, K, D, U = Answer.SURVIVES, Answer.KEEPS, Answer.DOES_NOT, Answer.UNKNOWN
 
 

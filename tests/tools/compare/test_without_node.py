@@ -1,6 +1,10 @@
 """A spec from which no node can be generated still has a fault tolerance."""
 
+import pytest
+
 from oneleader import api
+
+pytestmark = pytest.mark.slow
 
 
 def test_spec_with_a_choice_lacks_only_the_failover_times():

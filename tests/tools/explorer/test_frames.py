@@ -9,6 +9,8 @@ from oneleader.tools.explorer.steps import Replayer
 from tests.support.sweeps import sample_specs
 from tests.tools.explorer.specs import settings
 
+pytestmark = pytest.mark.slow
+
 
 def frames(name: str, *keys: str) -> dict:
     found = Replayer(build_setup(settings(name)).model).replay(keys)

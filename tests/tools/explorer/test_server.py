@@ -11,6 +11,8 @@ import uvicorn
 from oneleader.tools.explorer.server import InitialData, create_application
 from tests.tools.explorer.specs import settings
 
+pytestmark = pytest.mark.slow
+
 
 class Page(httpx.Client):
     """Asks as the page does. What it had written is `written`."""

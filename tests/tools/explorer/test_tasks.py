@@ -8,7 +8,7 @@ from oneleader.tools.explorer.steps import Replayer
 from oneleader.tools.explorer.tasks import Task, run_task
 from tests.tools.explorer.specs import settings
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 
 def answer(kind: str, name: str, goal: str = "", keys: tuple[str, ...] = (), **words: str) -> object:

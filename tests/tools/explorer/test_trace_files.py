@@ -1,5 +1,7 @@
 import json
 
+import pytest
+
 from oneleader.modelcheck.replay.trace_writer import write_trace
 from oneleader.runtime.simulation.world import Link
 from oneleader.tools.explorer.saved_page import render_saved_page, strip_module_syntax
@@ -8,6 +10,8 @@ from oneleader.tools.explorer.steps import Replayer
 from oneleader.tools.explorer.trace_files import load_trace_files
 from tests.modelcheck.trace_validation.runs import RAFT, simulated
 from tests.tools.explorer.specs import settings
+
+pytestmark = pytest.mark.slow
 
 
 def test_saved_trace_loads_with_replayable_steps() -> None:

@@ -1,11 +1,14 @@
 """Processes for tasks: they answer, they can be ended, and another one is ready."""
 
 import msgspec
+import pytest
 
 from oneleader.tools.explorer.schema import Progress, Rejection, SearchResult, WorkerMessage
 from oneleader.tools.explorer.tasks import Task
 from oneleader.tools.explorer.workers import Workers
 from tests.tools.explorer.specs import settings
+
+pytestmark = pytest.mark.slow
 
 
 def decode_messages(lines: list[bytes]) -> list[object]:

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from oneleader.tools.fault_injection.activity import Line, evaluate_activity
 from oneleader.tools.fault_injection.counterexample import explain_cause, find_split_brain_order
 from oneleader.tools.fault_injection.write_order import Order, Turn
 from tests.compiler import needs_compiler
+
+pytestmark = pytest.mark.slow
 
 LATE = (Turn(1, False), Turn(2, False), Turn(2, True), Turn(1, True))
 

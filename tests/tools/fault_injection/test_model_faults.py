@@ -14,6 +14,8 @@ from oneleader.tools.fault_injection.model_faults import ModelFault, RunBlockedE
 from oneleader.tools.fault_injection.proxies import ExternalServer, Relay, ServerAddress
 from oneleader.tools.fault_injection.schedule_synthesis import derive_faults, derive_scenario
 
+pytestmark = pytest.mark.slow
+
 
 def stage_of(name: str, lease: int = 4000) -> TimedModel:
     timed_model = make_model_factory(Path(name))(b"", lease / 1000)

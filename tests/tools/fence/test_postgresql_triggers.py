@@ -16,7 +16,7 @@ from tests.tools.fence.postgresql_support import Writer, waits
 
 __all__ = ["server"]  # a fixture
 
-pytestmark = pytest.mark.external("postgresql")
+pytestmark = [pytest.mark.slow, pytest.mark.external("postgresql")]
 
 RELEASED_SQL = Path(__file__).with_name("fence_0_1_0.sql").read_text(encoding="utf-8")
 """The output of `oneleader fence postgres orders events` in version 0.1.0."""

@@ -21,7 +21,7 @@ from oneleader.tools.lease.settings import Settings, SettingsError, parse_millis
 from tests.compiler import needs_compiler
 from tests.tools.lease import controller_manager
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 HERE = Path(__file__).parent
 SMALL = Settings(4_000, 3_000, 1_000, 1_000, 1_000)
 VARIED = [

@@ -15,6 +15,8 @@ from oneleader.tools.lease.electors import ELECTORS
 from tests.compiler import needs_compiler
 from tests.support.commands import Result, run_cli
 
+pytestmark = pytest.mark.slow
+
 RELEASED_KEYS = {
     *("elector", "library", "settings", "exit_status", "two_at_work", "two_at_work_for", "long_enough"),
     *("pause_for_two", "again_within", "outage_survived", "trace"),

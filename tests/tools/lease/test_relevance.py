@@ -9,6 +9,8 @@ from oneleader.tools.lease.report import ProgramReport, list_sources
 from tests.compiler import needs_compiler
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 PARTIAL_FLAGS = "--leader-elect --leader-elect-lease-duration=60s --leader-elect-renew-deadline=10s"
 FLAGS = f"{PARTIAL_FLAGS} --leader-elect-retry-period=2s"
 KEYS = "leaseDuration: 60s, renewDeadline: 10s, retryPeriod: 2s"

@@ -34,6 +34,8 @@ from oneleader.tools.lease.settings import Settings
 from tests.compiler import needs_compiler
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 
 def make_case(elector: TtlElector, settings: Settings) -> Case:
     return Case(elector, settings, load_protocol(elector))

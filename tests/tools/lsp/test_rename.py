@@ -14,6 +14,8 @@ from oneleader.tools.lsp.rename import RenameError, find_occurrences, plan_renam
 from tests.support.sweeps import sample_specs
 from tests.tools.lsp.texts import CURSOR, SMALL, SPECS, locate_in_text
 
+pytestmark = pytest.mark.slow
+
 
 def apply_rename(at: str, name: str, text: str = SMALL) -> str:
     reading, place = locate_in_text(text, at)

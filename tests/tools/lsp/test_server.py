@@ -14,6 +14,8 @@ from oneleader.spec.source import Source
 from tests.tools.lsp.editor import PATIENCE, Editor, ResponseError, editing
 from tests.tools.lsp.texts import SMALL
 
+pytestmark = pytest.mark.slow
+
 FORGOTTEN = list_builtin_specs()["vote_forgotten"].read_text(encoding="utf-8")
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
 from msgspec import structs
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
@@ -20,6 +21,8 @@ from oneleader.tools.report.verify import parse_report
 from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 from tests.released.places import V0_2_0
 from tests.released.proofs_support import read_report
+
+pytestmark = pytest.mark.slow
 
 
 def _silent(_: str) -> None:

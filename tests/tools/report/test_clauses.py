@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.tools.report import clauses
 from oneleader.tools.report.certificates import build_certificate
 from tests.tools.report.made import RAFT
+
+pytestmark = pytest.mark.slow
 
 
 def test_worker_processes_justify_the_same_clauses(monkeypatch):

@@ -40,6 +40,8 @@ from tests.tools.report.made import (
     verdict,
 )
 
+pytestmark = pytest.mark.slow
+
 SECRETS = """
 cluster = "SECRET"
 state = "/SECRET/{node}.db"

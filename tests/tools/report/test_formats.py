@@ -24,6 +24,8 @@ from oneleader.tools.report.verify import ASSET, RELEASED_ASSETS, _hash_assets, 
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 
+pytestmark = pytest.mark.slow
+
 FORMATS = Path(__file__).parent / "formats"
 
 

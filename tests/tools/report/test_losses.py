@@ -2,12 +2,16 @@
 
 import re
 
+import pytest
+
 from oneleader import api
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.tools.report.losses import list_losses
 from oneleader.tools.report.model import Baseline
 from oneleader.tools.report.wording import load_wording
 from tests.recipes.recipes_support import edit_production
+
+pytestmark = pytest.mark.slow
 
 PRODUCTION = Baseline(name="production", text=edit_production(), is_built_in=True)
 

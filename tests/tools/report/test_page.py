@@ -39,6 +39,8 @@ from oneleader.tools.report.verify import (
 from oneleader.tools.report.wording import load_wording
 from tests.tools.report.page_support import HOSTILE, Tags
 
+pytestmark = pytest.mark.slow
+
 SPEC = f'''# {HOSTILE}
 protocol forgetful
 

@@ -23,6 +23,8 @@ from oneleader.tools.tune.pool import load_processes, start_workers
 from oneleader.tools.tune.trials import NoStableLeaderError, Processes, measure_failovers, measure_idle_run
 from oneleader.tools.tune.world import Pauses, World, choose_default_lease
 
+pytestmark = pytest.mark.slow
+
 CALM = World(Uniform(0.0005, 0.001), loss=0.001, store=Uniform(0.0, 0.002), pauses=Pauses(600.0, Exponential(0.05)))
 ROUGH = World(Lognormal(0.01, 1.0), 0.05, 0.1, Exponential(0.005), Pauses(8.0, Exponential(0.3)))
 WORLDS = {

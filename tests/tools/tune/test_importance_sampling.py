@@ -15,6 +15,8 @@ from oneleader.tools.tune.importance_sampling import UNBIASED_FRACTION, Windows,
 from oneleader.tools.tune.trials import measure_idle_run
 from oneleader.tools.tune.world import Pauses, World
 
+pytestmark = pytest.mark.slow
+
 RAFT: Mapping[str, Any] = {"node": PROCESS}
 FIXED = Constant(0.001)
 

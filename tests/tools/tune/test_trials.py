@@ -23,6 +23,8 @@ from oneleader.tools.tune.trials import (
 )
 from oneleader.tools.tune.world import Pauses, World
 
+pytestmark = pytest.mark.slow
+
 RAFT: Mapping[str, Any] = {"node": PROCESS}
 TIMERS = {"election": (0.15, 0.3), "heartbeat": (0.05, 0.05)}
 EXACT = World(Constant(0.01))

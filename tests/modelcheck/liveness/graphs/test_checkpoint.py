@@ -20,7 +20,7 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.graphs.checkpoint_support import TRIES
 from tests.modelcheck.liveness.specs import RAFT, model
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 
 
 @pytest.mark.parametrize("name", ["a_leader_emerges", "there_is_a_leader"])

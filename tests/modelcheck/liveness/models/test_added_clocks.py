@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.commands import BAD_INPUT, HOLDS, VIOLATED, run_cli
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 HEAD = """protocol added
 process node:

@@ -30,7 +30,7 @@ from tests.modelcheck.liveness.specs import claim_of, edit_spec, model, recovere
 from tests.modelcheck.proof.controls_support import expect_refutation
 from tests.support.commands import HOLDS, run_cli
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 engines = pytest.mark.parametrize("native", [True, False], ids=["native", "python"])
 
 BOARD = """\

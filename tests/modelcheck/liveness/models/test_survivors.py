@@ -15,6 +15,8 @@ from oneleader.spec.diagnostics import SpecError
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import claim_of, edit_spec, model, recovered, run_leads_to
 
+pytestmark = pytest.mark.slow
+
 CALLS = """\
 protocol calls
 process node:

@@ -30,6 +30,8 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import claim_of, edit_spec, model, recovered
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 LOCK = """\
 protocol lock
 process client:

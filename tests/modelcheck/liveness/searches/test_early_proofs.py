@@ -21,7 +21,7 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.typechecking.overrides import check_from
 from tests.compiler import needs_compiler
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 
 EMERGES, GIVES_UP, HAS_LEADER = "a_leader_emerges", "a_leader_that_nobody_answers_gives_up", "there_is_a_leader"
 TWO_CORES = Limits(threads=2)

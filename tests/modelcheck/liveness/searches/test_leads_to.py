@@ -16,6 +16,8 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.searches.leads_to_support import WORKS, reason
 from tests.modelcheck.liveness.specs import CLAIMS, RAFT, TURNS, claim_of, edit_spec, model, run_leads_to
 
+pytestmark = pytest.mark.slow
+
 engines = pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
 
 

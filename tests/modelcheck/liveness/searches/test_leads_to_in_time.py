@@ -10,6 +10,8 @@ from tests.modelcheck.liveness.searches.leads_to_in_time_support import BEATS
 from tests.modelcheck.liveness.searches.leads_to_support import WORKS, reason
 from tests.modelcheck.liveness.specs import edit_spec
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
 def test_timed_timers_fire_without_fairness_assumption(native: bool) -> None:

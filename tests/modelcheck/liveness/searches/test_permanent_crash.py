@@ -24,6 +24,8 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import claim_of, model
 from tests.support.profiles import examples
 
+pytestmark = pytest.mark.slow
+
 VOTES = """\
 protocol votes
 process node:

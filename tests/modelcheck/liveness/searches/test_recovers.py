@@ -18,6 +18,8 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.searches.recovers_support import COUNTS, FORKS
 from tests.modelcheck.liveness.specs import RAFT, claim_of, edit_spec, model, recovered
 
+pytestmark = pytest.mark.slow
+
 engines = pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
 
 

@@ -25,6 +25,8 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.searches.leads_to_in_time_support import BEATS
 from tests.modelcheck.liveness.specs import claim_of, edit_spec, model
 
+pytestmark = pytest.mark.slow
+
 STABLE = f"{BEATS}stays a_leader: leads\nstays notes: noted\n".replace("2 s .. 4 s", "3 s .. 5 s")
 """A follower waits for longer than a heartbeat may take after the one before."""
 HASTY = edit_spec(STABLE, ("3 s .. 5 s", "2 s .. 4 s"))

@@ -29,6 +29,8 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import RAFT, claim_of, model
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 BEATS = """\
 protocol beats
 process node:

@@ -19,6 +19,8 @@ from tests.modelcheck.native import models
 from tests.modelcheck.native.bindings.search_support import SYMMETRY, oracle
 from tests.paths import PYTHONPATH
 
+pytestmark = pytest.mark.slow
+
 
 def run(model: Model, reductions: Reductions, limits: Limits) -> Outcome:
     with NativeSearch(build_explorer(model, reductions), limits) as search:

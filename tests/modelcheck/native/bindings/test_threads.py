@@ -6,11 +6,13 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from threading import Barrier
 
+import pytest
+
 from oneleader import api
 from oneleader.modelcheck.native.compilation.build import UNOPTIMISED, build, load
 from tests.compiler import needs_compiler
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 
 COUNTER_SOURCE = '__attribute__((visibility("default"))) int increment(void) { static int count; return ++count; }'
 THREADS = 3

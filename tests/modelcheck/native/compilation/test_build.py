@@ -37,6 +37,8 @@ from tests.paths import PYTHONPATH, ROOT
 from tests.support.c_programs import run_program
 from tests.support.commands import cli_environment
 
+pytestmark = pytest.mark.slow
+
 RAFT = ROOT / "spec" / "protocols" / "raft.elect"
 ORACLE = ROOT / "tests" / "oracles" / "raft_election.elect"
 DRIVER = Path(__file__).with_name("driver.c")

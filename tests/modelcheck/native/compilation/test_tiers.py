@@ -27,7 +27,7 @@ from tests.modelcheck.native.bindings.search_support import SYMMETRY, oracle
 from tests.modelcheck.native.compilation.blocked_compiler import BlockedCompiler
 from tests.modelcheck.native.compilation.build_support import with_goals
 
-pytestmark = needs_compiler
+pytestmark = [pytest.mark.slow, needs_compiler]
 
 
 @pytest.fixture(scope="module", autouse=True)

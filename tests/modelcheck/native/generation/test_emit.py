@@ -16,7 +16,7 @@ from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, Proc
 from oneleader.spec.types import MapType, OptionType, ProcessType, SetType, Type, Value
 from tests.modelcheck.native.generation.emit_support import CASES
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 LIMIT = 600
 

@@ -12,7 +12,7 @@ from oneleader.modelcheck.semantics.model import Model
 from tests.modelcheck.native import models
 from tests.modelcheck.native.generation.history_variables_support import KINDS, LOOKS, NETWORKS
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 CASES: dict[str, tuple[str, str, tuple[int, ...], dict[str, int], int]] = {
     f"looks, {network}": (LOOKS, network, (2,), {"term": 1}, 3) for network in NETWORKS

@@ -17,7 +17,7 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
 from tests.modelcheck.native.bindings.checkpoint_support import figures, run_checkpointed, whole
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 MODEL = models.model(models.VOTING, (3,), {"term": 2})
 

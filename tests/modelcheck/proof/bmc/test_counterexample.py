@@ -30,6 +30,8 @@ from oneleader.spec.typechecking.overrides import parse_network
 from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 SHIPPED = ROOT / "spec" / "protocols"
 
 

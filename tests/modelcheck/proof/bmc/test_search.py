@@ -23,6 +23,8 @@ from tests.properties.declarations import Tape
 from tests.properties.protocols import text_of
 from tests.spec.broken_support import fixed_text, names, promised
 
+pytestmark = pytest.mark.slow
+
 BROKEN = ROOT / "spec" / "broken"
 SHIPPED = ROOT / "spec" / "protocols"
 LONGEST = {"lease_without_fence"}

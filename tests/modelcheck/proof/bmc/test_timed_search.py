@@ -13,6 +13,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.timed_specs import SPECS
 
+pytestmark = pytest.mark.slow
+
 WRONG = [
     ("ranges", "forall n in node: n.count < 2"),
     ("ranges", "forall a, b in node: a.elapsed(quick) != 1 or b.elapsed(slow) < 3"),

@@ -6,6 +6,8 @@ from oneleader import api
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.proof.explain import counterexamples
 
+pytestmark = pytest.mark.slow
+
 TEXT = """protocol zones
 process node:
     given zone: east | west | north

@@ -1,6 +1,10 @@
 """`prove` restores the network faults that a check disables, but only for safety properties."""
 
+import pytest
+
 from oneleader import api
+
+pytestmark = pytest.mark.slow
 
 SPEC = """protocol pingpong
 process node:

@@ -18,6 +18,8 @@ from oneleader.modelcheck.semantics.reference import take_initial_step
 from tests.modelcheck.proof.test_user_clauses import SPEC, parse_clause
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 STAGES = """protocol stages
 process node:
     first: bool = false

@@ -13,6 +13,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.questions import instance_of, questions
 
+pytestmark = pytest.mark.slow
+
 PAXOS = Path(__file__).with_name("paxos_with_invariant.elect").read_text(encoding="utf-8")
 OWNED = Path(__file__).with_name("owned_ballots.elect").read_text(encoding="utf-8")
 """The same with a ballot that is a number and a process, which messages carry."""

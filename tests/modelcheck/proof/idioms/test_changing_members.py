@@ -34,6 +34,8 @@ from tests.modelcheck.proof.controls_support import (
 )
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 HERE = Path(__file__).with_name("members")
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
 MEMBERS = list_builtin_specs()["members"].read_text()

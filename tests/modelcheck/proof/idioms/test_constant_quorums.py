@@ -18,6 +18,8 @@ from oneleader.modelcheck.proof.trusted.solving.size_problem import describe_dis
 from tests.constants_support import CHIEF, ELECTION, INVARIANT, MANY_CHIEFS, WEIGHTS, parse
 from tests.modelcheck.proof.controls_support import assert_refuted
 
+pytestmark = pytest.mark.slow
+
 ZONES = ELECTION.format(
     constant="zone: east | west | north",
     rule="""define holds_zone(s: set of node, z: node): {n in node if n.zone == z.zone} <= s

@@ -2,6 +2,8 @@
 
 from functools import cache
 
+import pytest
+
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses
 from oneleader.modelcheck.proof.trusted.result import Proof
@@ -9,6 +11,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.controls_support import assert_refuted
 from tests.paths import ROOT
+
+pytestmark = pytest.mark.slow
 
 HERE = ROOT / "bench/elections"
 SPEC = (HERE / "flexible_paxos.elect").read_text(encoding="utf-8")

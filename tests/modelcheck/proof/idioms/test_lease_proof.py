@@ -21,6 +21,8 @@ from tests.modelcheck.proof.controls_support import SECONDS, assert_refuted, is_
 from tests.modelcheck.proof.questions import clauses_of
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 SPEC = (ROOT / "spec/protocols/lease.elect").read_text(encoding="utf-8")
 WITHOUT_PAUSE = frozenset({FaultKind.PAUSE})
 

@@ -8,6 +8,8 @@ from oneleader.spec.protocol import Protocol
 from tests.modelcheck.proof.controls_support import assert_refuted_for_any_size
 from tests.modelcheck.proof.idioms.literal_tokens_support import ELECTION, INVARIANT
 
+pytestmark = pytest.mark.slow
+
 
 def parse(text: str, clauses: dict[str, str]) -> Protocol:
     return api.parse(text + "\n" + "".join(f"invariant {name}: {clause}\n" for name, clause in clauses.items()))

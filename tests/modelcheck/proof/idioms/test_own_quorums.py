@@ -15,6 +15,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
 from tests.modelcheck.proof.controls_support import assert_refuted, assert_refuted_for_any_size
 
+pytestmark = pytest.mark.slow
+
 LEARNERS = Path(__file__).with_name("learners.elect")
 ONE_REPLY = LEARNERS.with_name("learners_with_one_reply.elect")
 CLAUSES = LEARNERS.with_suffix(".invariant").read_text(encoding="utf-8").splitlines(keepends=True)

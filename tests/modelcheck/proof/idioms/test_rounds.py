@@ -20,6 +20,8 @@ from tests.modelcheck.proof.controls_support import (
 )
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
 BROKEN = {
     "acceptors": (" and a == attempt", ""),

@@ -43,6 +43,8 @@ from tests.modelcheck.proof.controls_support import (
 )
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 SHAPES = Path(__file__).with_name("shapes")
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
 BROKEN = {

@@ -23,6 +23,8 @@ from tests.modelcheck.proof.controls_support import assert_refuted, assert_refut
 from tests.paths import ROOT
 from tests.support.profiles import examples
 
+pytestmark = pytest.mark.slow
+
 ELECTION = """protocol election
 process node:
     durable term: nat = 0

@@ -37,6 +37,8 @@ from tests.paths import ROOT
 from tests.spec.broken_support import names, promised, text_of
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 UNTIMED = [name for name in names() if not check(Source(name, text_of(name)))[0].timed]
 """What is wrong with the others is a matter of clocks, of which the search finds no clauses. Their runs are found by
 `bmc`, see `bounded.test_search`; and by an exploration, as all are."""

@@ -18,6 +18,8 @@ from tests.modelcheck.proof.negative_controls.kills import SIZES, Kills, after, 
 from tests.modelcheck.proof.negative_controls.mutants import mutants
 from tests.modelcheck.proof.questions import INSTANCES, Key, Questions, instance_of, questions
 
+pytestmark = pytest.mark.slow
+
 TABLE = read()
 INITIAL = "the initial state satisfies the invariant"
 WHATEVER: dict[Key, str] = {

@@ -7,6 +7,8 @@ import pytest
 
 from oneleader.modelcheck.proof.search.circuit_solver import CircuitSolver
 
+pytestmark = pytest.mark.slow
+
 INPUT_COUNT = 5
 
 

@@ -1,10 +1,14 @@
 """Stored clauses are still tried after an edit that some of them do not survive."""
 
+import pytest
+
 from oneleader import api
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.search.own_clauses import prove_from_stored
 from oneleader.modelcheck.proof.search.stored_invariants import list_stored_invariants
 from tests.paths import ROOT
+
+pytestmark = pytest.mark.slow
 
 
 def list_clause_names(text):

@@ -21,6 +21,8 @@ from tests.modelcheck.proof.controls_support import assert_refuted
 from tests.modelcheck.proof.search.counters.specs import MINIMAL, ONE_REQUEST
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol stages
 
 process node:

@@ -31,6 +31,8 @@ from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.builtin import list_builtin_specs
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 FLAG = """protocol flag
 
 process node:

@@ -16,6 +16,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.controls_support import assert_refuted, prove_with_first_search
 
+pytestmark = pytest.mark.slow
+
 # A voter may have forgotten its vote in a later term, and the votes are no longer in flight. On this network,
 # nothing says any more why there is one leader.
 ELECTION = """protocol election

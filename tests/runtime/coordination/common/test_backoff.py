@@ -24,6 +24,8 @@ from tests.runtime.coordination.standins.kubernetes import KubernetesStandin
 from tests.runtime.coordination.transport_support import Lock, client
 from tests.runtime.coordination.worlds import closing, taken_when_told
 
+pytestmark = pytest.mark.slow
+
 REQUESTS = 6
 MIN_SECONDS = 0.35
 """Less than the first four pauses of the backoff add up to."""

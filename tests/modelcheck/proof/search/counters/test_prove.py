@@ -20,6 +20,8 @@ from tests.modelcheck.proof.controls_support import assert_refuted, assert_rewri
 from tests.modelcheck.proof.search.counters import specs
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 
 def prove(text, **options):
     return api.prove(api.parse(text), **{"sizes": ["any"], "use_stored": False, "search_seconds": 1800, **options})

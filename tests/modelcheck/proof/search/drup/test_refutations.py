@@ -25,6 +25,8 @@ from tests.modelcheck.proof.controls_support import prove_as_written
 from tests.modelcheck.proof.trusted.certificate.formulas import accepts, has_model, pigeons, random_formula
 from tests.modelcheck.proof.trusted.certificate.write_support import SPEC, rechecked
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     "clauses",

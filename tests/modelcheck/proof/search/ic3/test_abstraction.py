@@ -28,6 +28,8 @@ from oneleader.spec.types import kind_of
 from tests.modelcheck.proof.search.ic3.specs_support import load_commits
 from tests.properties.whole_language import draw_protocol
 
+pytestmark = pytest.mark.slow
+
 STEPS = 25
 SEEDS = [*range(12), *(pytest.param(seed, marks=pytest.mark.exhaustive) for seed in range(12, 100))]
 

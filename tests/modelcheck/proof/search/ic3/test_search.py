@@ -14,6 +14,8 @@ from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.modelcheck.proof.search.ic3.specs_support import OWN, load_commits
 
+pytestmark = pytest.mark.slow
+
 RUN = RunContext(jobs=1)
 ELECTION = """protocol election
 process node{order}:

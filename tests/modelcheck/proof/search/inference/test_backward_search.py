@@ -8,7 +8,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.search.inference.backward_search_support import ELECTION, SHORT_TEMPLATES, make_search
 
-pytestmark = pytest.mark.usefixtures("templates_only")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("templates_only")]
 
 VOTES_TWICE = ELECTION.replace("if voted == none", "if true")
 

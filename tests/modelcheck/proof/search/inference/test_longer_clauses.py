@@ -18,7 +18,7 @@ from tests.modelcheck.proof.controls_support import assert_invariant_refuted, as
 ELECTIONS = Path("bench/elections")
 SECONDS = 1800
 
-pytestmark = pytest.mark.timeout(SECONDS)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(SECONDS)]
 
 
 @cache

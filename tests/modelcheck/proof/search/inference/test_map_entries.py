@@ -7,6 +7,8 @@ from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.searches import plan_searches
 from tests.modelcheck.proof.controls_support import assert_refuted, prove_with_first_search
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol mapped
 type reply = pending | granted
 process node:

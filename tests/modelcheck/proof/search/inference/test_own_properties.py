@@ -5,6 +5,8 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 
+pytestmark = pytest.mark.slow
+
 REMEMBERED_LEADER = """protocol remembered
 process node:
     term: nat = 0

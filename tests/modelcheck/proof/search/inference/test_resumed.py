@@ -13,6 +13,8 @@ from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.search.inference.backward_search_support import ELECTION
 from tests.modelcheck.proof.search.inference.relational.kept_value import TEXT
 
+pytestmark = pytest.mark.slow
+
 
 class InterruptionError(Exception):
     """As BudgetExceededError, after which something else would be tried."""

@@ -17,6 +17,8 @@ from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.proof.search.inference.relational.kept_value import PROTOCOL
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("numbers", [range(4), (-2, 0, 1, 99, 100)])
 def test_bounded_number_encoding_matches_integer_comparison(numbers):

@@ -13,6 +13,8 @@ from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds, make_
 from oneleader.spec.formatting.show import show
 from tests.modelcheck.proof.search.inference.backward_search_support import SHORT_TEMPLATES, make_search
 
+pytestmark = pytest.mark.slow
+
 GRANTED = "exists granted(token) from sender to receiver: sender == p2 and receiver == p1 and token == t"
 AHEAD = (
     "exists granted(token) from sender to receiver before granted(token_later): "

@@ -18,6 +18,8 @@ from oneleader.modelcheck.search.models import build_models
 from tests.compiler import needs_compiler
 from tests.modelcheck.proof.controls_support import expect_refutation
 
+pytestmark = pytest.mark.slow
+
 TEXT = """protocol waiting
 process node:
     skips: int 0..7 = 7

@@ -32,6 +32,8 @@ from oneleader.spec.typechecking.overrides import check_from, parse_network
 from tests.compiler import needs_compiler
 from tests.modelcheck.proof.controls_support import expect_refutation
 
+pytestmark = pytest.mark.slow
+
 SECONDS = 120.0
 EMERGES = "a_leader_emerges"
 

@@ -7,6 +7,8 @@ import pytest
 from oneleader import api
 from tests.modelcheck.proof.controls_support import expect_refutation
 
+pytestmark = pytest.mark.slow
+
 NOBODY_CRASHES = """\
 protocol names
 process KIND:

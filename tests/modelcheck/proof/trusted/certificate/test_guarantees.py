@@ -19,6 +19,8 @@ from tests.modelcheck.proof.controls_support import find_budget
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 from tests.modelcheck.proof.trusted.runtime_models.edits_support import EDITS, NEAR_MISSES, edit_text
 
+pytestmark = pytest.mark.slow
+
 RAFT = list_builtin_specs()["raft"].read_text(encoding="utf-8")
 
 

@@ -15,6 +15,8 @@ from oneleader.modelcheck.proof.trusted.certificate.manifest import read_manifes
 from oneleader.modelcheck.proof.trusted.certificate.recovery import check_recovery
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def certificate(tmp_path_factory):

@@ -32,6 +32,8 @@ from oneleader.spec.typechecking.typecheck import check, load
 from tests.modelcheck.proof.trusted.certificate.write_support import SPEC, changed, rechecked, unheard
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 faults = "faults: restart\n"
 
 

@@ -25,6 +25,8 @@ from oneleader.modelcheck.semantics.model import Model, Name, ProcessState
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import OnAction
 
+pytestmark = pytest.mark.slow
+
 HEAD = """protocol any_size
 process node ORDERED:
     a: nat = 0

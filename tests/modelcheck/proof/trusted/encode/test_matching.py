@@ -11,6 +11,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.questions import questions
 
+pytestmark = pytest.mark.slow
+
 PASSED_ON = """protocol passed_on
 
 process chief:

@@ -29,6 +29,8 @@ from tests.modelcheck.proof.trusted.encode.steps_support import encoded
 from tests.properties.relation_support import Encoded, compare_initial_state, compared, states_of
 from tests.properties.specs import SHIPPED
 
+pytestmark = pytest.mark.slow
+
 
 def agrees(found: Encoded, walks: int = 8) -> None:
     """The initial state and the steps along some walks are those of the reference."""

@@ -18,6 +18,8 @@ from tests.modelcheck.proof.timed_specs import SPECS
 from tests.modelcheck.proof.trusted.encode.steps_support import encoded
 from tests.properties.relation_support import Encoded, compare_initial_state, compared, states_of
 
+pytestmark = pytest.mark.slow
+
 TIME = {StepKind.TICK, StepKind.PAUSE, StepKind.RESUME}
 FORMS = ("fixed", "quantified", "any number")
 every_spec = pytest.mark.parametrize("name", SPECS)

@@ -22,6 +22,8 @@ from oneleader.modelcheck.source_check.result import SourceMismatchError
 from tests.released.places import V0_4_0, extract
 from tests.support.commands import run_cli
 
+pytestmark = pytest.mark.slow
+
 ZONES = Path(__file__).with_name("zones.elect")
 
 

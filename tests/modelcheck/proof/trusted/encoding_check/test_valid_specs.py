@@ -14,6 +14,8 @@ from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
+pytestmark = pytest.mark.slow
+
 COUNTER = """protocol counter
 process node ordered:
     given is_voter: bool

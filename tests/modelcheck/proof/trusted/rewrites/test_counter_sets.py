@@ -14,6 +14,8 @@ from oneleader.modelcheck.semantics.reference import iter_candidate_steps, take_
 from tests.modelcheck.proof.search.counters import specs
 from tests.modelcheck.proof.search.counters.specs import edit
 
+pytestmark = pytest.mark.slow
+
 
 def describe(model, state, counter):
     """Return a state in terms of the original spec. The counter is left out where the rewriting does not keep it."""

@@ -12,6 +12,8 @@ from oneleader.modelcheck.proof.trusted.solvers import open_z3_pool
 from tests.modelcheck.proof.controls_support import find_budget
 from tests.modelcheck.proof.trusted.runtime_models.guarantees_support import decide_guarantees
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("name", ["candidate_votes_again", "half_is_enough"])
 def test_search_that_overlooks_every_gap_proves_nothing(name, monkeypatch):

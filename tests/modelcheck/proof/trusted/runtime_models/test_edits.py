@@ -29,6 +29,8 @@ from tests.modelcheck.proof.trusted.runtime_models.edits_support import (
 )
 from tests.modelcheck.proof.trusted.runtime_models.guarantees_support import decide_guarantees
 
+pytestmark = pytest.mark.slow
+
 EXCLUSIVE, REJOIN = Guarantee.EXCLUSIVE, Guarantee.REJOIN
 
 

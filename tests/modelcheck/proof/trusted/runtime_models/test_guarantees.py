@@ -10,6 +10,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
 from tests.modelcheck.proof.trusted.runtime_models.guarantees_support import decide_guarantees
 
+pytestmark = pytest.mark.slow
+
 EXCLUSIVE, REJOIN = Guarantee.EXCLUSIVE, Guarantee.REJOIN
 
 

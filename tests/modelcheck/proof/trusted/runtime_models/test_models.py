@@ -21,6 +21,8 @@ from tests.modelcheck.proof.trusted.runtime_models.runs_support import (
     RejoinRun,
 )
 
+pytestmark = pytest.mark.slow
+
 FIRST = "elect a1 ab; act a1 3"
 A_WINS, D_WINS = "campaign a 1; collect a bc; win a abc", "campaign d 1; collect d ae; win d ade"
 WINNER_LOSES_DISK = "campaign b 1; collect b a; lose_disk a 0; ask a cde; collect b c; win b abc; lose_disk b 0"

@@ -20,6 +20,8 @@ from oneleader.runtime.simulation.world import Link
 from oneleader.tools.simulate.runs import load_processes
 from tests.modelcheck.proof.trusted.runtime_models.edits_support import EDITS, NEAR_MISSES, edit
 
+pytestmark = pytest.mark.slow
+
 SPECS = {"production": (), **EDITS, **NEAR_MISSES}
 SEEDS = range(12)
 SECONDS = 4.0

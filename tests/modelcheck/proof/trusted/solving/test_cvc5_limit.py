@@ -10,7 +10,7 @@ import pytest
 from oneleader.modelcheck.proof.trusted import solvers
 from oneleader.modelcheck.proof.trusted.solvers import BEGIN, END, cvc5_answer, cvc5_answers, cvc5_proofs
 
-pytestmark = pytest.mark.real_solvers
+pytestmark = [pytest.mark.slow, pytest.mark.real_solvers]
 
 PIGEONS, HOLES = range(15), range(14)
 PIGEONHOLE = "\n".join(

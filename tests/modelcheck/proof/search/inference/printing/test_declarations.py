@@ -37,6 +37,8 @@ from tests.properties.relation_support import (
 )
 from tests.support.profiles import examples
 
+pytestmark = pytest.mark.slow
+
 HERE = Path(__file__).parent
 PROVED = ("lock_service", "prevote", "raft", "ring")
 Clause = Candidate | Expression

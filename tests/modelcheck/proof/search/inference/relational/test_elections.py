@@ -27,6 +27,8 @@ from oneleader.spec.types import BOOL
 from tests.modelcheck.proof.search.inference.backward_search_support import make_search
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
 
 

@@ -12,6 +12,8 @@ from tests.modelcheck.proof.search.inference.backward_search_support import make
 from tests.modelcheck.proof.search.inference.relational.kept_value import PROTOCOL, TEXT, samples
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 ELECTIONS = ROOT / "bench/elections"
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
 
