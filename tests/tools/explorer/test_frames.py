@@ -47,7 +47,7 @@ def test_step_property_is_not_evaluated_in_initial_frame() -> None:
     assert [next(c.holds for c in frame.claims if c.name == name) for frame in run.frames] == [None, True]
 
 
-@pytest.mark.parametrize("name", sample_specs(sorted)(list_builtin_specs()))
+@pytest.mark.parametrize("name", sample_specs(sorted(list_builtin_specs())))
 def test_each_handler_maps_to_its_source_lines(name: str) -> None:
     protocol, _ = load(list_builtin_specs()[name])
     lines = map_points_to_lines(protocol)
