@@ -7,7 +7,6 @@ only one model at a time needs memory.
 from __future__ import annotations
 
 import math
-import sys
 from collections import deque
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -33,6 +32,8 @@ from oneleader.spec.protocol import Check, Protocol
 
 GROWTH = 4
 """The factor between the walks of two turns. The repeated walks add a third to the time."""
+EARLY_SHARE = 1 / 8
+"""The part of a model's time limit for all turns but the last, which repeats their walks."""
 
 
 def sample_in_turns(
@@ -73,6 +74,8 @@ class _Sampler:
         self._seconds_left = min(
             options.limits.seconds or math.inf, PROOF_INVARIANT_SECONDS if model.for_proofs else math.inf
         )
+        self._early_seconds_left = EARLY_SHARE * self._seconds_left
+        self._is_last_turn = False
         self._last: Outcome | None = None
 
     def take_turn(self, on_remark: RemarkCallback) -> Exploration:
@@ -85,23 +88,28 @@ class _Sampler:
         outcome, last = result.outcome, self._last
         if outcome is None or last is None or outcome.violations or outcome.steps >= last.steps:
             self.result = result
-        if outcome is None or outcome.status is not Status.WALKS:
+        if outcome is None or self._is_last_turn or outcome.status not in (Status.WALKS, Status.TIME):
             self.is_finished = True
             return result
         self._seconds_left -= outcome.seconds
+        self._early_seconds_left -= outcome.seconds
         has_stalled = last is not None and outcome.states == last.states
         has_enough = self._walks >= self._sampling.walks if self._sampling.walks else has_stalled
-        self.is_finished = has_enough or self._seconds_left <= outcome.seconds
+        self.is_finished = (has_enough and outcome.status is Status.WALKS) or self._seconds_left <= 0
         self._last, self._walks = outcome, GROWTH * self._walks
-        if self._seconds_left < GROWTH * (1 + GROWTH) * outcome.seconds:  # Two more turns would not fit.
-            self._walks = sys.maxsize
+        self._is_last_turn = outcome.status is Status.TIME or self._early_seconds_left <= GROWTH * outcome.seconds
+        if outcome.status is Status.TIME and not self.is_finished and result.answer is Answer.UNKNOWN:
+            self.mark_stopped(Status.WALKS)  # The user's time limit is not reached yet.
         return result
 
     def _walk(self, on_remark: RemarkCallback) -> Exploration:
         if self._walker is None:
             self._walker = prepare_walker(self.model, self._options.choice, self._options.run)
-        sampling = replace(self._sampling, walks=min(self._walks, self._sampling.walks or self._walks))
-        options = self._options.with_limits(seconds=0.0 if self._seconds_left == math.inf else self._seconds_left)
+        sampling, seconds = self._sampling, self._seconds_left
+        if not self._is_last_turn:
+            sampling = replace(sampling, walks=min(self._walks, sampling.walks or self._walks))
+            seconds = self._early_seconds_left
+        options = self._options.with_limits(seconds=0.0 if seconds == math.inf else seconds)
         return search_with_engine(self.model, self._walker(sampling), options, on_remark)
 
     def mark_stopped(self, status: Status) -> None:

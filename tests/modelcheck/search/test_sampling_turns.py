@@ -1,8 +1,11 @@
 """With `--sample`, the sizes of all checks take turns."""
 
+from dataclasses import replace
+
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.search import sampling, sampling_turns
 from oneleader.modelcheck.search.options import Options, Sampling
 from oneleader.modelcheck.search.series import run_series
@@ -51,6 +54,26 @@ def test_sizes_alternate_until_they_are_finished(sample, walks, counts):
 def test_violation_in_the_last_size_ends_the_first_round(sample):
     verdicts, turns = sample(SPEC + "safety few: size({n in node if n.raised}) < 2\n", 1000)
     assert [verdict.answer for verdict in verdicts] == [Answer.UNKNOWN, Answer.VIOLATED] and len(turns) == 2
+
+
+@pytest.mark.parametrize("walks_per_second", [3, 30, 3000])
+def test_last_turn_gets_most_of_the_time_limit(monkeypatch, walks_per_second):
+    walk, durations = sampling.walk, []
+
+    def simulate(explorer, limits, seed, count, watch):
+        result = walk(explorer, replace(limits, seconds=0.0), seed, 1, watch)
+        is_complete = 0 < count <= limits.seconds * walks_per_second
+        durations.append(count / walks_per_second if is_complete else limits.seconds)
+        status, steps = Status.WALKS if is_complete else Status.TIME, int(durations[-1] * walks_per_second)
+        outcome = replace(result.outcome, status=status, seconds=durations[-1], steps=steps, states=steps)
+        return replace(result, outcome=outcome)
+
+    monkeypatch.setattr(sampling, "walk", simulate)
+    protocol, options = api.parse(SPEC), Options(sampling=Sampling()).with_limits(seconds=1000.0)
+    (verdict,) = run_series(protocol, protocol.checks[:1], options, print, print)
+    outcome = verdict.explorations[0].outcome
+    assert outcome.status is Status.TIME and outcome.seconds >= 875
+    assert sum(durations) == pytest.approx(1000)
 
 
 def test_ctrl_c_keeps_the_earlier_turns(sample):
