@@ -102,6 +102,8 @@ def _search(protocol: Protocol, row: Row, options: Options, *, must_finish: bool
     models = [model for model in plan_models(protocol, Check("compare", (row,)), options) if not model.for_proofs]
     states = MAX_STATES * (UNREDUCED_FACTOR if must_finish and not steps_commute(models[0]) else 1)
     options = options.with_limits(max_states=max(states // len(models), MIN_STATES))
+    # Released reports state the length of the shortest run, and the limit on states already bounds the search for it.
+    options = replace(options, choice=replace(options.choice, shortening_words=0))
     searches = []
     for model in models:
         searches.append(explore(model, options, reuse=is_reuse_enabled()))

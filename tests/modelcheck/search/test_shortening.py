@@ -15,6 +15,9 @@ from oneleader.modelcheck.semantics.reference import list_successors, take_initi
 from oneleader.modelcheck.traces.shrink import Shrinker, shrink_trace
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace, is_behaviour
+from oneleader.spec.protocol import Row
+from oneleader.tools.compare import safety
+from oneleader.tools.compare.check_results import CheckSummary, SafetyScope
 from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
 
@@ -96,3 +99,10 @@ def test_shrinking_redirects_steps_that_cannot_be_deleted(network, length):
     shorter = shrink_trace(trace, quiet)
     assert is_behaviour(shorter) and len(shorter) == length
     assert shrink_trace(trace, quiet) == shorter
+
+
+def test_comparison_states_the_shortest_run_as_released_reports_do(monkeypatch):
+    monkeypatch.setattr(safety, "EngineOptions", lambda **_: limit_shortening(1).choice)
+    unknown = CheckSummary(0, False, "", "native", Answer.UNKNOWN, "", 0.0)
+    summary = safety.add_safety(unknown, COUNTER.protocol, Row(((1,),), (), None), (1,), Options(), SafetyScope())
+    assert summary.reason == explore(COUNTER, limit_shortening(0)).reason
