@@ -60,6 +60,7 @@ class CheckWalks:
     is_interrupted: bool = False
     _within: tuple[Check, WalkViolation] | None = None
     _has_run: bool = False
+    _is_out_of_time: bool = False
 
     def run_before_large_search(self) -> None:
         """Raise SearchesSuperseded if the search is no longer needed, or KeyboardInterrupt after Ctrl-C."""
@@ -87,8 +88,7 @@ class CheckWalks:
         except KeyboardInterrupt:
             self.is_interrupted = True
         except OutOfTimeError:
-            if self.is_strict:
-                self.on_remark("the random walks did not finish within the time limit")
+            self._is_out_of_time = True
 
     def _classify(self, found: WalkViolation) -> None:
         for check in self.checks:
@@ -116,11 +116,17 @@ class CheckWalks:
             check = self.checks[len(verdicts)]
             first = plan_models(self.protocol, check, self.options)[0]
             return [*verdicts, self._build_verdict(check, report_unstarted(first))]
+        is_unfinished = self.is_interrupted or self._is_out_of_time
+        if self.is_strict and is_unfinished and verdicts[-1].answer is Answer.HOLDS:
+            stop = "were interrupted" if self.is_interrupted else "did not finish within the time limit"
+            return [*verdicts[:-1], replace(verdicts[-1], answer=Answer.UNKNOWN, reason=f"the random walks {stop}")]
         return list(verdicts)
 
     def _build_verdict(self, check: Check, last: Exploration) -> Verdict:
         models = plan_models(self.protocol, check, self.options)
-        searches = [*(search for search in self.passed if search.model in models), last]
+        # A model is announced again after its liveness checks, and for each check that has it.
+        latest = (next((item for item in reversed(self.passed) if item.model == model), None) for model in models)
+        searches = [*(search for search in latest if search is not None and search.model != last.model), last]
         skipped = tuple(model for model in models if all(search.model != model for search in searches))
         return build_verdict(self.protocol, check.name, searches, skipped)
 

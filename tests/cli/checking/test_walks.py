@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base.run import OutOfTimeError
 from oneleader.modelcheck.search import walks
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.walk_plan import WalkScope, plan_walks
@@ -115,6 +116,23 @@ def test_ctrl_c_during_shrinking_keeps_the_violation(tmp_path, monkeypatch):
 def test_ctrl_c_during_the_walks_leaves_later_checks_unknown(tmp_path, monkeypatch):
     monkeypatch.setattr(walks, "walk", interrupt)
     assert check(tmp_path, LATE_BUG + "check full: 4 nodes, term <= 2\n")[0] == 3
+
+
+@pytest.mark.parametrize("error", [KeyboardInterrupt, OutOfTimeError])
+def test_unfinished_walks_make_only_a_strict_check_unknown(tmp_path, monkeypatch, error):
+    def stop(*_):
+        raise error
+
+    monkeypatch.setattr(walks, "compile_walker", stop)
+    status, verdict = check(tmp_path, LATE_BUG, "--strict")
+    assert (status, verdict["exit_status"], verdict["answer"]) == (3, 3, "unknown")
+    assert check(tmp_path, LATE_BUG)[0] == 0
+
+
+def test_size_that_two_checks_share_is_listed_once(tmp_path):
+    text = CROWD_BUG.replace("3 nodes", "1 node") + "check full: 1, 5 nodes, term <= 2\n"
+    _, (_, full) = check(tmp_path, text, "--reduce-after", "3")
+    assert [search["sizes"]["node"] for search in full["explorations"]] == [1, 5]
 
 
 def test_walks_keep_the_restrictions_of_a_check():
