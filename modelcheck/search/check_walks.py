@@ -111,7 +111,9 @@ class CheckWalks:
             return [build_verdict(self.protocol, self.beyond.check, [self.beyond.to_exploration(self.options)], ())]
         if self._within is not None:
             check, found = self._within
-            return [*verdicts[: self.checks.index(check)], self._build_verdict(check, self._shorten(found, verdicts))]
+            index = self.checks.index(check)
+            skipped = (self._report_skipped(earlier, check) for earlier in self.checks[len(verdicts) : index])
+            return [*verdicts[:index], *skipped, self._build_verdict(check, self._shorten(found, verdicts))]
         if self.is_interrupted and len(verdicts) < len(self.checks) and not verdicts[-1].is_interrupted:
             check = self.checks[len(verdicts)]
             first = plan_models(self.protocol, check, self.options)[0]
@@ -121,6 +123,12 @@ class CheckWalks:
             stop = "were interrupted" if self.is_interrupted else "did not finish within the time limit"
             return [*verdicts[:-1], replace(verdicts[-1], answer=Answer.UNKNOWN, reason=f"the random walks {stop}")]
         return list(verdicts)
+
+    def _report_skipped(self, check: Check, violated: Check) -> Verdict:
+        """Return a verdict for an unfinished check, so that the later ones keep their positions in the JSON."""
+        verdict = build_verdict(self.protocol, check.name, [], tuple(plan_models(self.protocol, check, self.options)))
+        reason = f"not finished, because the check {violated.name} is violated"
+        return replace(verdict, answer=Answer.UNKNOWN, reason=reason)
 
     def _build_verdict(self, check: Check, last: Exploration) -> Verdict:
         models = plan_models(self.protocol, check, self.options)

@@ -84,7 +84,8 @@ def test_options_limit_the_walks(tmp_path, text, options, status):
 
 def test_violation_in_a_later_check_ends_a_large_search(tmp_path):
     text = CROWD_BUG + "check full: 4, 5 nodes, term <= 2\n"
-    status, (verdict,) = check(tmp_path, text, "--reduce-after", "2")
+    status, (skipped, verdict) = check(tmp_path, text, "--reduce-after", "2")
+    assert (skipped["check"], skipped["answer"], skipped["not_explored"]) == ("quick", "unknown", ["3 nodes"])
     assert (status, verdict["check"], verdict["not_explored"]) == (1, "full", ["4 nodes"])
     assert "beyond_bounds" not in verdict
     assert [item["length"] for item in verdict["explorations"][0]["properties"] if item["name"] == "low"] == [5]
