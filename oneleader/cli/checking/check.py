@@ -21,8 +21,10 @@ from oneleader.cli.output.console import (
     exit_on_error,
     fail,
     handle_output_errors,
+    holds_counterexample,
     make_remark_printer,
     measure_width,
+    print_prose,
     print_verdict,
     read,
     save_trace,
@@ -133,6 +135,8 @@ def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, em
             save_trace(result.counterexample.trace, request.trace, request.spec)
         elif witness is not None and request.trace is not None:
             save_witness(witness, request.trace, request.spec, f"the run that reaches {witness.witness}")
+        elif request.trace is not None and holds_counterexample(request.trace):
+            print_prose(f"  kept the earlier counterexample in {request.trace}", file=sys.stderr)
         if result.is_interrupted or (result.beyond and result.beyond.interrupted):
             raise BatchInterruptedError(result.exit_status)
         outcomes = (search.outcome for search in result.findings.explorations if not search.has_final_run)

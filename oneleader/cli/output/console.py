@@ -271,13 +271,14 @@ def save_trace(trace: Trace, file: Path, spec: Path, what: str = "the counterexa
 
 def save_witness(trace: Trace, file: Path, spec: Path, what: str) -> None:
     """Save a run that violates nothing, unless `file` holds a counterexample, which a fixed spec cannot reproduce."""
-    if _holds_counterexample(file):
+    if holds_counterexample(file):
         print_prose(f"  kept the counterexample in {file}; to save {what}, name another file", file=sys.stderr)
     else:
         save_trace(trace, file, spec, what)
 
 
-def _holds_counterexample(file: Path) -> bool:
+def holds_counterexample(file: Path) -> bool:
+    """Return whether a file is a saved run that violates a property."""
     try:
         return file.is_file() and json.loads(file.read_bytes())["shows"]["result"] == "violated"
     except (OSError, ValueError, KeyError, TypeError, RecursionError):

@@ -56,6 +56,7 @@ def test_passing_check_replaces_any_file_but_a_counterexample(option, check, tmp
     result = check(option, "high", "--trace", saved.name, text=fixed)
     assert (result.returncode, saved.read_text()) == (0, counterexample)
     assert saved.name in result.stderr
+    assert saved.name in check("--trace", saved.name, text=fixed).stderr
     for earlier in ("", "[]", counterexample.replace('"violated"', '"witnessed"')):
         saved.write_text(earlier)
         assert check(option, "high", "--trace", saved.name, text=fixed).returncode == 0
