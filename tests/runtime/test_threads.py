@@ -38,11 +38,12 @@ def test_a_thread_leads_until_the_leadership_is_lost(
 
 
 def test_one_shot_leadership_stops_node_on_exit(tmp_path: Path, ports: list[int], others: contextlib.ExitStack) -> None:
+    earlier = set(threading.enumerate())
     with leadership(settings(tmp_path, ports, 1, STANDS), PROCESS, SECONDS) as leading:
         assert leading.wait(0.0)
-        threads = threading.active_count()
+        (node_thread,) = (thread for thread in set(threading.enumerate()) - earlier if thread.name == "oneleader node1")
     assert not leading.leads()
-    assert threading.active_count() < threads
+    assert not node_thread.is_alive()
 
 
 def test_leadership_raises_timeout_error_if_not_elected(tmp_path: Path, ports: list[int]) -> None:
