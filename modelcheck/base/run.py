@@ -235,7 +235,7 @@ def wait_briefly(futures: Collection[Future[T]], seconds: float = POLL_INTERVAL_
 
 
 def is_only_thread() -> bool:
-    """Return whether no other thread is at work, such as that of a solver or a pool.
+    """Return whether this is the only active thread. A running solver or pool has threads of its own.
 
     The searches and the status line use daemon threads, which do not count.
     """

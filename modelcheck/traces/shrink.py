@@ -1,7 +1,7 @@
 """Shrink a counterexample or witness by editing its steps and replaying the result.
 
 Delta debugging first deletes what it can. A local search then deletes, moves and redirects steps at random, and accepts
-every run that is no longer, because a step often becomes unnecessary only after others have changed.
+edits that keep the length too, because a step often becomes unnecessary only after others have changed.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ def _has_allowed_arguments(model: Model, step: Step) -> bool:
 
 
 def shrink_trace(trace: Trace, checked: CheckedProperty) -> Trace:
-    """Return a run that ends in a hit of the same property, and is no longer. Ctrl-C returns the best one so far."""
+    """Shorten a run while it still violates or reaches the same property. Ctrl-C returns the best one so far."""
     shrinker = Shrinker(trace, checked)
     with suppress(KeyboardInterrupt):
         shrinker.shrink()

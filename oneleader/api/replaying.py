@@ -35,7 +35,7 @@ EXIT_STATUS = {
 class ReplayResult(Result):
     """The result of `replay_events`. Its `answer` is `"this run no longer fails"`, `"still fails"` or `"unknown"`.
 
-    For a run that is no saved counterexample, it is `"no violation in this run"`, `"violated"` or `"unknown"`.
+    For a scenario, or a saved run without a violation, it is `"no violation in this run"`, `"violated"` or `"unknown"`.
     """
 
     def __init__(self, protocol: Protocol, file: Path, outcome: Regression) -> None:
