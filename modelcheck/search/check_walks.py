@@ -22,7 +22,7 @@ from oneleader.modelcheck.search.exploration import RemarkCallback, report_unsta
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.search.walk_plan import WalkScope
-from oneleader.modelcheck.search.walks import WalkViolation, can_walk, find_walk_violation
+from oneleader.modelcheck.search.walks import WalkViolation, find_walk_violation
 from oneleader.modelcheck.source_check.pending import defer_checks
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol
@@ -60,7 +60,7 @@ class CheckWalks:
     is_interrupted: bool = False
     _within: tuple[Check, WalkViolation] | None = None
     _has_run: bool = False
-    _is_out_of_time: bool = False
+    _failures: list[str] = field(default_factory=list)
 
     def run_before_large_search(self) -> None:
         """Raise SearchesSuperseded if the search is no longer needed, or KeyboardInterrupt after Ctrl-C."""
@@ -75,20 +75,20 @@ class CheckWalks:
         if self._has_run or self.scope is None:
             return
         self._has_run = True
-        if self.is_strict and not can_walk(self.options):
-            self.on_remark("nothing beyond the bounds was tried, because random walks need the native engine")
         options = self.options.with_run(
             self.options.run.take_share(TIME_SHARE).within(self.options.limits.seconds or None)
         )
         safe = [search.model for search in self.passed]
         try:
-            if found := find_walk_violation(self.protocol, self.checks, self.scope, options, safe):
+            if found := find_walk_violation(
+                self.protocol, self.checks, self.scope, options, safe, self._failures.append
+            ):
                 self.is_interrupted = found.outcome.status is Status.CANCELLED
                 self._classify(found)
         except KeyboardInterrupt:
             self.is_interrupted = True
         except OutOfTimeError:
-            self._is_out_of_time = True
+            self._failures.append("the random walks did not finish within the time limit")
 
     def _classify(self, found: WalkViolation) -> None:
         for check in self.checks:
@@ -118,10 +118,9 @@ class CheckWalks:
             check = self.checks[len(verdicts)]
             first = plan_models(self.protocol, check, self.options)[0]
             return [*verdicts, self._build_verdict(check, report_unstarted(first))]
-        is_unfinished = self.is_interrupted or self._is_out_of_time
-        if self.is_strict and is_unfinished and verdicts[-1].answer is Answer.HOLDS:
-            stop = "were interrupted" if self.is_interrupted else "did not finish within the time limit"
-            return [*verdicts[:-1], replace(verdicts[-1], answer=Answer.UNKNOWN, reason=f"the random walks {stop}")]
+        failures = ["the random walks were interrupted"] if self.is_interrupted else self._failures
+        if self.is_strict and failures and verdicts[-1].answer is Answer.HOLDS:
+            return [*verdicts[:-1], replace(verdicts[-1], answer=Answer.UNKNOWN, reason=failures[0])]
         return list(verdicts)
 
     def _report_skipped(self, check: Check, violated: Check) -> Verdict:

@@ -6,7 +6,7 @@ the spec, and is cached.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -105,13 +105,23 @@ def can_walk(options: Options) -> bool:
 
 
 def find_walk_violation(
-    protocol: Protocol, checks: Sequence[Check], scope: WalkScope, options: Options, safe: Sequence[Model] = ()
+    protocol: Protocol,
+    checks: Sequence[Check],
+    scope: WalkScope,
+    options: Options,
+    safe: Sequence[Model] = (),
+    on_failure: Callable[[str], None] = lambda _: None,
 ) -> WalkViolation | None:
     """Return the first violation that the walks find. They skip the models that are known to be `safe`.
 
+    `on_failure` receives the reason whenever a model cannot be walked.
+
     Raises like `options.run.check`, unless a violation is known by then. Its outcome then has the status of the stop.
     """
-    if not budgets.WALK_STEPS or not checks or not can_walk(options):
+    if not budgets.WALK_STEPS or not checks:
+        return None
+    if not can_walk(options):
+        on_failure("the random walks need the native engine and a C compiler")
         return None
     targets = [
         target
@@ -131,7 +141,8 @@ def find_walk_violation(
                 _precompile(targets[index:], limits.threads, run)
                 try:
                     walked = _walk(target, limits)
-                except NATIVE_ERRORS:
+                except NATIVE_ERRORS as error:
+                    on_failure(f"the random walks failed with {describe_sizes(model)}: {error}")
                     continue
                 if walked[0].status in (Status.WALKS, Status.VIOLATION):
                     remember(key, walked, run, model.protocol.properties)

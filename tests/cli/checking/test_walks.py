@@ -130,6 +130,12 @@ def test_unfinished_walks_make_only_a_strict_check_unknown(tmp_path, monkeypatch
     assert check(tmp_path, LATE_BUG)[0] == 0
 
 
+@pytest.mark.parametrize("compiler", ["missing-compiler", "false"])
+def test_strict_check_is_unknown_without_a_working_compiler(tmp_path, monkeypatch, compiler):
+    monkeypatch.setenv("ONELEADER_CC", compiler)
+    assert [check(tmp_path, LATE_BUG, *options)[0] for options in ((), ("--strict",))] == [0, 3]
+
+
 def test_size_that_two_checks_share_is_listed_once(tmp_path):
     text = CROWD_BUG.replace("3 nodes", "1 node") + "check full: 1, 5 nodes, term <= 2\n"
     _, (_, full) = check(tmp_path, text, "--reduce-after", "3")
