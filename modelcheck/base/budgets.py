@@ -5,7 +5,7 @@ They count states, steps or CPU seconds, so the load on a machine does not chang
 The limit of a single solver query is beside that query.
 """
 
-WALK_STEPS = 8_000_000
+WALK_STEPS = 12_000_000
 """The successors that the default random walks generate, in all their models together. With 0, there are no walks."""
 
 # The prover's searches for a violation

@@ -6,21 +6,22 @@ A violation that a walk finds is real, and its trace is shrunk. Finding none is 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 
-from oneleader.modelcheck.analysis.reductions import SYMMETRY
+from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.budgets import WALK_SHORTENING_WORDS
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Status, Watch
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, NumberOverflowError
+from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, NumberOverflowError, compile_tiered
 from oneleader.modelcheck.native.bindings.random_walk import compile_walker, walk
 from oneleader.modelcheck.native.bindings.trace_reconstruction import reconstruct_trace
 from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.compilation.precompile import find_reductions
+from oneleader.modelcheck.native.generation.emit import emit
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
-from oneleader.modelcheck.search.engines import Engine, EngineUnavailableError, describe_symmetry
+from oneleader.modelcheck.search.engines import Engine, EngineUnavailableError
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Sampling
 from oneleader.modelcheck.search.shortening import (
     TracedOutcome,
@@ -47,19 +48,18 @@ def prepare_walker(model: Model, choice: EngineOptions, run: RunContext) -> Walk
         raise EngineUnavailableError("--sample needs the native engine")
     reductions = find_reductions(model, choice.reductions, ANALYSIS_SECONDS, run)
     try:
-        explorer = compile_walker(model, reductions, run)
+        explorer = compile_walker(model, replace(reductions, symmetry=False), run)
     except (CompilerNotFoundError, CompilationError, UnsupportedModelError) as problem:
         raise EngineUnavailableError(f"--sample needs the native engine: {problem}") from problem
 
     @contextmanager
     def search(sampling: Sampling, limits: Limits) -> Iterator[RunningSearch]:
-        yield _RandomWalkSearch(explorer, limits, sampling)
+        yield _RandomWalkSearch(explorer, reductions, limits, sampling)
 
-    active_reductions = tuple(sorted(explorer.reductions.names - {SYMMETRY}))
-    symmetric = explorer.reductions.symmetry
-    symmetry = describe_symmetry(model, choice)
+    active_reductions = tuple(sorted(explorer.reductions.names))
+    symmetry = "off: a random walk has to tell the processes apart"
     return lambda sampling: Engine(
-        "native", symmetric, symmetry, active_reductions, reductions.left_out, partial(search, sampling)
+        "native", False, symmetry, active_reductions, reductions.left_out, partial(search, sampling)
     )
 
 
@@ -69,8 +69,9 @@ class _RandomWalkSearch:
     resume_remarks: tuple[str, ...] = ()
     remarks: tuple[str, ...] = ()
 
-    def __init__(self, explorer: Explorer, limits: Limits, sampling: Sampling) -> None:
+    def __init__(self, explorer: Explorer, reductions: Reductions, limits: Limits, sampling: Sampling) -> None:
         self._explorer = explorer
+        self._reductions = reductions
         self._limits = limits
         self._sampling = sampling
         self._trace: Trace | None = None
@@ -96,9 +97,13 @@ class _RandomWalkSearch:
     def _search_breadth_first(self, watch: Watch | None, length: int) -> TracedOutcome:
         def reconstruct(hit: Hit) -> Trace | None:
             path = search.trace(hit)
-            return None if path is None else reconstruct_trace(self._explorer, path, hit)
+            return None if path is None else reconstruct_trace(explorer, path, hit)
 
-        max_states = WALK_SHORTENING_WORDS // self._explorer.emitted.layout.words
+        explorer = self._explorer
+        if self._reductions.symmetry:
+            with suppress(CompilerNotFoundError, CompilationError, UnsupportedModelError):
+                explorer = compile_tiered(emit(explorer.model, self._reductions), self._limits.run)
+        max_states = WALK_SHORTENING_WORDS // explorer.emitted.layout.words
         limits = replace(self._limits, seconds=0.0, max_states=max_states, max_depth=max(length - 1, 0))
-        with NativeSearch(self._explorer, limits) as search:
+        with NativeSearch(explorer, limits) as search:
             return recover_trace(search.run(watch), reconstruct)

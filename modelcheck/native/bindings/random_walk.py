@@ -74,7 +74,8 @@ def _emit_walker(model: Model, reductions: Reductions, run: RunContext) -> tuple
     """Return the code and its library, which serves all assignments of the constants."""
     emitted = emit(model, reductions)
     sources = emit_features(emitted.layout), *map(read_c_source, ("random.c", "swarm_weights.c", "walk.c"))
-    program = replace(emitted.program.extend(*sources), loads_start=emitted.program.has_constants)
+    program = emitted.program.specialize("#define MODEL_WALKS").extend(*sources)
+    program = replace(program, loads_start=program.has_constants)
     level = clamp_level(min(QUICKLY_COMPILED, run.max_optimization))
     return replace(emitted, program=program), Target(program.text, level)
 

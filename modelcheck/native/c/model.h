@@ -63,6 +63,9 @@ static inline void emit(struct worker *w, const uint64_t *state, uint32_t step, 
         model_shifts = 0;
     }
 #endif
+#ifdef MODEL_WALKS
+    step = model_move;
+#endif
     p->step = step;
     p->seen = (uint32_t)seen;
     const uint64_t *slot = w->slots + home_slot(p->hash, w->size) * SLOT_WORDS;

@@ -46,6 +46,20 @@ enum phase {
 #define LIMIT(lower, cap) (lower)
 #endif
 
+#ifdef MODEL_WALKS
+/* A move identifies a step across states, by its event, its process and its label. The events of deliveries are odd.
+ * A step that runs no handler, such as a tick or a loss, has no process, and its place in the code is its event. */
+#define EVENTS 256
+#define NO_PROCESS 63
+static _Thread_local uint32_t model_move;
+#define LABEL_EVENT(label, event, process) \
+    (void)(model_move = ((uint32_t)(label) * (NO_PROCESS + 1) + (uint32_t)(process)) * EVENTS + (uint32_t)(event) % EVENTS)
+#undef LABEL
+#define LABEL(label) LABEL_EVENT(0, -2 - 2 * __COUNTER__, NO_PROCESS)
+#else
+#define LABEL_EVENT(label, event, process) LABEL(label)
+#endif
+
 enum property_kind { WITNESS = 0, VIOLATED_STATE = 1, VIOLATED_STEP = 2 };
 
 #define ARRAY(n) ((n) > 0 ? (n) : 1)

@@ -1,65 +1,80 @@
-/* Step probabilities for random walks, as in swarm testing. Each walk draws its own bias ("taste"): one lets time
- * pass and delays messages, while another crashes many processes. This file is compiled between random.c and walk.c.
+/* Step probabilities for random walks, as in swarm testing. Each walk draws its own bias: one lets time pass and delays
+ * messages, while another crashes many processes. This file is compiled between random.c and walk.c.
  *
- * The model must also define:
- *   MODEL_AMOUNTS               number of quantities that can rise or fall: variables, clocks, messages
- *   model_amounts(state, out)   the value of each quantity */
-#define SORTS 256  /* number of step classes that are distinguished in a state */
-#define KEENEST 12 /* maximum absolute log2 of a step's bias */
+ * An election takes many steps, and a uniform walk nearly always disturbs it with a timeout or a duplicate. Most walks
+ * therefore prefer the deliveries that they have enabled themselves, and avoid repeating a move. See `model_move` in
+ * search.h. All weights are binary logarithms. */
+#define MOVES 1024 /* size of the hash table of moves; a collision only changes a weight */
+#define AVOIDED 32
+#define USUAL 40
+#define FAVOURED 43
+#define PAUSE_PENALTY 16
 
-/* An enabled step: its class (a hash of the quantities that it raises and lowers) and its cumulative weight. */
-struct offer {
-    uint64_t sort, up_to;
+enum familiarity { UNSEEN, OLD, FRESH, REPEATED };
+
+struct bias {
+    uint64_t paused;            /* the processes that hardly take any steps */
+    int orderliness;            /* how strongly the walk prefers fresh deliveries, from 0 to 3 */
+    int has_moved;
+    uint8_t weights[EVENTS];    /* 0: not drawn yet */
+    uint8_t familiarity[MOVES];
 };
 
-/* A walk's log2 bias for steps that lower (index 0) or raise (index 1) each quantity. */
-struct taste {
-    int8_t of[ARRAY(MODEL_AMOUNTS)][2];
-};
-
-/* Draw a bias. Negative biases dominate, because a uniform walk rarely leaves something unchanged for long. */
-static struct taste taste_drawn(uint64_t *seed)
+/* Draw a bias. Most walks pause some processes, so that a bare majority, or as few as two, go on without them. Those
+ * are often `notable`, the processes for whose rare states the start of the walk was chosen. */
+static struct bias draw_bias(uint64_t notable, uint64_t *seed)
 {
-    struct taste taste;
-    for (int i = 0; i < MODEL_AMOUNTS; i++)
-        for (int rises = 0; rises < 2; rises++) {
-            const uint64_t lot = below(seed, 8);
-            taste.of[i][rises] = lot < 3 ? -5 : lot < 5 ? 3 : 0;
-        }
-    return taste;
-}
-
-/* Compute the cumulative weights. Steps of one class share a weight, so an action that many processes can take is no
- * likelier than one that only a single process can take. */
-static void weigh(const struct taste *taste, const uint64_t *state, const uint64_t *listed, struct offer *offers,
-                  uint64_t count)
-{
-    uint64_t before[ARRAY(MODEL_AMOUNTS)], after[ARRAY(MODEL_AMOUNTS)], sum = 0;
-    uint32_t alike[SORTS] = {0};
-    model_amounts(state, before);
-    for (uint64_t k = 0; k < count; k++) {
-        uint64_t sort = 0;
-        int liked = 0;
-        model_amounts(listed + k * MODEL_WORDS, after);
-        for (int i = 0; i < MODEL_AMOUNTS; i++)
-            if (after[i] != before[i]) {
-                const int rises = after[i] > before[i];
-                sort = (sort + 2 * (uint64_t)i + (uint64_t)rises + 1) * UINT64_C(0x9e3779b97f4a7c15);
-                liked += taste->of[i][rises];
-            }
-        liked = liked < -KEENEST ? -KEENEST : liked > KEENEST ? KEENEST : liked;
-        offers[k] = (struct offer){home_slot(sort, SORTS), UINT64_C(1) << (24 + liked)};
-        alike[offers[k].sort]++;
+    const int processes = MODEL_PROCESSES < NO_PROCESS ? MODEL_PROCESSES : NO_PROCESS, minority = (processes - 1) / 2;
+    struct bias bias = {.orderliness = below(seed, 8) ? 1 + (int)below(seed, 3) : 0};
+    if (notable && __builtin_popcountll(notable) <= minority && below(seed, 3) == 0) {
+        bias.paused = notable;
+        return bias;
     }
-    for (struct offer *offer = offers; offer < offers + count; offer++)
-        offer->up_to = sum += offer->up_to / alike[offer->sort] + 1;
+    const int wanted = processes < 3 || below(seed, 2) ? minority : (int)below(seed, (uint64_t)processes - 1);
+    while (__builtin_popcountll(bias.paused) < wanted)
+        bias.paused |= UINT64_C(1) << below(seed, (uint64_t)processes);
+    return bias;
 }
 
-static uint64_t offer_drawn(const struct offer *offers, uint64_t count, uint64_t *seed)
+static inline uint8_t *find_familiarity(struct bias *bias, uint32_t move)
 {
-    const uint64_t lot = below(seed, offers[count - 1].up_to);
-    uint64_t k = 0;
-    while (offers[k].up_to <= lot)
-        k++;
-    return k;
+    return bias->familiarity + home_slot(move * UINT64_C(0x9e3779b97f4a7c15), MOVES);
+}
+
+static int weigh_move(struct bias *bias, uint32_t move, uint64_t *seed)
+{
+    const uint32_t event = move % EVENTS, process = move / EVENTS % (NO_PROCESS + 1);
+    const int is_delivery = event % 2;
+    if (!bias->weights[event]) {
+        const uint64_t lot = below(seed, 16);
+        bias->weights[event] = lot < (is_delivery && bias->orderliness ? 1u : 6u) ? AVOIDED : lot < 13 ? USUAL : FAVOURED;
+    }
+    int weight = bias->weights[event];
+    if (process == NO_PROCESS)
+        return weight;
+    uint8_t *familiarity = find_familiarity(bias, move);
+    if (*familiarity == UNSEEN)
+        *familiarity = bias->has_moved ? FRESH : OLD;
+    if (*familiarity == REPEATED)
+        weight -= (is_delivery ? 3 : 1) * bias->orderliness;
+    else if (*familiarity == FRESH && is_delivery)
+        weight += 2 * bias->orderliness;
+    return bias->paused >> process & 1 ? weight - PAUSE_PENALTY : weight;
+}
+
+/* Return the index of the next move. The moves of one event share its weight, so an event that many processes can handle
+ * is no likelier than one that only a single process can. `sums` is scratch space. */
+static uint64_t choose_move(struct bias *bias, const uint32_t *moves, uint64_t *sums, uint64_t count, uint64_t *seed)
+{
+    uint32_t alike[EVENTS] = {0};
+    uint64_t sum = 0, chosen = 0;
+    for (uint64_t k = 0; k < count; k++)
+        alike[moves[k] % EVENTS]++;
+    for (uint64_t k = 0; k < count; k++)
+        sums[k] = sum += (UINT64_C(1) << weigh_move(bias, moves[k], seed)) / alike[moves[k] % EVENTS] + 1;
+    for (const uint64_t lot = below(seed, sum); sums[chosen] <= lot;)
+        chosen++;
+    *find_familiarity(bias, moves[chosen]) = REPEATED;
+    bias->has_moved = 1;
+    return chosen;
 }

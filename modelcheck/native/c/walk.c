@@ -2,10 +2,11 @@
  * is compiled after swarm_weights.c.
  *
  * The model must also define:
- *   MODEL_FEATURES               number of features of a state
- *   model_features(state, out)   a hash of each feature, which describes one process or a pair of processes
+ *   MODEL_PROCESSES, MODEL_VIEWS   numbers of processes and of views, of which the first is the coarsest
+ *   model_features(state, out)     for each view, a hash of each pair of processes i <= j; returns the state's cost,
+ *                                  which says how much of the bounds it has used up
  *
- * A walk starts from a state with a rare feature, reached by the shortest known path.
+ * A walk starts from a state with a rare feature. Of the known ones, it is the cheapest, and then the shallowest.
  *
  * Walks run in rounds. The walks of a round see only the results of earlier rounds, and are merged in order when the
  * round ends. The results therefore depend only on the seed and not on the number of threads, unless a limit ends a
@@ -15,6 +16,8 @@
 #define DEEPEST 100000 /* maximum steps from the initial state */
 #define FURTHER 2048 /* additional walks after a violation, to find a shorter trace */
 #define ROOT 1
+#define PAIRS (MODEL_PROCESSES * (MODEL_PROCESSES + 1) / 2)
+#define MODEL_FEATURES (MODEL_VIEWS * PAIRS)
 #define WALKED 6 /* extends enum status: the requested number of walks is complete */
 #define USUAL_BYTES (UINT64_C(1) << 28)
 
@@ -39,15 +42,17 @@ struct node {
     uint64_t state[MODEL_WORDS];
 };
 
-/* A feature value: how often it was seen, how many walks started from it, and the shallowest node that has it. */
+/* A feature value: how often it was seen, how many walks started from it, and the best node that has it. */
 struct place {
     uint32_t seen, begun, node;
+    uint16_t cost, pair; /* the cost of that node, and which of its pairs has the feature */
 };
 
 struct walked {
     uint32_t begin, place, length; /* the start node, the start feature and the number of steps taken */
     uint32_t violated, property, in_step;
     uint64_t steps;
+    uint16_t costs[LONGEST + 1];
     uint64_t states[(LONGEST + 1) * MODEL_WORDS];
     uint64_t features[(LONGEST + 1) * MODEL_FEATURES];
 };
@@ -57,7 +62,7 @@ struct walker {
     struct search *lists;
     uint64_t *listed;
     uint32_t *steps;
-    struct offer *offers; /* one per listed successor */
+    uint64_t *sums; /* one per listed successor */
     uint64_t room;
 };
 
@@ -66,8 +71,8 @@ struct walks {
     struct node *nodes;
     uint64_t node_count, node_room;
     struct place *places;
-    uint32_t *known; /* indices of the places that have a node */
-    uint64_t place_mask, known_count;
+    uint32_t *known; /* for each view, the indices of the places that have a node */
+    uint64_t place_mask, known_count[MODEL_VIEWS];
     uint64_t *met, met_mask; /* bit set of the hashes of visited states */
     uint64_t *levels;
     struct walked *round;
@@ -87,30 +92,28 @@ struct walks {
 
 static inline struct place *place_of(struct walks *s, uint64_t feature) { return s->places + (feature & s->place_mask); }
 
-static uint32_t rarity(struct walks *s, const uint64_t *state)
+static inline uint32_t *known_in(struct walks *s, uint64_t view) { return s->known + view * (s->place_mask + 1); }
+
+static uint64_t processes_of_pair(uint32_t pair)
 {
-    uint64_t features[MODEL_FEATURES];
-    uint32_t least = UINT32_MAX;
-    model_features(state, features);
-    for (int i = 0; i < MODEL_FEATURES; i++) {
-        const uint32_t seen = place_of(s, features[i])->seen;
-        if (seen < least)
-            least = seen;
-    }
-    return least;
+    uint32_t first = 0;
+    for (; pair >= MODEL_PROCESSES - first; first++)
+        pair -= MODEL_PROCESSES - first;
+    return UINT64_C(1) << first % NO_PROCESS | UINT64_C(1) << (first + pair) % NO_PROCESS;
 }
 
-/* Choose the start of a walk by tournament: among 16 random features, prefer one that was rarely seen and rarely
- * used as a start. One walk in 16 starts from the initial state. */
+/* Choose the start of a walk by tournament: among 16 random features of one view, prefer one that was rarely seen and
+ * rarely used as a start. The coarsest view gets most walks, and one walk in 16 starts from the initial state. */
 static void begin_somewhere(struct walks *s, struct walked *l, uint64_t *seed)
 {
     l->begin = ROOT;
     l->place = UINT32_MAX;
-    if (s->known_count == 0 || below(seed, 16) == 0)
+    const uint64_t view = below(seed, 2) ? 0 : below(seed, MODEL_VIEWS);
+    if (s->known_count[view] == 0 || below(seed, 16) == 0)
         return;
     double least = 0;
     for (int i = 0; i < 16; i++) {
-        const uint32_t at = s->known[below(seed, s->known_count)];
+        const uint32_t at = known_in(s, view)[below(seed, s->known_count[view])];
         const struct place *p = s->places + at;
         const double score = (double)p->seen * (1.0 + p->begun);
         if (s->nodes[p->node].depth < s->options.max_depth && (l->place == UINT32_MAX || score < least)) {
@@ -121,7 +124,7 @@ static void begin_somewhere(struct walks *s, struct walked *l, uint64_t *seed)
     }
 }
 
-/* List the successors of a state and check each of them. Returns their number, or UINT64_MAX if memory runs out. */
+/* List the successors of a state and check the steps to them. Returns their number, or UINT64_MAX if memory runs out. */
 static uint64_t list(struct walker *walker, const uint64_t *state)
 {
     struct search *s = walker->lists;
@@ -143,20 +146,18 @@ static uint64_t list(struct walker *walker, const uint64_t *state)
         uint32_t *steps = realloc(walker->steps, room * sizeof *steps);
         if (steps)
             walker->steps = steps;
-        struct offer *offers = realloc(walker->offers, room * sizeof *offers);
-        if (offers)
-            walker->offers = offers;
-        if (!listed || !steps || !offers)
+        uint64_t *sums = realloc(walker->sums, room * sizeof *sums);
+        if (sums)
+            walker->sums = sums;
+        if (!listed || !steps || !sums)
             return UINT64_MAX;
         walker->room = room;
     }
-    for (uint64_t i = 0; i < s->listed_count; i++)
-        model_check(w, walker->listed + i * MODEL_WORDS);
     return s->listed_count;
 }
 
-/* Return whether the last call of list() found a violation. Witnessed properties are marked as decided. */
-static int is_violated(struct worker *w, struct walked *l, uint64_t *next)
+/* Return whether the last checks found a violation. Witnessed properties are marked as decided. */
+static int is_violated(struct worker *w, struct walked *l)
 {
     for (uint32_t i = 0; i < MODEL_PROPERTIES; i++) {
         if (!w->hits[i].seen || w->decided[i])
@@ -168,8 +169,6 @@ static int is_violated(struct worker *w, struct walked *l, uint64_t *next)
         l->violated = 1;
         l->property = i;
         l->in_step = model_property_kinds[i] == VIOLATED_STEP;
-        if (!l->in_step)
-            copy_state(next, w->hits[i].state);
         for (uint32_t k = 0; k < MODEL_PROPERTIES; k++)
             w->hits[k].seen = w->decided[k];
         return 1;
@@ -187,8 +186,9 @@ static void walk(struct walker *walker, struct walked *l, uint64_t number)
     begin_somewhere(s, l, &seed);
     const struct node *from = s->nodes + l->begin;
     copy_state(l->states, from->state);
-    const uint32_t longest = 8u << below(&seed, 4), curious = (uint32_t)below(&seed, 4);
-    const struct taste taste = taste_drawn(&seed);
+    const uint32_t longest = 8u << below(&seed, 4);
+    struct bias bias = draw_bias(l->place == UINT32_MAX ? 0 : processes_of_pair(s->places[l->place].pair), &seed);
+    struct worker *w = walker->lists->workers[0];
     while (l->length < longest && from->depth + l->length < s->options.max_depth && !atomic_load(&s->stop)) {
         if (atomic_load_explicit(&s->cancel, memory_order_relaxed))
             atomic_store(&s->stop, CANCELLED);
@@ -201,28 +201,14 @@ static void walk(struct walker *walker, struct walked *l, uint64_t number)
         if (count == UINT64_MAX)
             return;
         l->steps += count;
-        if (is_violated(walker->lists->workers[0], l, next)) {
-            l->length += !l->in_step;
+        if (is_violated(w, l) || count == 0)
             return;
-        }
-        if (count == 0)
-            return;
-        weigh(&taste, state, walker->listed, walker->offers, count);
-        uint64_t chosen = offer_drawn(walker->offers, count, &seed);
-        if (curious) {
-            uint32_t least = rarity(s, walker->listed + chosen * MODEL_WORDS);
-            for (uint32_t i = 0; i < curious; i++) {
-                const uint64_t other = offer_drawn(walker->offers, count, &seed);
-                const uint32_t seen = rarity(s, walker->listed + other * MODEL_WORDS);
-                if (seen < least) {
-                    least = seen;
-                    chosen = other;
-                }
-            }
-        }
-        copy_state(next, walker->listed + chosen * MODEL_WORDS);
+        copy_state(next, walker->listed + choose_move(&bias, walker->steps, walker->sums, count, &seed) * MODEL_WORDS);
         l->length++;
-        model_features(next, l->features + (uint64_t)l->length * MODEL_FEATURES);
+        model_check(w, next);
+        if (is_violated(w, l))
+            return;
+        l->costs[l->length] = (uint16_t)model_features(next, l->features + (uint64_t)l->length * MODEL_FEATURES);
     }
 }
 
@@ -231,7 +217,7 @@ static void walk(struct walker *walker, struct walked *l, uint64_t number)
 static void forget_all(struct walks *s)
 {
     s->node_count = ROOT + 1;
-    s->known_count = 0;
+    memset(s->known_count, 0, sizeof s->known_count);
     memset(s->places, 0, (s->place_mask + 1) * sizeof *s->places);
 }
 
@@ -280,7 +266,7 @@ static void learn(struct walks *s, struct walked *l)
         for (int i = 0; i < MODEL_FEATURES; i++) {
             struct place *p = place_of(s, l->features[(uint64_t)k * MODEL_FEATURES + i]);
             p->seen += p->seen < UINT32_MAX;
-            if (p->node && s->nodes[p->node].depth <= depth + k)
+            if (p->node && (p->cost == l->costs[k] ? s->nodes[p->node].depth <= depth + k : p->cost < l->costs[k]))
                 continue;
             for (; kept < k; kept++) {
                 struct node *n = s->nodes + s->node_count;
@@ -290,8 +276,12 @@ static void learn(struct walks *s, struct walked *l)
                 at = (uint32_t)s->node_count++;
             }
             if (!p->node)
-                s->known[s->known_count++] = (uint32_t)(p - s->places);
+                known_in(s, i / PAIRS)[s->known_count[i / PAIRS]++] = (uint32_t)(p - s->places);
+            if (l->costs[k] < p->cost) /* more can follow from a cheaper state, so the feature counts as new */
+                *p = (struct place){.seen = 1};
             p->node = at;
+            p->cost = l->costs[k];
+            p->pair = (uint16_t)(i % PAIRS);
         }
     }
 }
@@ -359,7 +349,7 @@ API void walks_free(struct walks *s)
         search_free(s->walkers[i].lists);
         free(s->walkers[i].listed);
         free(s->walkers[i].steps);
-        free(s->walkers[i].offers);
+        free(s->walkers[i].sums);
     }
     free(s->nodes);
     free(s->places);
@@ -394,17 +384,18 @@ API struct walks *walks_new(const struct walk_options *options)
     if (s->options.max_depth > DEEPEST)
         s->options.max_depth = DEEPEST;
     const uint64_t wanted = s->options.memory_bytes, bytes = wanted && wanted < USUAL_BYTES ? wanted : USUAL_BYTES;
-    const uint64_t places = power_within(bytes / 8 / (sizeof *s->places + sizeof *s->known));
+    const uint64_t places = power_within(bytes / 4 / (sizeof *s->places + MODEL_VIEWS * sizeof *s->known));
     const uint64_t bits = power_within(bytes);
     s->place_mask = places - 1;
     s->met_mask = bits - 1;
     s->node_room = bytes / 2 / sizeof *s->nodes + 2 * ROUND * LONGEST;
-    s->figures.bytes = places * (sizeof *s->places + sizeof *s->known) + bits / 8 + s->node_room * sizeof *s->nodes;
+    s->figures.bytes = places * (sizeof *s->places + MODEL_VIEWS * sizeof *s->known) + bits / 8
+        + s->node_room * sizeof *s->nodes;
     pthread_mutex_init(&s->mutex, NULL);
     pthread_cond_init(&s->wake, NULL);
     s->nodes = calloc(s->node_room, sizeof *s->nodes);
     s->places = calloc(places, sizeof *s->places);
-    s->known = calloc(places, sizeof *s->known);
+    s->known = calloc(MODEL_VIEWS * places, sizeof *s->known);
     s->met = calloc(bits / 64, sizeof *s->met);
     s->levels = calloc(DEEPEST + 1, sizeof *s->levels);
     s->round = calloc(ROUND, sizeof *s->round);
@@ -442,8 +433,7 @@ API int walks_run(struct walks *s)
     meet_state(s, s->nodes[ROOT].state, 0);
     struct walked *l = s->round;
     l->begin = ROOT;
-    uint64_t state[MODEL_WORDS];
-    if (is_violated(w, l, state)) {
+    if (is_violated(w, l)) {
         keep_way(s, l);
         s->status = VIOLATION;
     } else {

@@ -17,11 +17,14 @@ def run(
     """
     kind = context.model.protocol.kinds[index].name
     function = context.function(kind, name)
-    label = f"LABEL({_emit_label(context, kind, name, step)});"
+    label = _emit_label(context, kind, name, step)
     if function is None:
-        return f"{label} commit_{kind_name(kind)}(w, from, {base}, me, y, nothing, {step});"
+        return f"LABEL({label}); commit_{kind_name(kind)}(w, from, {base}, me, y, nothing, {step});"
+    # The random walks weigh a step by its event and its process. See `model_move` in search.h.
+    event = 2 * [item.name for item in context.functions()].index(function.name) + name.startswith("message_")
+    process = f"{sum(context.model.sizes[:index])} + me"
     extra = "".join(f", {argument}" for argument in arguments)
-    return f"{label} {function.name}(w, from, {base}, y, me, {step}{extra});"
+    return f"LABEL_EVENT({label}, {event}, {process}); {function.name}(w, from, {base}, y, me, {step}{extra});"
 
 
 def _emit_label(context: EmitContext, kind: str, name: str, step: str) -> str:

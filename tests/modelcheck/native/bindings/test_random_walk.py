@@ -9,6 +9,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.native.bindings.engine import NativeSearch
 from oneleader.modelcheck.native.bindings.random_walk import WalkResult, compile_walker, walk
 from oneleader.modelcheck.native.bindings.trace_reconstruction import without_loops
+from oneleader.modelcheck.native.generation.features import choose_views
 from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
 from tests.paths import ROOT
@@ -47,6 +48,23 @@ def test_walks_find_bug_that_needs_consecutive_maximal_delays(seed: int) -> None
     model = models.model(text, (2, 1, 1), {"lock_index": 2})
     found = walk(compile_walker(model, Reductions(symmetry=True)), Limits(), seed, 40_000)
     assert [hit.checked.name for hit in found.outcome.violations] == ["writes_follow_tokens"]
+
+
+def test_coarsest_view_holds_application_data_alone() -> None:
+    text = (ROOT / "bench/bugs/old_term_commit.elect").read_text(encoding="utf-8")
+    data, with_election = (
+        {name for _, name in view} for view in choose_views(models.model(text, (3,), {"term": 1}).protocol)
+    )
+    assert data == {"log_1", "log_2", "log_size", "commit"}
+    assert with_election - data == {"term", "voted_for", "role"}
+
+
+@pytest.mark.slow
+def test_walks_find_bug_that_needs_four_elections() -> None:
+    text = (ROOT / "bench/bugs/old_term_commit.elect").read_text(encoding="utf-8")
+    explorer = compile_walker(models.model(text, (3,), {"term": 4}), Reductions())
+    found = walk(explorer, Limits(), seed=1, steps=4_000_000)
+    assert [hit.checked.name for hit in found.outcome.violations] == ["no_commit_is_lost"]
 
 
 def test_without_loops_removes_cycles_from_path() -> None:
