@@ -7,6 +7,8 @@ import contextlib
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
+from functools import partial
+from queue import SimpleQueue
 from typing import TypeVar
 
 Result = TypeVar("Result")
@@ -20,13 +22,7 @@ def start_in_thread(work: Callable[[], Result], name: str, *, may_run_inline: bo
     """
     future: Future[Result] = Future()
     future.set_running_or_notify_cancel()
-
-    def run() -> None:
-        try:
-            future.set_result(work())
-        except Exception as error:
-            future.set_exception(error)
-
+    run = partial(_complete, future, work)
     try:
         threading.Thread(target=run, name=name, daemon=True).start()
     except RuntimeError:
@@ -34,6 +30,44 @@ def start_in_thread(work: Callable[[], Result], name: str, *, may_run_inline: bo
             raise
         run()
     return future
+
+
+def _complete(future: Future[Result], work: Callable[[], Result]) -> None:
+    try:
+        future.set_result(work())
+    except Exception as error:
+        future.set_exception(error)
+
+
+class WorkerThread:
+    """A daemon thread that runs calls in order, from the first call until `close`. Submit from one thread only."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self._calls: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
+        self._has_started = False
+
+    def submit(self, work: Callable[[], Result]) -> Future[Result]:
+        """Queue `work`, or run it in the calling thread if no thread can be started."""
+        future: Future[Result] = Future()
+        future.set_running_or_notify_cancel()
+        if not self._has_started:
+            with contextlib.suppress(RuntimeError):
+                start_in_thread(self._serve, self._name)
+                self._has_started = True
+        if self._has_started:
+            self._calls.put(partial(_complete, future, work))
+        else:
+            _complete(future, work)
+        return future
+
+    def close(self) -> None:
+        """Let the thread end after the queued calls, without waiting for it."""
+        self._calls.put(None)
+
+    def _serve(self) -> None:
+        while (call := self._calls.get()) is not None:
+            call()
 
 
 def run_in_daemon_thread(work: Callable[[], Result], name: str) -> asyncio.Future[Result]:

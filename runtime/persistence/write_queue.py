@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future, wait
 from dataclasses import dataclass, field
-from typing import Final, Protocol
+from typing import Any, Final, Protocol
 
 from oneleader.runtime.base.clock import Clock
 from oneleader.runtime.persistence.errors import StorageError
@@ -54,7 +54,7 @@ NO_PENDING_WRITES: Final[WriteBarrier] = NoPendingWrites()
 class _Batch:
     changed: dict[str, bytes]
     effects: deque[Effect] = field(default_factory=deque)
-    write: Future[None] | None = None
+    write: Future[Any] | None = None
 
 
 class WriteQueue:
@@ -71,7 +71,7 @@ class WriteQueue:
         self,
         fields: Mapping[str, bytes],
         loop: Clock,
-        start_write: Callable[[Mapping[str, bytes]], Future[None]],
+        start_write: Callable[[Mapping[str, bytes]], Future[Any]],
         *,
         merges: bool = True,
     ) -> None:

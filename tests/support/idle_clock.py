@@ -29,7 +29,7 @@ class IdleClockSelector(selectors.DefaultSelector):
         return events
 
 
-def run_at_once(work: Callable[[], T]) -> Future[T]:
+def run_at_once(work: Callable[[], T], worker: object = None) -> Future[T]:
     """Stand in for a disk thread, so that the event loop is not idle while it waits for the disk."""
     future: Future[T] = Future()
     try:
