@@ -50,7 +50,7 @@ class NoPendingWrites:
 NO_PENDING_WRITES: Final[WriteBarrier] = NoPendingWrites()
 
 
-@dataclass
+@dataclass(eq=False)
 class _Batch:
     changed: dict[str, bytes]
     effects: deque[Effect] = field(default_factory=deque)
@@ -93,6 +93,11 @@ class WriteQueue:
         """Whether nothing can be stored any more, because a write has failed or `close` was called."""
         return self._refusal is not None
 
+    @property
+    def open_write(self) -> object | None:
+        """An object that identifies the write which the next change would share, or None if it would need its own."""
+        return self._batches[-1] if self._merges and self._batches and self._batches[-1].write is None else None
+
     def load(self) -> dict[str, bytes]:
         """Return the fields, including those that are not on disk yet."""
         return dict(self._fields)
@@ -104,7 +109,7 @@ class WriteQueue:
         if not changed:
             return
         self._fields.update(changed)
-        if self._merges and self._batches and self._batches[-1].write is None:
+        if self.open_write is not None:
             self._batches[-1].changed.update(changed)
         else:
             self._batches.append(_Batch(dict(changed)))

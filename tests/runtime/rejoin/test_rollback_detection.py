@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from itertools import count
 
+import msgspec
+import pytest
+
 from oneleader.runtime.process import Name
 from oneleader.runtime.rejoin.peer_registry import StateReplacedError
-from oneleader.runtime.rejoin.rollback_detection import Ages
+from oneleader.runtime.rejoin.rollback_detection import MAX_HISTORY_RUNS, ROW, Ages
 from oneleader.runtime.storage import MemoryStorage
 
 ONE, TWO = Name("node", 0), Name("node", 1)
@@ -78,3 +81,32 @@ def test_impostor_does_not_mark_real_node_as_rolled_back() -> None:
 def test_rollback_detection_is_off_if_spec_allows_disk_loss() -> None:
     node = Node(ONE, birth=None).votes()
     assert (node.disk.load(), node.ages.greetings()) == ({"term": b"\x01"}, ())
+
+
+@pytest.mark.parametrize("restarts_before_backup", [False, True])
+@pytest.mark.parametrize("ends_with_idle_run", [False, True])
+@pytest.mark.parametrize("runs_alone", [1, MAX_HISTORY_RUNS])
+def test_backup_that_has_outgrown_the_original_is_rejected(restarts_before_backup, ends_with_idle_run, runs_alone):
+    other = Node(TWO)
+    node = Node(ONE).meets(other).votes()
+    restored = Node(ONE, node.disk)
+    node = (Node(ONE, node.disk).meets(other) if restarts_before_backup else node).votes()
+    if ends_with_idle_run:
+        Node(ONE, node.disk).meets(other)
+    for _ in range(runs_alone):
+        restored = Node(ONE, restored.votes().votes().disk)
+    other = Node(TWO, other.votes().disk)
+    assert restored.meets(other).problems and other.ages.is_older(ONE)
+    assert not Node(ONE, node.disk).meets(other).problems and not other.ages.is_older(ONE)
+
+
+@pytest.mark.parametrize("runs_alone", [1, MAX_HISTORY_RUNS + 1])
+@pytest.mark.parametrize("drops_history", [False, True], ids=["current", "written-by-0.6.0"])
+def test_state_that_was_written_without_peers_is_accepted(runs_alone, drops_history):
+    other = Node(TWO)
+    node = Node(ONE).meets(other).votes()
+    if drops_history:
+        node.disk.store({ROW: msgspec.msgpack.encode(msgspec.msgpack.decode(node.disk.load()[ROW])[:3])})
+    for _ in range(runs_alone):
+        node = Node(ONE, node.disk).votes()
+    assert not node.meets(other).problems and not other.ages.is_older(ONE)
