@@ -23,6 +23,7 @@ from typing import Any
 from oneleader.runtime.application.errors import NodeFailedError as NodeFailedError
 from oneleader.runtime.application.errors import NotParticipatingError as NotParticipatingError
 from oneleader.runtime.application.exchange import Exchange
+from oneleader.runtime.application.input_queue import InputQueue
 from oneleader.runtime.application.snapshots import Snapshot as Snapshot
 from oneleader.runtime.application.snapshots import SnapshotFeed
 from oneleader.runtime.base.loop_calls import awaits_in_loop, require_loop, runs_in_loop
@@ -75,17 +76,15 @@ MAX_CHECK_INTERVAL_SECONDS = 1.0
 class Node:
     """A running node. Create it with `open_node`. Its application API works from any thread, except `leadership`."""
 
-    disk: NodeDisk
-    """The open state file, which `open_node` sets."""
-
     def __init__(
         self,
         settings: Settings,
         replica: Replica,
         transport: TcpTransport | CoordinationTransport,
         failed: asyncio.Future[None],
+        disk: NodeDisk,
     ) -> None:
-        self.settings = settings
+        self.settings, self.disk = settings, disk
         self.blocks = RunningBlocks(settings.me, replica)
         self.terms = OpenTerms(settings.me, self.blocks)
         self.stalls = StallWarning(settings.me, replica.process)
@@ -129,8 +128,9 @@ class Node:
             self.settings, replica, transport, self.loop, self._describe_slow_writes, lambda: self.exchange.publish()
         )
         get_leader = self.announcer.leaders.get_leader_name
+        queue = InputQueue(replica, self.loop, self.disk)
         self.exchange: Exchange = Exchange(
-            self.settings.me, replica, self.feeds, self._list_names, get_leader, self._list_unrestored
+            self.settings.me, replica, queue, self.feeds, self._list_names, get_leader, self._list_unrestored
         )
 
     def _list_unrestored(self) -> tuple[str, ...]:
@@ -147,6 +147,7 @@ class Node:
         disk.monitor.durations, disk.monitor.slow_count = self.disk.monitor.durations, self.disk.monitor.slow_count
         if wiring.rejoiner is not None and self.rejoiner is not None:
             wiring.rejoiner.completed = self.rejoiner.completed
+        self.disk = disk
         self._attach(wiring.replica, wiring.transport, failed)
         self.blocks.attach(wiring.replica)
         self.withdrawal.attach(wiring.replica)
@@ -558,10 +559,10 @@ async def open_node(
         wiring = Wiring(settings, process, everyone, store, service, record, fail)
         replica, transport = wiring.replica, wiring.transport
         stack.callback(replica.close)  # A node that cannot listen must not look healthy.
-        wiring.node = node = reopens or Node(settings, replica, transport, failed)
+        wiring.node = node = reopens or Node(settings, replica, transport, failed, disk)
         if reopens is not None:
             node._reopen(wiring, disk, failed)
-        node.disk, node.tasks = disk, wiring.tasks
+        node.tasks = wiring.tasks
         stack.callback(node.exchange.abandon_inputs)
         disk.writes.on_failure = replica.stop
         node.mode, node.rejoiner, node.admission = wiring.mode, wiring.rejoiner, wiring.admission
@@ -587,6 +588,7 @@ async def open_node(
         finally:
             disk_watcher.cancel()
             try:
+                node.exchange.queue.take_inputs(may_write=True)
                 await leave_cluster(
                     replica, node.handover, node.blocks, node.check_leadership, lambda: bool(node.announcer.leader())
                 )

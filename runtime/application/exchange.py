@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import secrets
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Future
@@ -9,6 +10,7 @@ from types import MappingProxyType
 from typing import Any
 
 from oneleader.runtime.application.errors import NodeFailedError, NotParticipatingError
+from oneleader.runtime.application.input_queue import InputQueue
 from oneleader.runtime.application.snapshots import Snapshot, SnapshotFeed
 from oneleader.runtime.execution.input_arguments import number_processes
 from oneleader.runtime.observability.state_display import display_state
@@ -23,6 +25,7 @@ class Exchange:
         self,
         me: Name,
         replica: Replica,
+        queue: InputQueue,
         feeds: Sequence[SnapshotFeed],
         list_names: Callable[[], Iterable[Name]],
         get_leader: Callable[[], str | None],
@@ -33,27 +36,54 @@ class Exchange:
         self._id = secrets.token_hex(8)
         self.does_disk_hang = False
         self._published: object = None
+        self.queue = queue
+        self._waiting: set[Future[bool]] = set()
         self._unwritten: set[Future[bool]] = set()
 
     def submit(self, name: str, arguments: Sequence[object]) -> Future[bool]:
-        """Take the step of an input, and return a future for whether it was enabled, which waits for the disk.
+        """Queue an input, and return a future for whether it was enabled, which waits for the disk.
 
-        A false guard waits too, because it may be false only as a result of a step that a crash could undo.
+        A false guard waits too, because it may be false only as a result of a step that a crash could undo. The future
+        can have the following exceptions too, or `NodeFailedError` if the node stops after the step.
 
         Raises:
             ValueError: The spec has no such input, or it does not accept the arguments.
-            NotParticipatingError: The node takes no steps at present.
-            NodeFailedError: The step has stopped the node.
+            NotParticipatingError: The node takes no steps at present, or too many inputs are waiting.
         """
         replica = self._replica
         numbered = number_processes(replica.process, name, arguments, self._list_names())
         if (reason := self._explain_absence()) is not None:
             raise NotParticipatingError(reason)
-        is_taken = replica.ask(name, *numbered)
-        if replica.failure is not None:
-            raise NodeFailedError(self._explain_absence())
+        if self.queue.is_full:
+            replica.counts.refused_inputs += 1
+            raise NotParticipatingError(
+                f"{self._me} is overloaded: {len(self.queue)} inputs are waiting. Make fewer calls at once"
+            )
         result: Future[bool] = Future()
-        result.set_running_or_notify_cancel()  # The step cannot be taken back.
+        result.set_running_or_notify_cancel()  # A caller that gives up does not take its input back.
+        self._waiting.add(result)
+        self.queue.add(name, numbered, lambda: self._take_input(name, numbered, result))
+        return result
+
+    async def call(self, name: str, arguments: Sequence[object]) -> bool:
+        """Await the result of `submit`. Unlike `asyncio.wrap_future`, this needs no further wake-up of the loop."""
+        result, has_ended = self.submit(name, arguments), asyncio.Event()
+        result.add_done_callback(lambda _: has_ended.set())
+        await has_ended.wait()
+        return result.result()
+
+    def _take_input(self, name: str, arguments: tuple[object, ...], result: Future[bool]) -> None:
+        replica = self._replica
+        self._waiting.remove(result)
+        try:
+            if (reason := self._explain_absence()) is not None:
+                raise NotParticipatingError(reason)
+            is_taken = replica.ask(name, *arguments)
+            if replica.failure is not None:
+                raise NodeFailedError(self._explain_absence())
+        except Exception as error:  # This includes the exceptions of the application's callbacks.
+            result.set_exception(error)
+            return
 
         def finish() -> None:
             if result in self._unwritten:
@@ -62,13 +92,18 @@ class Exchange:
 
         self._unwritten.add(result)
         replica.writes.run_after_writes(finish)
-        return result
 
     def abandon_inputs(self) -> None:
         """Fail the inputs that wait for a write which may never end."""
+        self._refuse_waiting()
         while self._unwritten:
             message = f"the input may or may not have been stored, because {self._explain_absence()}"
             self._unwritten.pop().set_exception(NodeFailedError(message))
+
+    def _refuse_waiting(self) -> None:
+        self.queue.clear()
+        while self._waiting:
+            self._waiting.pop().set_exception(NotParticipatingError(self._explain_absence()))
 
     def publish(self) -> None:
         """Publish a snapshot if any part of it has changed."""
@@ -79,7 +114,9 @@ class Exchange:
         token, leader, absence = replica.leading(), self._get_leader(), self._explain_absence()
         if token is not None or leader == str(self._me):  # The announcement comes a moment after the change.
             leader = None if token is None else str(self._me)
-        if absence is None and restarts < replica.resumed_at:
+        if absence is not None:  # An input must not take effect on the state with which the node later rejoins.
+            self._refuse_waiting()
+        elif restarts < replica.resumed_at:
             absence = f"{self._me} is storing the state with which it joins the cluster"
         unrestored = self._list_unrestored()
         parts = [getattr(state, name) for name in names], token, leader, restarts, absence, unrestored

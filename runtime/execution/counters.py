@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from oneleader.runtime.lease.confirmation import NEVER
 
 STORE_BOUNDS = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0)
+INPUT_BOUNDS = (*STORE_BOUNDS, 2.5, 5.0, 10.0)
 ELECTION_BOUNDS = (0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0)
 
 
@@ -79,6 +80,8 @@ class Counts:
     unreadable: int = 0
     elections: Elections = field(default_factory=Elections)
     shortened_timers: int = 0
+    input_waits: Durations = field(default_factory=lambda: Durations(INPUT_BOUNDS))
+    refused_inputs: int = 0
 
 
 class LeadershipTime:

@@ -26,6 +26,7 @@ class Mailbox:
         self._codec = codec_of(process)
         self.next_number = world.random.getrandbits(62)
         """The number of the next message. It starts at random, so that no reply to an earlier run matches it."""
+        self.acknowledged_at = float("-inf")
 
     def decode(self, sender: Name, payload: bytes) -> Letter | None:
         """Return the letter in `payload`, or None if only the predecessor spec has its message.
@@ -79,6 +80,8 @@ class Mailbox:
         name = get_message_name(letter)
         self._counts.sent[name] += 1
         confirmation = self._process.confirmation
+        if confirmation is not None and name == confirmation.message:
+            self.acknowledged_at = self._world.loop.time()
         if lease is not None and confirmation is not None and to.kind == self._process.kind and to.number != self._me:
             if name == confirmation.message and is_reply:
                 if lease.send_with_grant(to.number, letter.answers, payload, confirmation.read_lowest_token(state)):

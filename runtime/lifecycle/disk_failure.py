@@ -31,6 +31,7 @@ async def supervise_disk(settings: Settings, replica: Replica, disk: NodeDisk, h
             lambda: replica.token is not None,
             hangs,
             is_suspect=lambda: disk.writes.is_writing or disk.monitor.describe_slowness() is not None,
+            is_in_use=disk.is_making_progress,
             measure=disk.measure,
         )
     except StorageError as error:

@@ -36,13 +36,13 @@ class WriteMonitor:
         timeout = find_leader_timeout(process)
         self._too_slow_seconds = timeout if math.isfinite(timeout) else ALWAYS_SLOW_SECONDS
         self._slow_seconds = min(timeout * SLOW_WRITE_FRACTION, ALWAYS_SLOW_SECONDS)
-        self._last_seconds = self._warned_seconds = 0.0
+        self.last_seconds = self._warned_seconds = 0.0
         self._warned_at = float("-inf")
 
     def record_write(self, seconds: float) -> None:
         """Record that a write took `seconds`."""
         self.durations.add(seconds)
-        self._last_seconds = seconds
+        self.last_seconds = seconds
         if (problem := self.describe_slowness()) is None:
             return
         self.slow_count += 1
@@ -56,16 +56,16 @@ class WriteMonitor:
 
         `current_seconds` is how long the write that is in progress has lasted.
         """
-        if self._last_seconds >= self._too_slow_seconds:
+        if self.last_seconds >= self._too_slow_seconds:
             return self.describe_slowness()
         is_stuck = current_seconds >= min(self._too_slow_seconds, ALWAYS_SLOW_SECONDS)
         return NOT_RESPONDING if is_stuck else None
 
     def describe_slowness(self) -> str | None:
         """Return the problem and its remedy if the last write was slow, and otherwise None."""
-        if self._last_seconds < self._slow_seconds:
+        if self.last_seconds < self._slow_seconds:
             return None
         return (
-            f"the disk of {self._me} is slow: a write to {self._path} took {format_duration(self._last_seconds)}, "
+            f"the disk of {self._me} is slow: a write to {self._path} took {format_duration(self.last_seconds)}, "
             "which delays elections and can make them fail. Use a faster disk, or raise the timeouts"
         )

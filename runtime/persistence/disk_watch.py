@@ -1,6 +1,6 @@
 """Check that the disk under a node's state file still works.
 
-Between elections a node writes almost nothing, so it would not notice that its disk hangs or fails. A leader would stay
+Between elections a node may write nothing, so it would not notice that its disk hangs or fails. A leader would stay
 leader while all work on its host that needs the disk is stuck, and a follower would fail when its vote is needed. Every
 node therefore tests its disk periodically, in a thread. Most tests only sync the file, which does not wear the disk. A
 file system may answer such a sync without the device, so some tests rewrite the state. No message waits for a test.
@@ -46,6 +46,7 @@ async def watch_disk(
     every: float = TEST_INTERVAL_SECONDS,
     *,
     is_suspect: Callable[[], bool] = lambda: False,
+    is_in_use: Callable[[], bool] = lambda: False,
     measure: Callable[[Callable[[], None]], None] = lambda operation: operation(),
 ) -> None:
     """Test the disk every `every` seconds. This never returns.
@@ -53,6 +54,8 @@ async def watch_disk(
     If another node of this process has just tested the device in the same role, only the file's path is checked. A disk
     that `is_suspect` is always tested with a write. `hangs(True)` is called repeatedly while the disk hangs, and
     `hangs(False)` once when it recovers. `measure` runs each sync or write, in the test's thread.
+
+    A disk that `is_in_use` is tested by the node's own writes, which a further one would only delay.
 
     Raises:
         StorageError: A test failed, or the file is gone and cannot be written back.
@@ -78,7 +81,8 @@ async def watch_disk(
         rounds_since_write += 1
         tested = disk, leads()
         operation: Callable[[], None] | None = None
-        if is_suspect() or loop.time() - _LAST_TESTED.get(tested, float("-inf")) >= every / 2:
+        is_due = disk < 0 or loop.time() - _LAST_TESTED.get(tested, float("-inf")) >= every / 2
+        if (is_due or is_suspect()) and not is_in_use():
             _LAST_TESTED[tested], operation = loop.time(), store.sync
             if is_suspect() or rounds_since_write >= TESTS_PER_WRITE:
                 rounds_since_write, operation = 0, partial(store.store, {}, again=True)

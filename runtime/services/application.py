@@ -40,7 +40,7 @@ class WatchRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 async def handle_input(node: Node, request: InputRequest) -> tuple[str, int]:
     """Return the text and the status of the reply, once the step is on disk."""
     try:
-        is_taken = await asyncio.wrap_future(node.exchange.submit(request.input, request.arguments))
+        is_taken = await node.exchange.call(request.input, request.arguments)
     except ValueError as problem:
         return str(problem), REFUSED
     except NotParticipatingError as problem:

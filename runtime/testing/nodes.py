@@ -92,9 +92,13 @@ class SimulatedNode(Node):
         self._process = replace(bind_given(process, settings.given, settings.me), timers=settings.timers)
         self._network, self._store = network, Disk()
         self._link = SimulatedTransport(settings, network, self.clock)
-        super().__init__(settings, self._create_replica(), self._link, asyncio.get_running_loop().create_future())
-        monitor = WriteMonitor(settings.me, settings.config.state, self._process)
-        self.disk = NodeDisk(cast("Storage", self._store), {}, monitor, merges=True)
+        disk = NodeDisk(
+            cast("Storage", self._store),
+            {},
+            WriteMonitor(settings.me, settings.config.state, self._process),
+            merges=True,
+        )
+        super().__init__(settings, self._create_replica(), self._link, asyncio.get_running_loop().create_future(), disk)
         self.start()
 
     @property
