@@ -49,7 +49,8 @@ from oneleader.runtime.lease.confirmation import NEVER
 from oneleader.runtime.lease.mode import ExclusiveMode, Exclusivity
 from oneleader.runtime.lifecycle.connecting import tls_files as tls_files
 from oneleader.runtime.lifecycle.disk_failure import handle_disk_hang, supervise_disk
-from oneleader.runtime.lifecycle.node_disk import NodeDisk, open_disk
+from oneleader.runtime.lifecycle.host import Host
+from oneleader.runtime.lifecycle.node_disk import NodeDisk
 from oneleader.runtime.lifecycle.shutdown import leave_cluster
 from oneleader.runtime.lifecycle.wiring import Wiring
 from oneleader.runtime.observability.leader_announcer import LeaderAnnouncer
@@ -216,7 +217,7 @@ class Node:
         if not replica.ask(name, *arguments):
             return False
         if replica.store_count != store_count:
-            self.disk.writes.block_until_written(min(find_first_cleanup(self.loop), self.loop.time() + HANG_SECONDS))
+            self.disk.block_until_written(min(find_first_cleanup(self.loop), self.loop.time() + HANG_SECONDS))
         return replica.failure is None
 
     @runs_in_loop
@@ -511,6 +512,8 @@ async def open_node(
     has_services: bool = False,
     reopens: Node | None = None,
     creates_state: bool = True,
+    host: Host | None = None,
+    create_node: Callable[..., Node] = Node,
 ) -> AsyncIterator[Node]:
     """Run a node for the duration of an `async with` block.
 
@@ -524,6 +527,8 @@ async def open_node(
         has_services: Whether the caller serves `http` and `locks`. If not, a warning says that they have no effect.
         reopens: A closed node with the same settings, which runs again instead of a new one.
         creates_state: False if the node has run before, so that a missing state file is an error.
+        host: The simulated machine of a test cluster.
+        create_node: The constructor of a subclass of `Node`.
 
     Yields:
         The running node.
@@ -535,7 +540,7 @@ async def open_node(
         TlsFilesError: The certificate, key or CA file is unusable.
         InsecureAddressError: A non-local address is used without TLS, and `insecure` is not set.
     """
-    loop = asyncio.get_running_loop()
+    loop, host = asyncio.get_running_loop(), host or Host()
     process = bind_given(process, settings.given, settings.me)
     failed: asyncio.Future[None] = loop.create_future()
 
@@ -547,7 +552,7 @@ async def open_node(
     async with contextlib.AsyncExitStack() as stack:
         # A crash may cost a trace only one step, so each step of a traced node needs its own write.
         disk = await stack.enter_async_context(
-            open_disk(settings, process, merges=recording is None, create=creates_state)
+            host.open_disk(settings, process, merges=recording is None, create=creates_state)
         )
         store = disk.writes
         for warning in (*settings.warnings, *_find_unused_settings(settings, recording is not None, has_services)):
@@ -556,10 +561,10 @@ async def open_node(
         if settings.founders:
             restore_addresses(store.load(), settings.addresses, settings.me)
         everyone = settings.everyone
-        wiring = Wiring(settings, process, everyone, store, service, record, fail)
+        wiring = Wiring(settings, process, everyone, store, service, record, fail, host)
         replica, transport = wiring.replica, wiring.transport
         stack.callback(replica.close)  # A node that cannot listen must not look healthy.
-        wiring.node = node = reopens or Node(settings, replica, transport, failed, disk)
+        wiring.node = node = reopens or create_node(settings, replica, transport, failed, disk)
         if reopens is not None:
             node._reopen(wiring, disk, failed)
         node.tasks = wiring.tasks

@@ -59,6 +59,7 @@ def create_tcp_transport(
     established: Callable[[Name, bool], None],
     refused: Callable[[Name | None, Refusal], None],
     removed: Callable[[], Mapping[Name, int]] = dict,
+    create: Callable[..., TcpTransport] = TcpTransport,
 ) -> TcpTransport:
     """Create the TCP transport that connects the node to the other members. May raise `TlsFilesError`."""
     config, me = settings.config, settings.me
@@ -84,7 +85,7 @@ def create_tcp_transport(
 
         cluster = replace(cluster, removed=removed, find_stranger=find_stranger)
     files = tls_files(settings)
-    return TcpTransport(
+    return create(
         replace(cluster, strangers=strangers, sizes=() if settings.founders else tuple(sorted(settings.sizes.items()))),
         received,
         broken,

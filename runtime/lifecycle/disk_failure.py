@@ -33,6 +33,7 @@ async def supervise_disk(settings: Settings, replica: Replica, disk: NodeDisk, h
             is_suspect=lambda: disk.writes.is_writing or disk.monitor.describe_slowness() is not None,
             is_in_use=disk.is_making_progress,
             measure=disk.measure,
+            start=disk.start_test,
         )
     except StorageError as error:
         replica.stop(error)

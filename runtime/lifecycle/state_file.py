@@ -37,6 +37,11 @@ APPLICATION_ID_BYTES = slice(68, 72)
 """The position of the application ID in SQLite's file header."""
 
 
+def create_initial_fields() -> dict[str, bytes]:
+    """Return the fields of a state that is being created now."""
+    return peer_registry.create_initial_fields() | mode.create_initial_fields()
+
+
 def open_state(
     settings: Settings, process: Process[Any, Any], path: Path, *, create: bool = True, log_takeover: bool = True
 ) -> Storage:
@@ -58,7 +63,7 @@ def open_state(
         settings.everyone,
         log_takeover=log_takeover,
     )
-    initial_fields = peer_registry.create_initial_fields() | mode.create_initial_fields()
+    initial_fields = create_initial_fields()
     after_loss = initial_fields | rollback_detection.mark_outdated(me) if can_rejoin(settings, process) else None
     previous_spec = settings.config.previous_spec
     try:

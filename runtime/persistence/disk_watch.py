@@ -12,7 +12,7 @@ import asyncio
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
-from typing import Protocol
+from typing import Any, Protocol
 
 from oneleader.runtime.base.daemon_thread import run_in_daemon_thread
 from oneleader.runtime.persistence.errors import StorageError
@@ -38,6 +38,10 @@ class Store(Protocol):
     def check_path(self) -> None: ...
 
 
+def start_test_thread(test: Callable[[], Any]) -> asyncio.Future[Any]:
+    return run_in_daemon_thread(test, "oneleader disk test")
+
+
 async def watch_disk(
     store: Store,
     path: Path,
@@ -48,12 +52,13 @@ async def watch_disk(
     is_suspect: Callable[[], bool] = lambda: False,
     is_in_use: Callable[[], bool] = lambda: False,
     measure: Callable[[Callable[[], None]], None] = lambda operation: operation(),
+    start: Callable[[Callable[[], Any]], asyncio.Future[Any]] = start_test_thread,
 ) -> None:
     """Test the disk every `every` seconds. This never returns.
 
     If another node of this process has just tested the device in the same role, only the file's path is checked. A disk
     that `is_suspect` is always tested with a write. `hangs(True)` is called repeatedly while the disk hangs, and
-    `hangs(False)` once when it recovers. `measure` runs each sync or write, in the test's thread.
+    `hangs(False)` once when it recovers. `measure` runs each sync or write, in the thread that `start` provides.
 
     A disk that `is_in_use` is tested by the node's own writes, which a further one would only delay.
 
@@ -86,7 +91,7 @@ async def watch_disk(
             _LAST_TESTED[tested], operation = loop.time(), store.sync
             if is_suspect() or rounds_since_write >= TESTS_PER_WRITE:
                 rounds_since_write, operation = 0, partial(store.store, {}, again=True)
-        testing = run_in_daemon_thread(partial(test, operation), "oneleader disk test")
+        testing = start(partial(test, operation))
         is_late = False
         while not (await asyncio.wait({testing}, timeout=every if is_late else min(HANG_SECONDS, every)))[0]:
             is_late = True

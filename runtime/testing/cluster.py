@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, ClassVar, Self
 
 from oneleader.runtime.process import Process
-from oneleader.runtime.testing.elections import AttachableNode
+from oneleader.runtime.testing.nodes import Machine
 from oneleader.runtime.testing.simulation import Result, Simulation, run_async, run_blocking
 
 
@@ -80,7 +80,7 @@ class BaseCluster(_Nodes):
 
     def isolate(self, name: str) -> None:
         """Cut a node off from all others."""
-        run_blocking(self._simulation.change(name, self._simulation.isolate))
+        run_blocking(self._simulation.change(name, Machine.isolate))
 
     def heal(self) -> None:
         """End all isolation."""
@@ -88,19 +88,27 @@ class BaseCluster(_Nodes):
 
     def pause(self, name: str) -> None:
         """Freeze a node and its clock. Its application keeps running, and keeps any token that it has."""
-        run_blocking(self._simulation.change(name, lambda node: node.clock.pause()))
+        run_blocking(self._simulation.change(name, Machine.pause))
 
     def resume(self, name: str) -> None:
         """Let a paused node notice how much time has passed."""
-        run_blocking(self._simulation.change(name, AttachableNode.resume))
+        run_blocking(self._simulation.change(name, Machine.resume))
 
     def crash(self, name: str) -> None:
         """Stop a node without a hand-over, and cancel its leadership blocks."""
-        run_blocking(self._simulation.change(name, AttachableNode.crash))
+        run_blocking(self._simulation.change(name, Machine.crash))
 
     def restart(self, name: str) -> None:
         """Start a node from its disk, after crashing it if it is running."""
-        run_blocking(self._simulation.change(name, _restart))
+        run_blocking(self._simulation.change(name, Machine.restart))
+
+    def slow_disk(self, name: str, seconds: float) -> None:
+        """Let each write of a node take this long, so that its inputs return only while time passes. 0 undoes that."""
+        run_blocking(self._simulation.slow_disk(name, seconds))
+
+    def lose_disk(self, name: str) -> None:
+        """Crash a node and erase its state. `restart` then starts it with an empty disk."""
+        run_blocking(self._simulation.change(name, Machine.lose_disk))
 
 
 class BaseAsyncCluster(_Nodes):
@@ -130,7 +138,7 @@ class BaseAsyncCluster(_Nodes):
 
     async def isolate(self, name: str) -> None:
         """Cut a node off from all others."""
-        await run_async(self._simulation.change(name, self._simulation.isolate))
+        await run_async(self._simulation.change(name, Machine.isolate))
 
     async def heal(self) -> None:
         """End all isolation."""
@@ -138,21 +146,24 @@ class BaseAsyncCluster(_Nodes):
 
     async def pause(self, name: str) -> None:
         """Freeze a node and its clock. Its application keeps running, and keeps any token that it has."""
-        await run_async(self._simulation.change(name, lambda node: node.clock.pause()))
+        await run_async(self._simulation.change(name, Machine.pause))
 
     async def resume(self, name: str) -> None:
         """Let a paused node notice how much time has passed."""
-        await run_async(self._simulation.change(name, AttachableNode.resume))
+        await run_async(self._simulation.change(name, Machine.resume))
 
     async def crash(self, name: str) -> None:
         """Stop a node without a hand-over, and cancel its leadership blocks."""
-        await run_async(self._simulation.change(name, AttachableNode.crash))
+        await run_async(self._simulation.change(name, Machine.crash))
 
     async def restart(self, name: str) -> None:
         """Start a node from its disk, after crashing it if it is running."""
-        await run_async(self._simulation.change(name, _restart))
+        await run_async(self._simulation.change(name, Machine.restart))
 
+    async def slow_disk(self, name: str, seconds: float) -> None:
+        """Let each write of a node take this long, so that its inputs return only while time passes. 0 undoes that."""
+        await run_async(self._simulation.slow_disk(name, seconds))
 
-def _restart(node: AttachableNode) -> None:
-    node.crash()
-    node.start()
+    async def lose_disk(self, name: str) -> None:
+        """Crash a node and erase its state. `restart` then starts it with an empty disk."""
+        await run_async(self._simulation.change(name, Machine.lose_disk))

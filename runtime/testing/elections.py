@@ -8,29 +8,26 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from typing import Any
 
 from oneleader.runtime.base.loop_calls import call_in_loop, is_current, runs_in_loop
-from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.leadership.change_notifier import Changed
 from oneleader.runtime.leadership.withdrawal import Cause
-from oneleader.runtime.lifecycle.shutdown import leave_cluster
-from oneleader.runtime.process import Process
-from oneleader.runtime.simulation.world import Network
+from oneleader.runtime.node import Node
 from oneleader.runtime.supervision.standby import NodeRunner
 from oneleader.runtime.term import Term
-from oneleader.runtime.testing.nodes import SimulatedNode
+from oneleader.runtime.testing.nodes import Machine
 
 Drive = Callable[[Callable[[], Coroutine[Any, Any, Any]]], Awaitable[Any]]
 """Runs a coroutine in the nodes' event loop, and lets time pass until it has ended."""
 
 
-class AttachableNode(SimulatedNode):
+class AttachableNode(Node):
     """A simulated node that passes leadership on to the event loop of its election."""
 
-    def __init__(self, settings: Settings, process: Process[Any, Any], network: Network, drive: Drive) -> None:
-        self.drive = drive
+    def __init__(self, drive: Drive, machine: Machine[AttachableNode], *arguments: Any) -> None:
+        self.drive, self.machine, self.clock = drive, machine, machine.clock
         self.attachment: Attachment | None = None
         self.cancelled: set[Term] = set()
         """The terms that have been lost, and whose blocks have not ended yet."""
-        super().__init__(settings, process, network)
+        super().__init__(*arguments)
         super().on_change(lambda token: None if self.attachment is None else self.attachment.notify(token))
 
     async def leadership(self, ends_process_after: float | None = None) -> AsyncIterator[Term]:
@@ -60,12 +57,9 @@ class AttachableNode(SimulatedNode):
     def run(self, function: Callable[[], object]) -> None:
         function()
 
-    async def shut_down(self) -> None:
-        """Hand over and stop, as a real node does when its election is closed."""
-        if self.is_running:
-            self.resume()
-            await leave_cluster(self.replica, self.handover, self.blocks, self.check_leadership, lambda: True)
-            self.crash()
+    def check_leadership(self) -> None:
+        if not self.clock.is_paused or self.replica.token is None:
+            super().check_leadership()
 
     def _get_attachment(self) -> Attachment:
         if (attachment := self.attachment) is None:
@@ -159,11 +153,13 @@ class AttachedRunner(NodeRunner):
         self.node = node
         self._report(is_running=True)
         try:
+            if node.machine.is_starting:
+                await node.drive(lambda: asyncio.sleep(0))  # Every wait lasts until the nodes have started.
             yield
         finally:
             try:
-                if node.is_running:
-                    await node.drive(node.shut_down)
+                if node.machine.is_running:
+                    await node.drive(node.machine.shut_down)
             finally:
                 self.node, self._has_ended, node.attachment = None, True, None
                 del node.feeds[1:]
@@ -174,7 +170,7 @@ class AttachedRunner(NodeRunner):
         if node.attachment is not None:
             raise RuntimeError(f"{node.settings.me} has an open election already, and a test cluster has no standbys")
         node.attachment, node.blocks.waits_on_close = attachment, True
-        node.start()
+        node.machine.start()
         node.withdrawal.end(Cause.EXCEPTION)
         node.feeds.append(self.snapshots)
         self.snapshots.publish(node.feeds[0].latest)

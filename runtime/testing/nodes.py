@@ -1,165 +1,120 @@
-"""A `Node` whose network, disk and clock are simulated. Use everything here only from a `VirtualEventLoop`."""
+"""Start, crash and pause a node on a simulated host. Use everything here only from a `VirtualEventLoop`."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from dataclasses import replace
+from functools import partial
 from random import Random
-from typing import Any, cast
+from typing import Any, Generic, TypeVar, cast
 
-import msgspec
-
-from oneleader.runtime.configuration.given import bind_given
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.lease.layer import LeaseWorld
-from oneleader.runtime.lifecycle.node_disk import NodeDisk
-from oneleader.runtime.node import Node, NodeFailedError
-from oneleader.runtime.observability.slow_writes import WriteMonitor
-from oneleader.runtime.process import Name, Process
-from oneleader.runtime.rejoin.peer_registry import Promises
-from oneleader.runtime.replica import Replica, World
-from oneleader.runtime.simulation.loop import VirtualLoop
-from oneleader.runtime.simulation.world import Disk, Network, ProcessLoop
-from oneleader.runtime.storage import Storage
-from oneleader.runtime.transport.cluster import Cluster
-from oneleader.runtime.transport.tcp import TcpTransport
+from oneleader.runtime.lifecycle.host import Host
+from oneleader.runtime.node import Node, open_node
+from oneleader.runtime.process import Process
+from oneleader.runtime.testing.clocks import PausableClock, VirtualEventLoop
+from oneleader.runtime.testing.disks import SimulatedDisk, SimulatedStorage
+from oneleader.runtime.testing.network import SimulatedNetwork, SimulatedTransport
+
+NodeT = TypeVar("NodeT", bound=Node)
 
 
-class VirtualEventLoop(asyncio.SelectorEventLoop):
-    """An event loop whose timers expire only when its `clock` is run."""
+class Machine(Generic[NodeT]):
+    """The host of one node. `create_node` takes the machine, followed by the arguments of `Node`."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.clock = VirtualLoop()
+    node: NodeT
+    """The same object in every run, from the first `start` on."""
 
-    def time(self) -> float:
-        return self.clock.time()
-
-    def call_at(self, when: float, callback: Callable[..., object], *args: Any, context: object = None) -> Any:  # type: ignore[override]
-        return self.clock.call_at(when, callback, *args)
-
-    def call_later(self, delay: float, callback: Callable[..., object], *args: Any, context: object = None) -> Any:  # type: ignore[override]
-        return self.clock.call_later(delay, callback, *args)
-
-
-class PausableClock(ProcessLoop):
-    """A clock that is paused with its node, so that the application does not notice the pause."""
-
-    _paused_at = 0.0
-
-    def pause(self) -> None:
-        self._paused_at = self.time()
-        super().pause()
-
-    def time(self) -> float:
-        return self._paused_at if self.is_paused else super().time()
-
-
-class SimulatedTransport(TcpTransport):
-    """A transport that is never started, and so has no sockets."""
-
-    def __init__(self, settings: Settings, network: Network, clock: ProcessLoop) -> None:
-        peers = {peer: settings.addresses[peer] for peer in settings.peers}
-        cluster = Cluster(settings.cluster, "simulated", ("simulated",), settings.me, settings.listen, peers)
-        super().__init__(cluster, lambda _, __: None, lambda _: None, network.random)
-        self._network, self._clock = network, clock
-
-    def send(self, to: Name, payload: bytes, note: bytes = b"") -> None:
-        if self.cluster.me in self._network.receivers:
-            packet = msgspec.msgpack.encode((note, payload))
-            self._clock.happens(lambda: self._network.send(self.cluster.me, to, packet))
-
-    def note(self, text: bytes) -> None:
-        for peer in self.cluster.peers:
-            self.send(peer, b"", text)
-
-    def connected(self, peer: Name) -> bool:
-        return peer in self._network.receivers and (self.cluster.me, peer) not in self._network.cut
-
-    def trouble(self, peer: Name) -> str | None:
-        return None if self.connected(peer) else "the test has stopped it or cut it off"
-
-    def explain_silence(self, peer: Name) -> str | None:
-        return self.trouble(peer)
-
-
-class SimulatedNode(Node):
-    """A node that can be paused, and that keeps its identity and its disk when it crashes."""
-
-    def __init__(self, settings: Settings, process: Process[Any, Any], network: Network) -> None:
-        self.settings, self.clock = settings, PausableClock(network.loop)
-        self._process = replace(bind_given(process, settings.given, settings.me), timers=settings.timers)
-        self._network, self._store = network, Disk()
-        self._link = SimulatedTransport(settings, network, self.clock)
-        disk = NodeDisk(
-            cast("Storage", self._store),
-            {},
-            WriteMonitor(settings.me, settings.config.state, self._process),
-            merges=True,
+    def __init__(
+        self,
+        settings: Settings,
+        process: Process[Any, Any],
+        network: SimulatedNetwork,
+        create_node: Callable[..., NodeT],
+    ) -> None:
+        self._loop = cast("VirtualEventLoop", asyncio.get_running_loop())
+        self._settings, self._process, self._network, self._create_node = settings, process, network, create_node
+        self.clock, self._storage = PausableClock(self._loop.clock), SimulatedStorage()
+        self._host = Host(
+            self.clock,
+            Random(network.random.getrandbits(64)),
+            self._storage.open,
+            partial(SimulatedTransport, network, self.clock),
+            partial(network.is_dead, settings.listen),
+            can_suspend=False,
         )
-        super().__init__(settings, self._create_replica(), self._link, asyncio.get_running_loop().create_future(), disk)
-        self.start()
+        self._task: asyncio.Task[None] | None = None
+        self._stop = asyncio.Event()
+        self.is_starting = False
 
     @property
     def is_running(self) -> bool:
-        return self.settings.me in self._network.receivers
+        return self._task is not None and not self._task.done()
 
     def start(self) -> None:
-        """Start from the state on the disk, unless the node is running."""
-        if self.is_running:
-            return
-        if self.replica.failure is not None:
-            self._attach(self._create_replica(), self._link, self._failed)
-            self.blocks.attach(self.replica)
-            self.withdrawal.attach(self.replica)
-        self._network.receivers[self.settings.me] = lambda *packet: self.clock.happens(lambda: self._receive(*packet))
-        self.replica.start()
+        """Start from the state on the disk, unless the node is running. With an empty disk, that takes time."""
+        if not self.is_running:
+            self._stop.clear()
+            self._task = self._loop.create_task(self._run(None if self._task is None else self.node))
+            self._loop.settle()
+            if self._task.done():
+                self._task.result()
+
+    async def _run(self, previous: Node | None) -> None:
+        def create(*arguments: object) -> Node:
+            self.node = self._create_node(self, *arguments)
+            return self.node
+
+        self.is_starting = True
+        try:
+            async with open_node(self._settings, self._process, reopens=previous, host=self._host, create_node=create):
+                self.is_starting = False
+                await self._stop.wait()
+        finally:
+            self.is_starting = False
+
+    async def shut_down(self) -> None:
+        """Hand over and stop, as a real node does when its election is closed."""
+        if self._task is not None:
+            self.resume()
+            self._stop.set()
+            await asyncio.wait([self._task])
 
     def crash(self) -> None:
-        """Stop without a word to the peers, and cancel the leadership blocks."""
-        self._network.receivers.pop(self.settings.me, None)
-        self.replica.close()
-        if self.replica.lease is not None:
-            self.replica.lease.close()
+        """Stop without another message or write, and cancel the leadership blocks."""
+        if self._task is None or self._task.done():
+            return
+        node = self.node
+        self._network.remove(self._settings.listen)
+        node.replica.close()
+        if node.replica.lease is not None:
+            node.replica.lease.close()
+        node.disk.close()
         self.resume()
+        waits, node.blocks.waits_on_close = node.blocks.waits_on_close, False
+        while self._task.cancel():  # An orderly shutdown waits in several places.
+            self._loop.settle()
+        node.blocks.waits_on_close = waits
+
+    def restart(self) -> None:
+        self.crash()
+        self.start()
+
+    def pause(self) -> None:
+        if self.is_running:
+            self.clock.pause()
 
     def resume(self) -> None:
         self.clock.resume()
-        self.check_leadership()
+        self.node.check_leadership()
 
-    def check_leadership(self) -> None:
-        if not self.clock.is_paused or self.replica.token is None:
-            super().check_leadership()
+    def isolate(self) -> None:
+        self._network.isolate(self._settings.listen)
 
-    def _create_replica(self) -> Replica:
-        settings, process, lease = self.settings, self._process, None
-        if settings.lease_terms is not None and process.confirmation is not None:
-            is_proved = not process.confirmation.find_unmet(settings.sizes[process.kind])
-            terms = settings.lease_terms if is_proved and settings.config.exclusive is not False else None
-            lease = LeaseWorld(terms, self._store, self._send_lease_note, lambda: 0)
-        world = World(
-            self.clock,
-            Random(self._network.random.getrandbits(64)),
-            Promises(self._store, is_stored=False),
-            self._link.send,
-            self.check_leadership,
-            self._fail,
-            lease=lease,
-            actions=settings.actions,
-            stored=lambda: self.exchange.publish(),
-        )
-        return Replica(process, settings.me.number, settings.everyone, world)
+    def slow_disk(self, seconds: float) -> None:
+        self._storage.sync_seconds = seconds
+        cast("SimulatedDisk", self.node.disk).reschedule()
 
-    def _send_lease_note(self, to: int, note: bytes, payload: bytes) -> None:
-        self._link.send(Name(self._process.kind, to), payload, note)
-
-    def _receive(self, sender: Name, packet: bytes) -> None:
-        note, payload = msgspec.msgpack.decode(packet)
-        if note and not (self.replica.lease is not None and self.replica.lease.handle_note(sender.number, note)):
-            self.announcer.leaders.handle_note(sender, note)
-        if payload:
-            self.replica.received(sender, payload)
-
-    def _fail(self, error: Exception) -> None:
-        raise NodeFailedError(f"{self.settings.me} has stopped: {error}") from error
+    def lose_disk(self) -> None:
+        self.crash()
+        self._storage.fields = {}

@@ -4,22 +4,31 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
 import math
 import threading
 import time
 from collections.abc import Callable, Coroutine, Generator, Mapping, Sequence
+from functools import partial
 from random import Random
 from typing import Any, Final, TypeVar
 
+from oneleader.runtime.application.errors import NodeFailedError
 from oneleader.runtime.application.snapshots import refuse_awaitable
 from oneleader.runtime.base.loop_calls import call_in_loop
 from oneleader.runtime.config import load_settings
+from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.process import Process
-from oneleader.runtime.simulation.world import Link, Network
 from oneleader.runtime.step_down import can_choose_successor
+from oneleader.runtime.steps import Impossible
 from oneleader.runtime.supervision.standby import SimulatedConfig
+from oneleader.runtime.testing.clocks import VirtualEventLoop
 from oneleader.runtime.testing.elections import AttachableNode, AttachedRunner
-from oneleader.runtime.testing.nodes import VirtualEventLoop
+from oneleader.runtime.testing.network import SimulatedNetwork
+from oneleader.runtime.testing.nodes import Machine
+from oneleader.runtime.wire import NumberTooLargeError
+
+log = logging.getLogger("oneleader")
 
 Result = TypeVar("Result")
 Operation = Generator[float, None, Result]
@@ -31,6 +40,9 @@ FAST_TICKS: Final = 40 * TICKS_PER_TIMEOUT
 POLL_SECONDS: Final = 0.001
 LOOP_TURNS: Final = 8
 """Enough turns of an event loop for a woken task to enter or leave its leadership block."""
+MAX_START_SECONDS: Final = 2.0
+UNUSED_KEYS: Final = ("members", "state", "listen", "tls", "http", "locks", "trace", "wanted-members")
+"""The settings that need ports, files or a standalone node."""
 
 
 def run_blocking(operation: Operation[Result]) -> Result:
@@ -63,31 +75,66 @@ class Simulation:
     ) -> None:
         members = {name: f"127.0.0.1:{port}" for port, name in enumerate(names, 1)}
         founders = {"founders": list(names)} if any(process.founders for process in processes.values()) else {}
-        self._keys = {"cluster": "test", "state": "/simulated/{node}", **founders, **keys, "members": members}
-        settings = {name: load_settings(self._keys, processes, name) for name in names}
+        defaults = {"cluster": "test", "state": "/simulated/{node}", "members": members, **founders}
+        self._keys = {**defaults, **keys, "members": members}
+        if unused := [f"`{key}`" for key in UNUSED_KEYS if key in keys]:
+            load_settings(self._keys, processes, names[0])  # Whatever a real node would refuse is refused here too.
+            log.warning("a test cluster has no ports or files, so it does not use %s", ", ".join(unused))
+        used = defaults | {key: value for key, value in keys.items() if key not in UNUSED_KEYS}
+        settings = {name: load_settings(used, processes, name) for name in names}
         self._timeout, self._loop = timeout, VirtualEventLoop()
-        self._network = Network(self._loop.clock, Random(0), Link(in_order=True))
+        self._network = SimulatedNetwork(Random(0))
+        self._nodes: dict[str, AttachableNode] = {}
+        self._needs_init = keys.get("bootstrap") == "command"
         self._thread = threading.Thread(target=self._loop.run_forever, name="oneleader test cluster", daemon=True)
         self._thread.start()
-        self._nodes = call_in_loop(
-            self._loop,
-            lambda: {
-                name: AttachableNode(own, processes[own.me.kind], self._network, self._drive)
-                for name, own in settings.items()
-            },
-        )
+        try:
+            call_in_loop(self._loop, lambda: self._start_nodes(processes, settings))
+        except BaseException:
+            self.close()
+            raise
         longest = max(node.handover.find_longest_timeout() for node in self._nodes.values())
         self._tick_seconds = (longest or 1.0) / TICKS_PER_TIMEOUT
 
-    def close(self) -> None:
-        async def stop() -> None:
-            for node in self._nodes.values():
-                node.crash()
-            for task in (tasks := asyncio.all_tasks() - {asyncio.current_task()}):
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+    def _start_nodes(self, processes: Mapping[str, Process[Any, Any]], settings: Mapping[str, Settings]) -> None:
+        for name, own in settings.items():
+            machine = Machine(own, processes[own.me.kind], self._network, partial(AttachableNode, self._drive))
+            machine.start()
+            self._nodes[name] = machine.node
+        self._finish_start()
 
-        asyncio.run_coroutine_threadsafe(stop(), self._loop).result()
+    def _finish_start(self) -> None:
+        """Let the few milliseconds pass in which new nodes meet, so that they accept inputs at once."""
+
+        def has_started(node: AttachableNode) -> bool:
+            return not node.machine.is_starting and (self._needs_init or not node.replica.is_suspended)
+
+        self._loop.clock.run(self._loop.time() + MAX_START_SECONDS, lambda: all(map(has_started, self._nodes.values())))
+        self._loop.settle()
+
+    def _run_init(self) -> None:
+        """Do what the subcommand `init` does, but only once, as an operator would."""
+
+        def found() -> None:
+            self._needs_init = False
+            with contextlib.ExitStack() as stack:
+                for admission in filter(None, (node.admission for node in self._nodes.values())):
+                    stack.enter_context(admission.permit_founding())
+                self._finish_start()
+
+        if self._needs_init:
+            call_in_loop(self._loop, found)
+
+    def close(self) -> None:
+        def stop() -> None:
+            for node in self._nodes.values():
+                node.machine.crash()
+            while tasks := asyncio.all_tasks():
+                for task in tasks:
+                    task.cancel()
+                self._loop.settle()
+
+        call_in_loop(self._loop, stop)
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._loop.close()
@@ -98,14 +145,18 @@ class Simulation:
 
     # Faults
 
-    def change(self, name: str, function: Callable[[AttachableNode], object]) -> Operation[None]:
+    def change(self, name: str, function: Callable[[Machine[Any]], object]) -> Operation[None]:
         """Apply `function` to a node, and wait for the leadership blocks that this cancels."""
         node = self._get_node(name)
-        node.run(lambda: function(node))
+        self._run_init()
+        node.run(lambda: function(node.machine))
+        node.run(self._loop.settle)
         yield from self.wait_until(lambda: True, "the application")
 
-    def isolate(self, node: AttachableNode) -> None:
-        self._network.separate(frozenset({node.settings.me}), frozenset(node.settings.peers))
+    def slow_disk(self, name: str, seconds: float) -> Operation[None]:
+        if not 0 <= seconds < math.inf:
+            raise ValueError(f"a write cannot take {seconds} s: expected a finite time of at least 0")
+        return self.change(name, lambda machine: machine.slow_disk(seconds))
 
     def heal(self) -> None:
         call_in_loop(self._loop, self._network.heal)
@@ -114,6 +165,7 @@ class Simulation:
 
     def wait_until(self, condition: Callable[[], Result | None], awaited: str) -> Operation[Result]:
         """Let time pass until `condition` returns a true value."""
+        self._run_init()
         deadline, ticks, pause = time.monotonic() + self._timeout, 0, 0.0
         while True:
             yield pause
@@ -121,7 +173,7 @@ class Simulation:
             # The application gets its cleanup time even on a busy machine, because the clock waits for it.
             if is_held := any(node.cancelled and node.blocks.waits_on_close for node in self._nodes.values()):
                 pause = POLL_SECONDS
-            elif result := refuse_awaitable(condition()):
+            elif not self._is_starting() and (result := refuse_awaitable(condition())):
                 return result
             elif any(node.handover.is_pending and not node.clock.is_paused for node in self._nodes.values()):
                 self._tick(pause := min(5 * POLL_SECONDS, self._tick_seconds))  # Draining takes real time.
@@ -136,6 +188,7 @@ class Simulation:
     def advance(self, seconds: float) -> Operation[None]:
         if not 0 <= seconds < math.inf:
             raise ValueError(f"cannot advance by {seconds} s: expected a finite time of at least 0")
+        self._run_init()
         end = self._loop.time() + seconds
         while (remaining := end - self._loop.time()) > 0:
             self._tick(min(remaining, self._tick_seconds))
@@ -188,7 +241,12 @@ class Simulation:
 
         def run() -> None:
             before = list_tokens()  # The application has to see each change before the next one.
+            replicas = {name: node.replica for name, node in self._nodes.items() if node.replica.failure is None}
             self._loop.clock.run(self._loop.time() + seconds, lambda: list_tokens() != before)
+            self._loop.settle()
+            for name, replica in replicas.items():
+                if isinstance(replica.failure, Impossible | NumberTooLargeError):
+                    raise NodeFailedError(f"{name} has stopped: {replica.failure}") from replica.failure
 
         call_in_loop(self._loop, run)
 
@@ -199,12 +257,16 @@ class Simulation:
             raise ValueError(f"unknown node {name!r}: the cluster has {', '.join(self._nodes)}")
         return self._nodes[name]
 
+    def _is_starting(self) -> bool:
+        return any(node.machine.is_starting for node in self._nodes.values())
+
     def _is_isolated(self, node: AttachableNode) -> bool:
-        peers = node.settings.peers
-        return bool(peers) and all((node.settings.me, peer) in self._network.cut for peer in peers)
+        addresses, peers = node.settings.addresses, node.settings.peers
+        return bool(peers) and all(self._network.is_cut(node.settings.listen, addresses[peer]) for peer in peers)
 
     def _is_reachable(self, node: AttachableNode) -> bool:
-        return node.is_running and not node.clock.is_paused and not self._is_isolated(node)
+        takes_part = node.replica.failure is None and not node.replica.away
+        return takes_part and not node.clock.is_paused and not self._is_isolated(node)
 
     def _find_leader(self) -> str | None:
         """Return the reachable node that leads with a quorum of such nodes, if all of them know that."""
@@ -219,15 +281,17 @@ class Simulation:
         return None
 
     def _describe(self, node: AttachableNode) -> str:
+        status = node.status()
+        problem = status.failure or (status.rejoining and status.rejoining.reason)
         conditions = {
-            "is down": not node.is_running,
+            "is down": not node.machine.is_running,
             "is paused": node.clock.is_paused,
             "is isolated": self._is_isolated(node),
             f"leads with token {node.token()}": node.token() is not None,
             "has no open election": node.attachment is None,
             "is still running a leadership block that was cancelled": node.cancelled,
-            f"reports that {node.withdrawal.reason}": node.withdrawal.reason,
+            f"reports that {problem}": problem,
         }
         summary = " and ".join(text for text, holds in conditions.items() if holds) or "is running"
-        state = ", ".join(f"{name}={value}" for name, value in node.status().state.items() if name != "armed")
+        state = ", ".join(f"{name}={value}" for name, value in status.state.items() if name != "armed")
         return f"\n  {node.settings.me} {summary}\n    {state}"

@@ -36,6 +36,7 @@ class ConnectionContext:
         connection: Creates a connection to the given peer or, given None, for an accepted socket.
         tls: Returns the TLS contexts. It is called for each connection, because the files may have been reloaded.
         refused: Called after a failed handshake with the dialled peer (or None), the remote address, and the reason.
+        connect: Opens a socket to an IP address for a connection, or raises `OSError`.
     """
 
     limits: Limits
@@ -43,6 +44,7 @@ class ConnectionContext:
     connection: Callable[[Name | None], Connection]
     tls: Callable[[], Contexts | None]
     refused: Callable[[Name | None, str, Refusal], None]
+    connect: Callable[[Connection, Address], Awaitable[None]]
 
 
 async def await_handshake(limits: Limits, connection: Connection, connecting: Awaitable[Any]) -> Name | Refusal:
@@ -151,17 +153,8 @@ class Dialler:
 
     async def _connect(self, host: str) -> Connection | None:
         """Return an established connection, or None if the handshake fails. Raise `OSError` if nothing answers."""
-        tls = self._meeting.tls()
         connection = self._meeting.connection(self._peer)
-        connecting = asyncio.get_running_loop().create_connection(
-            lambda: connection,
-            host,
-            self.address.port,
-            ssl=None if tls is None else tls.dialling,
-            server_hostname=None if tls is None else "",
-            ssl_handshake_timeout=None if tls is None else self._meeting.limits.handshake_seconds,
-            ssl_shutdown_timeout=None if tls is None else TLS_CLOSING_SECONDS,
-        )
+        connecting = self._meeting.connect(connection, Address(host, self.address.port))
         outcome = await await_handshake(self._meeting.limits, connection, connecting)
         if not isinstance(outcome, Refusal):
             self._link.refusal = None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-import time
+from collections.abc import Callable
 
 from oneleader.runtime.process import Name
 from oneleader.runtime.transport.connection import Connection
@@ -16,7 +16,8 @@ NEWS_SECONDS = 2.0
 class PeerConnections:
     """The established connections of one node."""
 
-    def __init__(self) -> None:
+    def __init__(self, clock: Callable[[], float]) -> None:
+        self._clock = clock
         self.incoming: dict[Name, Connection] = {}
         self.outgoing: dict[Name, Connection] = {}
         self._linked_at: dict[Name, float] = {}
@@ -33,7 +34,7 @@ class PeerConnections:
             if previous.unusable.is_set() and peer in self.incoming and not previous.incarnation.run:
                 self.incoming[peer].abort()
         if self._is_linked(peer):
-            self._linked_at[peer] = time.monotonic()
+            self._linked_at[peer] = self._clock()
         if connection.dialled:
             connection.check(encode_ping(self.list_linked()))
         return previous is not None
@@ -61,7 +62,7 @@ class PeerConnections:
     def check(self) -> list[Name]:
         """Check every connection, and return the peers to which the connection has just become silent."""
         linked, reached = self.list_linked(), list(filter(self.reaches, self.outgoing))
-        self._linked_at.update(dict.fromkeys(linked, time.monotonic()))
+        self._linked_at.update(dict.fromkeys(linked, self._clock()))
         ping = encode_ping(linked)
         for connection in (*self.incoming.values(), *self.outgoing.values()):
             connection.check(ping)
@@ -79,7 +80,7 @@ class PeerConnections:
 
     def was_just_linked(self, peer: Name) -> bool:
         """Return whether `peer` was linked so recently that it may have died without the others knowing."""
-        return time.monotonic() - self._linked_at.get(peer, -math.inf) < NEWS_SECONDS
+        return self._clock() - self._linked_at.get(peer, -math.inf) < NEWS_SECONDS
 
     def is_running(self, peer: Name, witness: Name) -> bool:
         """Return whether `witness` is linked with `peer` or, if it is too old to say, whether this node reaches it."""
