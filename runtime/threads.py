@@ -18,7 +18,6 @@ import math
 import os
 import threading
 from collections.abc import Callable, Iterator
-from concurrent import futures
 from typing import Any, Self, TypeVar
 
 from oneleader.runtime.base.loop_calls import call_in_loop, is_current
@@ -54,6 +53,9 @@ class Leading:
         self._term: Term | None = None
         self._error: Exception | None = None
         """The exception that ended the caller's block."""
+        self._task: asyncio.Task[None] | None = None
+        self._ended = threading.Event()
+        self._failure: BaseException | None = None
 
     def keep(self) -> None:
         """Remain leader after the `Election.leadership()` block has ended, as `Term.keep()` does."""
@@ -70,6 +72,17 @@ class Leading:
         """Sleep for `seconds` or until leadership is lost, and return whether this node is still leader."""
         self._lost.wait(seconds)
         return self.leads()
+
+    def _record_end(self, task: asyncio.Task[None] | None) -> None:
+        self._failure = None if task is None or task.cancelled() else task.exception()
+        for event in (self._lost, self._settled, self._ended):
+            event.set()
+
+    def _release(self) -> None:
+        """End the term or the wait for it, in the node's thread."""
+        self._done.set()
+        if self.token is None and self._task is not None:
+            self._task.cancel()
 
     async def _hold(self, runner: NodeRunner, backoff: WorkBackoff, raise_on_disk_error: bool) -> None:
         """Hold a term in the node's thread until the caller's block ends."""
@@ -111,6 +124,7 @@ class Election:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._stop = asyncio.Event()
         self._thread: threading.Thread | None = None
+        self._is_closed = False
         self._threads_in_blocks: list[int] = []
 
     def start(self) -> None:
@@ -158,13 +172,21 @@ class Election:
         Raises:
             NodeFailedError: The node is not running in this process.
         """
+        has_begun = threading.Event()
 
         def invoke() -> Result:
+            has_begun.set()
             if self._runner.node is None:
                 raise NodeFailedError(f"{self._settings.me} is not running in this process")
             return function(self._runner.node)
 
-        return call_in_loop(self._require_running(), invoke, patience=math.inf)
+        loop = self._require_running()
+        try:
+            return call_in_loop(loop, invoke, patience=math.inf)
+        except RuntimeError:
+            if not has_begun.is_set():
+                self._require_running()  # Another thread may have closed the election.
+            raise
 
     @contextlib.contextmanager
     def leadership(self, timeout: float | None = None, *, raise_on_disk_error: bool = False) -> Iterator[Leading]:
@@ -172,7 +194,8 @@ class Election:
 
         Raises:
             TimeoutError: The host did not become leader within `timeout` seconds.
-            NodeFailedError: The node has stopped permanently, or its disk has failed and `raise_on_disk_error` is set.
+            NodeFailedError: The election was closed, the node has stopped permanently, or its disk has failed and
+                `raise_on_disk_error` is set.
         """
         with self._lead(timeout, raise_on_disk_error) as leading:
             yield leading
@@ -185,27 +208,35 @@ class Election:
         self._refuse_own_thread()
         loop = self._require_running()
         leading = Leading(self)
-        holding = asyncio.run_coroutine_threadsafe(
-            leading._hold(self._runner, self._backoff, raise_on_disk_error), loop
-        )
-        holding.add_done_callback(lambda _: leading._settled.set())
+
+        def begin() -> None:
+            if self._is_closed:
+                leading._record_end(None)
+            else:
+                leading._task = loop.create_task(leading._hold(self._runner, self._backoff, raise_on_disk_error))
+                leading._task.add_done_callback(leading._record_end)
+
         self._threads_in_blocks.append(thread := threading.get_ident())
+        is_scheduled = False
         try:
+            with contextlib.suppress(RuntimeError):  # The next line reports a loop that has closed.
+                loop.call_soon_threadsafe(begin)
+            self._require_running()  # If the election is still open now, the loop will run `begin` and end its task.
+            is_scheduled = True
             if not leading._settled.wait(timeout):
                 raise TimeoutError(f"{self._settings.me} did not become the leader within {timeout:g} s")
             if leading.token is None:
-                holding.result()  # raises the node's failure
+                raise leading._failure or NodeFailedError(f"{self._settings.me} was closed")
             yield leading
         except Exception as error:
             leading._error = error
             raise
         finally:
             self._threads_in_blocks.remove(thread)
-            if leading.token is None:
-                holding.cancel()
             with contextlib.suppress(RuntimeError):  # the node has been closed
-                loop.call_soon_threadsafe(leading._done.set)
-            futures.wait((holding,))
+                loop.call_soon_threadsafe(leading._release)
+            if is_scheduled:
+                leading._ended.wait()
 
     def _refuse_own_thread(self) -> None:
         if threading.current_thread() is self._thread:
@@ -213,7 +244,7 @@ class Election:
 
     def _require_running(self) -> asyncio.AbstractEventLoop:
         check_not_forked(self._pid)
-        if (loop := self._loop) is None:
+        if (loop := self._loop) is None or self._is_closed:
             raise NodeFailedError(f"{self._settings.me} is not running")
         return loop
 
@@ -229,10 +260,13 @@ class Election:
             self._settled.set()
 
     async def _work(self) -> None:
-        async with self._runner.open():
-            self._loop = asyncio.get_running_loop()
-            self._settled.set()
-            await self._stop.wait()
+        try:
+            async with self._runner.open():
+                self._loop = asyncio.get_running_loop()
+                self._settled.set()
+                await self._stop.wait()
+        finally:
+            self._is_closed = True  # `asyncio.run` cancels only the tasks that exist at this point.
 
 
 @contextlib.contextmanager
