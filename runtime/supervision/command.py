@@ -39,6 +39,8 @@ MIN_WATCHDOG_SECONDS = 0.5
 The thread waits for the grace period if that is longer. It is needed because a blocked event loop, for example one that
 waits for a disk, cannot stop the command.
 """
+STOP_REQUEST_SECONDS = 30.0
+"""A command that outlives a stopping signal by this long has taken it for something else, such as a thread dump."""
 
 
 def allow_for_grace(settings: Settings, command: Command) -> Settings:
@@ -87,6 +89,7 @@ class CommandSupervisor:
         self._tree: ProcessTree | None = None
         self._is_stopping = False
         self._stop_status: int | None = None
+        self._forwarded_at: dict[int, float] = {}
         self._woken = asyncio.Event()
         node.on_change(lambda _: self._woken.set())
 
@@ -94,6 +97,7 @@ class CommandSupervisor:
         """Forward a signal to the command. If it is not running, a stopping signal ends `run_until_exit`."""
         if self._tree is not None:
             self._tree.forward(by)
+            self._forwarded_at[by] = self._node.loop.time()
             if by in STOP_SIGNALS and self._is_stopping:  # the command would otherwise start again
                 self.stop(by)
         elif by in STOP_SIGNALS and by not in self._command.ignored_signals:
@@ -154,7 +158,7 @@ class CommandSupervisor:
     async def _run(self, token: int) -> int | None:
         """Run the command once, and return when none of its descendants is left.
 
-        Return its exit status, or None if it was stopped because leadership was lost.
+        Return its exit status, or None if it was stopped only because leadership was lost.
         """
         me, name = self._node.settings.me, self._command.line[0]
         deadline = self._node.replica.leads_until() if self._node.replica.is_exclusive else math.inf
@@ -176,16 +180,26 @@ class CommandSupervisor:
                     ending = await self._wait_for_end(tree, lambda: True)
                 elif ending.was_stopped:
                     log.warning("%s stopped %s, because its guardian did not hear of a renewed lease in time", me, name)
-            if ending is None or ending.was_stopped:
+            if ending is None or (ending.was_stopped and not self._was_finishing(tree, ending)):
                 return None
             log.info("%s exited with status %d", name, ending.returncode)
             return ending.status
         finally:
             self._tree, self._is_stopping = None, False
+            self._forwarded_at.clear()
             self._node.on_renewal = lambda _, __: None
             with contextlib.closing(tree):
                 tree.kill()
                 await self._wait_for_end(tree, lambda: True)
+
+    def _was_finishing(self, tree: ProcessTree, ending: Ending) -> bool:
+        """Return whether the command was already obeying a forwarded signal when it was stopped."""
+        if self._stop_status is not None:  # A later signal decides the exit status.
+            return False
+        received = self._forwarded_at.keys() & set(STOP_SIGNALS).difference(tree.ignored_signals)
+        horizon = self._node.loop.time() - self._command.grace - STOP_REQUEST_SECONDS
+        has_obeyed = signal.SIGTERM in received and ending.returncode != -signal.SIGKILL
+        return has_obeyed or any(self._forwarded_at[number] > horizon for number in received)
 
     async def _wait_for_end(self, tree: ProcessTree, may_wait: Callable[[], bool]) -> Ending | None:
         """Wait until no process of `tree` is left. Return None as soon as `may_wait` is false."""

@@ -36,7 +36,7 @@ FORWARDED_SIGNALS = frozenset(signal.valid_signals()).difference(
 tini also forwards `IGNORED_BY_PYTHON`. A handler could not tell those from the ones that its own process causes.
 """
 STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGQUIT)
-"""The signals that keep a command from starting again if they arrive while it is being stopped."""
+"""The signals that ask a command and its supervisor to end."""
 
 
 @contextlib.contextmanager
@@ -96,6 +96,8 @@ class ProcessTree:
     def __init__(self, command: Command, variables: Mapping[str, str], deadline: float = math.inf) -> None:
         self._channel, remote = socket.socketpair()
         self._reply = b""
+        self.ignored_signals: list[int] = []
+        """The forwarded signals that the command discarded, which are known once it has ended."""
         self._ending: Ending | None = None
         self._is_suspending = False
         """Whether SIGTSTP has been forwarded since the last SIGCONT."""
@@ -141,7 +143,7 @@ class ProcessTree:
                     self._is_suspending = False
                     suspend_process()
             if not data:
-                returncode, was_stopped = json.loads(self._reply or b"[null, false]")
+                returncode, was_stopped, self.ignored_signals = json.loads(self._reply or b"[null, false, []]")
                 self._ending = Ending(-signal.SIGKILL if returncode is None else returncode, was_stopped)
                 self._guardian.wait()
         return self._ending

@@ -89,6 +89,31 @@ def test_command_stops_on_leadership_loss_and_restarts_on_reelection(
             assert process.wait() == 3
 
 
+@pytest.mark.parametrize(("name", "second", "status"), [("TERM", "exit 3", 3), ("TERM", "", 137)])
+def test_signal_ends_run_although_the_leadership_ends_first(name, second, status, tmp_path, ports, others):
+    script = f"""trap 'trap "{second}" TERM; echo finishing' {name}; echo runs; while :; do sleep 0.02; done"""
+    with running(tmp_path, ports, "sh", "-c", script, grace="3 s" if second else "0 s") as process:
+        assert said(process) == "runs\n"
+        process.send_signal(signal.Signals[f"SIG{name}"])
+        assert said(process) == "finishing\n"
+        others.close()
+        assert process.wait() == status
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems do not show which signals a process ignores")
+def test_command_that_ignores_sigterm_is_started_again(tmp_path, ports, others):
+    script = "trap '' TERM; trap 'echo resized' WINCH; echo $$; while :; do sleep 0.02; done"
+    with running(tmp_path, ports, "sh", "-c", script) as process:
+        first = int(said(process))
+        process.terminate()
+        process.send_signal(signal.SIGWINCH)
+        assert said(process) == "resized\n"
+        others.close()
+        gone(first)
+        with Election(settings(tmp_path, ports, 2, FOLLOWS), PROCESS):
+            assert int(said(process)) != first
+
+
 def test_descendants_are_killed_after_grace_period(
     tmp_path: Path, ports: list[int], others: contextlib.ExitStack
 ) -> None:
