@@ -192,7 +192,7 @@ class Handover:
         self._end_pending()
         log.warning(
             "%s steps down, because its hand-over did not end within %s. Check that the application calls the inputs "
-            "that end it, or raise the setting `handover`",
+            "that end it, or raise the setting `handover` and the time that your supervisor allows for a stop",
             me,
             format_duration(self.limit_seconds),
         )

@@ -16,6 +16,8 @@ from oneleader.runtime.transport.tcp import TcpTransport
 POLL_SECONDS = 0.1
 READY_WAIT_SECONDS = 20.0
 """How long a start waits for readiness, besides any wait of known length. systemd would kill a node that timed out."""
+STOP_SECONDS = 20.0
+"""The time that a leader may need to stop, besides its hand-over and its setting `cleanup`."""
 
 
 @contextlib.asynccontextmanager
@@ -23,12 +25,21 @@ async def notify_systemd(node: Node) -> AsyncIterator[None]:
     """Send notifications during an `async with` block, if the environment asks for them."""
     with contextlib.ExitStack() as stack:
         if address := os.environ.get("NOTIFY_SOCKET"):
+            stack.callback(_extend_stop, node, address)
             if _is_main_process():  # With `NotifyAccess=all`, a child would stop its parent's whole unit.
                 stack.callback(_send, address, "STOPPING=1")
             stack.callback(node.tasks.start("notifies systemd", lambda: _report_start(node, address)).cancel)
             if seconds := _read_watchdog_seconds():
                 stack.callback(node.tasks.start("feeds the watchdog", lambda: _feed_watchdog(address, seconds)).cancel)
         yield
+
+
+def _extend_stop(node: Node, address: str) -> None:
+    """Keep systemd from killing a leader during the hand-over that follows."""
+    if node.replica.token is not None:
+        cleanup = 0.0 if (terms := node.settings.lease_terms) is None else terms.cleanup
+        seconds = node.handover.limit_seconds + node.handover.find_longest_timeout() + cleanup + STOP_SECONDS
+        _send(address, f"EXTEND_TIMEOUT_USEC={round(1e6 * seconds)}")
 
 
 async def _report_start(node: Node, address: str) -> None:

@@ -60,6 +60,20 @@ def test_first_start_does_not_block_and_a_restart_waits_for_readiness(bootstrap,
     follow(procedure, tmp_path_factory)
 
 
+def test_leader_asks_for_the_time_of_its_hand_over(manager, tmp_path_factory, monkeypatch):
+    async def procedure(hosts):
+        hosts.config["handover"] = "10 min"
+        leader, *_ = await hosts.found()
+        async with notify_systemd(hosts.nodes[leader]):
+            pass
+
+    monkeypatch.setenv("SYSTEMD_EXEC_PID", str(os.getpid()))
+    follow(procedure, tmp_path_factory)
+    manager.setblocking(False)
+    assert manager.recv(100) == b"STOPPING=1"
+    assert int(manager.recv(100).removeprefix(b"EXTEND_TIMEOUT_USEC=")) > 600e6
+
+
 def test_run_feeds_the_watchdog_and_reloads_without_a_signal(manager, tmp_path, monkeypatch):
     monkeypatch.setenv("WATCHDOG_USEC", "400000")
     manager.settimeout(120)
@@ -87,7 +101,7 @@ def test_run_feeds_the_watchdog_and_reloads_without_a_signal(manager, tmp_path, 
 )
 def test_only_the_main_process_reports_that_the_unit_stops(variable, is_main, manager, monkeypatch):
     async def start_and_stop():
-        async with notify_systemd(Mock()):
+        async with notify_systemd(Mock(replica=Mock(token=None))):
             pass
 
     if variable is not None:
