@@ -74,13 +74,17 @@ class SnapshotFeed:
                 if deadline is not None and time.monotonic() >= deadline:
                     raise TimeoutError(f"no snapshot met the condition within {timeout:g} s; the last is {self.latest}")
 
-    async def watch_async(self) -> AsyncGenerator[PlainSnapshot, None]:
-        """Yield the latest snapshot whenever it has changed."""
+    async def watch_async(self, interval: float | None = None) -> AsyncGenerator[PlainSnapshot, None]:
+        """Yield the latest snapshot whenever it has changed, and again after `interval` seconds without a change."""
         loop, changed = asyncio.get_running_loop(), asyncio.Event()
         with contextlib.closing(self._poll(lambda: loop.call_soon_threadsafe(changed.set))) as polls:
             for snapshot in polls:
                 if snapshot is None:
-                    await changed.wait()
+                    with contextlib.suppress(TimeoutError):
+                        async with asyncio.timeout(interval):
+                            await changed.wait()
+                    if not changed.is_set() and self.latest is not None:
+                        yield self.latest
                     changed.clear()
                 else:
                     yield snapshot

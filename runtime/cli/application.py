@@ -14,10 +14,11 @@ import msgspec
 
 from oneleader.runtime.base.terminal import print_fitted
 from oneleader.runtime.config import ConfigError, Settings, load_settings
+from oneleader.runtime.configuration.durations import DurationError, parse_duration
 from oneleader.runtime.execution.input_arguments import list_signatures
 from oneleader.runtime.process import Process
 from oneleader.runtime.services.application import NOT_PARTICIPATING, InputRequest, WatchRequest
-from oneleader.runtime.services.control_socket import connect_to_node
+from oneleader.runtime.services.control_socket import MAX_REQUEST_BYTES, REQUEST_TOO_LONG, connect_to_node
 from oneleader.runtime.services.members import DONE, FAILED, INTERRUPTED, REFUSED, add_node_arguments
 
 Processes = Mapping[str, Process[Any, Any]]
@@ -55,7 +56,17 @@ def run_watch_command(name: str, processes: Processes, line: list[str]) -> int:
         epilog="The exit status is 1 when the node stops, and 4 if it is not running.",
     )
     add_node_arguments(parser)
-    return _send(name, processes, parser.parse_args(line), WatchRequest())
+    parser.add_argument(
+        "--interval",
+        metavar="TIME",
+        help="print a line at least this often, such as '50 ms', and say in each when its token expires",
+    )
+    options = parser.parse_args(line)
+    try:
+        request = WatchRequest(interval=msgspec.UNSET if options.interval is None else parse_duration(options.interval))
+    except (DurationError, ValueError) as problem:
+        parser.error(f"--interval: {problem}")
+    return _send(name, processes, options, request)
 
 
 def _parse_argument(text: str) -> object:
@@ -80,6 +91,8 @@ def _send(name: str, processes: Processes, options: argparse.Namespace, request:
 
 def _exchange(settings: Settings, request: bytes) -> tuple[str, int]:
     """Send a request and print any snapshots. Return the text and the status of the reply."""
+    if len(request) > MAX_REQUEST_BYTES:
+        return REQUEST_TOO_LONG, REFUSED
     try:
         connection = connect_to_node(Path(settings.config.state))
     except OSError as problem:

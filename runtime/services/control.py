@@ -17,7 +17,7 @@ from oneleader.runtime.base.daemon_thread import run_in_daemon_thread
 from oneleader.runtime.base.private_sockets import close_on_fork
 from oneleader.runtime.node import Node
 from oneleader.runtime.services.application import InputRequest, WatchRequest, handle_input, stream_snapshots
-from oneleader.runtime.services.control_socket import ControlEndpoint, is_trusted
+from oneleader.runtime.services.control_socket import MAX_REQUEST_BYTES, REQUEST_TOO_LONG, ControlEndpoint, is_trusted
 from oneleader.runtime.services.members import REFUSED, MembersReply, handle_request
 from oneleader.runtime.storage import StorageError
 
@@ -44,7 +44,7 @@ async def serve_control(node: Node, state: Path) -> AsyncIterator[None]:
         try:
             endpoint = ControlEndpoint(state, resources)
             for listener in endpoint.listeners:
-                server = await asyncio.start_unix_server(on_connect, sock=listener)
+                server = await asyncio.start_unix_server(on_connect, sock=listener, limit=MAX_REQUEST_BYTES)
                 listening.callback(server.close)
             polling = node.tasks.start("writes the control file", lambda: _poll_endpoint(node, endpoint, on_connect))
             listening.callback(polling.cancel)
@@ -72,7 +72,7 @@ async def _poll_endpoint(
         owns_state = owns_state and not isinstance(node.replica.failure, StorageError)
         with contextlib.suppress(OSError, RuntimeError):  # The directory is missing, or no thread can be started.
             for connection in await run_in_daemon_thread(partial(endpoint.poll, owns_state), "oneleader control file"):
-                on_connect(*await asyncio.open_unix_connection(sock=connection))
+                on_connect(*await asyncio.open_unix_connection(sock=connection, limit=MAX_REQUEST_BYTES))
 
 
 async def _serve_client(
@@ -84,16 +84,20 @@ async def _serve_client(
         writer.write(msgspec.json.encode(MembersReply(text, status)) + b"\n")
 
     writer.transport.set_write_buffer_limits(0)
-    with contextlib.suppress(OSError, ValueError):  # The client has gone, or has sent an overlong line.
+    with contextlib.suppress(OSError, ValueError):  # The client has gone, or has sent an overlong secret.
         is_open = endpoint.is_secret(await reader.readline())
-        while is_open and (line := await reader.readline()):
+        while is_open and (line := await _read_request(reader)) != b"":
+            if line is None:
+                reply(REQUEST_TOO_LONG, REFUSED)
+                await writer.drain()
+                return
             try:
                 fields = msgspec.json.decode(line, type=dict)
                 if "input" in fields:
                     reply(*await handle_input(node, msgspec.convert(fields, InputRequest)))
                 elif "watch" in fields:
-                    msgspec.convert(fields, WatchRequest)
-                    await _run_until_disconnect(stream_snapshots(node, writer), reader)
+                    interval = msgspec.convert(fields, WatchRequest).interval or None
+                    await _run_until_disconnect(stream_snapshots(node, writer, interval), reader)
                     return
                 else:
                     await _run_until_disconnect(handle_request(node, line, reply), reader)
@@ -104,8 +108,28 @@ async def _serve_client(
             await asyncio.sleep(0)  # A client that sends many requests at once must not delay the heartbeats.
 
 
+async def _read_request(reader: asyncio.StreamReader) -> bytes | None:
+    """Return the next line, or None if it is too long. Such a line is skipped, so that its sender reads the reply."""
+    is_too_long = False
+    while True:
+        try:
+            line = await reader.readuntil()
+        except asyncio.IncompleteReadError as end:
+            line = end.partial
+        except asyncio.LimitOverrunError as overrun:
+            await reader.readexactly(overrun.consumed)
+            is_too_long = True
+            continue
+        return None if is_too_long else line
+
+
+async def _discard_input(reader: asyncio.StreamReader) -> None:
+    while await reader.read(MAX_REQUEST_BYTES):
+        pass
+
+
 async def _run_until_disconnect(work: Coroutine[Any, Any, None], reader: asyncio.StreamReader) -> None:
-    tasks = asyncio.create_task(work), asyncio.create_task(reader.read())
+    tasks = asyncio.create_task(work), asyncio.create_task(_discard_input(reader))
     try:
         await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
     finally:

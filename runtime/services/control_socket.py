@@ -33,6 +33,10 @@ from oneleader.runtime.services.volume_socket import accept_through_volume, conn
 
 IS_LINUX = sys.platform == "linux"
 TEMPORARY_DIRECTORIES: Final = ("/tmp", "/dev/shm")
+ABSTRACT_NAME_BYTES: Final = 108
+"""The longest possible name. Some clients, such as Node.js 20, pad a shorter one, which makes it another name."""
+MAX_REQUEST_BYTES: Final = 64 * 1024
+REQUEST_TOO_LONG: Final = f"the request is longer than {MAX_REQUEST_BYTES // 1024} KiB, so nothing was changed"
 CREDENTIALS: Final = struct.Struct("iII")
 """The process, user and group of a peer."""
 
@@ -71,7 +75,7 @@ class ControlEndpoint:
             if socket_of(state).is_socket():
                 socket_of(state).unlink()
         if IS_LINUX:
-            self._bind(address := f"\0oneleader-{secrets.token_hex(16)}")
+            self._bind(address := f"\0oneleader-{secrets.token_hex(16)}".ljust(ABSTRACT_NAME_BYTES, "-"))
         else:
             address = str(self._bind_privately(TEMPORARY_DIRECTORIES[0], stack))
         deleted_socket, network = (self._bind_deleted(), _identify_network()) if IS_LINUX else (None, None)
