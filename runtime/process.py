@@ -107,6 +107,12 @@ class Rejoining:
     """The variables whose values must be confirmed before the node rejoins, each with the range of its numbers."""
     copies: tuple[str, ...] = ()
     """The variables that must stay equal to the term."""
+    optional: tuple[str, ...] = ()
+    """The `restored` variables that only properties read, so that a confirmation may omit them."""
+
+    def list_requested(self) -> tuple[str, ...]:
+        """Return the variables to ask for. If all are optional, those are named, because none would mean no wait."""
+        return tuple(name for name in self.restored if name not in self.optional) or self.optional
 
     def covers(self, size: int) -> bool:
         """Return whether the nodes of a cluster of this size may rejoin."""

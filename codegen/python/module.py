@@ -14,6 +14,7 @@ from oneleader.codegen.python.functions import (
     allocate_function_names,
     event_parameters,
 )
+from oneleader.codegen.python.history_variables import find_history_variables
 from oneleader.codegen.python.names import attribute_name, class_name, enum_names, module_name
 from oneleader.codegen.python.quoting import format_module_summary, source_name
 from oneleader.codegen.python.statements import Emission
@@ -225,6 +226,12 @@ def build_process_module(
     emission = Emission(kind, {message.name: message for message in protocol.messages}, procedures, functions.helpers)
     writer = Writer(protocol, emission, names, enums)
     received = [message for message in protocol.messages if message.receiver == kind.name]
+    restored = [
+        variable
+        for variable in kind.variables
+        if (variable.whole or variable.name) in support.restored and variable.name not in (support.rejoining or ())
+    ]
+    history = find_history_variables(protocol, kind) if restored else set()
     return KindModule(
         about=format_module_summary(protocol, f"The state machine of a {kind.name} in {protocol.name}"),
         spec=source_name(protocol),
@@ -272,11 +279,8 @@ def build_process_module(
         unmet=support.unmet and json.dumps(support.unmet),
         rejoining=tuple(map(attribute_name, support.rejoining or ())),
         skipping=tuple(map(attribute_name, support.skipping or ())),
-        restored=tuple(
-            f'"{attribute_name(variable.name)}": {format_number_range(variable.type)}'
-            for variable in kind.variables
-            if (variable.whole or variable.name) in support.restored and variable.name not in (support.rejoining or ())
-        ),
+        restored=tuple(f'"{attribute_name(item.name)}": {format_number_range(item.type)}' for item in restored),
+        optional=tuple(f'"{attribute_name(item.name)}"' for item in restored if item.name in history),
         raised=tuple(map(attribute_name, support.raised))
         if protocol.leader and protocol.leader.kind == kind.name
         else (),

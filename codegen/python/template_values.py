@@ -169,6 +169,8 @@ class KindModule:
     skipping: tuple[str, ...]
     restored: tuple[str, ...]
     """The source of each entry of `Rejoining.restored`."""
+    optional: tuple[str, ...]
+    """The source of each entry of `Rejoining.optional`."""
     raised: tuple[str, ...]
     term: str
     """The attribute for `RuntimeSupport.term`, or an empty string."""

@@ -157,12 +157,15 @@ def _describe_runtime_support(
 
 
 def _list_variables(call: ast.Call, stored: Mapping[str, types.Type]) -> Iterator[str]:
-    """Yield the only acceptable form of the arguments `restored` and `copies`, if a `Rejoining` has them."""
+    """Yield the only acceptable form of the arguments `restored`, `optional` and `copies` of a `Rejoining`."""
     rebuilt = {item.value.value for item in call.keywords if isinstance(item.value, ast.Constant)}
     for item in call.keywords:
         if item.arg == "restored":
             entries = (f"{name!r}: {_format_range(type_)}" for name, type_ in stored.items() if name not in rebuilt)
             yield f"restored={{{', '.join(entries)}}}"
+        elif item.arg == "optional" and isinstance(item.value, ast.Tuple):  # Rejoining is proved for any values.
+            listed = (str(name.value) for name in item.value.elts if isinstance(name, ast.Constant))
+            yield f"optional={tuple(name for name in listed if name in stored and name not in rebuilt)!r}"
         elif item.arg == "copies" and isinstance(item.value, ast.Tuple):
             copies = (str(copy.value) for copy in item.value.elts if isinstance(copy, ast.Constant))
             yield f"copies={tuple(name for name in copies if isinstance(stored.get(name), types.NatType))!r}"

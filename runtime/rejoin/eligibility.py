@@ -18,7 +18,7 @@ def find_recovery(settings: Settings, process: Process[Any, Any]) -> Recovery:
     """Return what an operator can do for a node that does not rejoin by itself."""
     rejoining = process.rejoining
     return Recovery(
-        restored=tuple(rejoining.restored) if rejoining and _is_rejoining_proved(settings, process) else (),
+        restored=rejoining.list_requested() if rejoining and _is_rejoining_proved(settings, process) else (),
         members_change=process.founders is not None,
         skips_terms=(rejoining or process.skipping) is not None,
     )

@@ -17,11 +17,18 @@ def parse_values(process: Process[Any, Any], members: Iterable[Name], values: Ma
         ValueError: A variable is missing or unknown, or a value does not have its variable's type.
     """
     assert process.rejoining is not None
-    ranges = process.rejoining.restored
+    rejoining = process.rejoining
+    ranges = {
+        name: allowed
+        for name, allowed in rejoining.restored.items()
+        if name in values or name not in rejoining.optional
+    }
     problems = [f"`{name}` is missing" for name in ranges if name not in values]
     problems += [f"`{name}` is not one of them" for name in values if name not in ranges]
     if problems:
-        raise ValueError(f"expected a value for each of these variables: {', '.join(ranges)}; {problems[0]}")
+        raise ValueError(
+            f"expected a value for each of these variables: {', '.join(rejoining.list_requested())}; {problems[0]}"
+        )
     numbers = {str(member): member.number for member in sorted(members)}
     types = {field.name: field.type for field in msgspec.structs.fields(process.state_type)}
     parsed = {}
