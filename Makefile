@@ -121,7 +121,7 @@ coverage: $(DEV) | $(LINKS) ## measure the line coverage of `make test`, includi
 	$(BIN)/coverage report
 
 chaos: $(DEV) ## inject faults into real nodes for an hour; CHAOS='--nodes 5' takes --members or --lose-disks too
-	$(BIN)/python -m tests.chaos --seconds 3600 $(CHAOS)
+	$(BIN)/python -m tests.chaos --seconds 3600 --inputs $(CHAOS)
 
 # The front end, the reference semantics, and the part of the prover that must be correct for a verified certificate to be true.
 TRUSTED := spec $(addprefix spec/,parsing typechecking lowering analysis formatting) modelcheck/semantics modelcheck/proof/trusted \

@@ -21,6 +21,7 @@ from oneleader.runtime.replica import Replica, TakenStep, World
 from oneleader.runtime.simulation.application import Application, BlockLog
 from oneleader.runtime.simulation.application import TwoLeadersError as TwoLeadersError
 from oneleader.runtime.simulation.guard import Guard, has_state
+from oneleader.runtime.simulation.inputs import SimulatedInputs
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.operator import Operator
 from oneleader.runtime.simulation.world import Disk, Link, Network, ProcessLoop
@@ -85,6 +86,7 @@ class Member:
     """Whether it was replaced, and may now start with an empty disk. Its steps are then none of the spec's."""
     lost_fields: dict[str, bytes] = field(default_factory=dict)
     """The spec's stored variables at the last loss of its disk."""
+    inputs: SimulatedInputs | None = None
 
     @property
     def elected(self) -> int:
@@ -275,7 +277,7 @@ class Cluster:
             member.application.kill()
         if member.guard is not None:
             member.guard.close()
-        member.replica = member.application = member.guard = None
+        member.replica = member.application = member.guard = member.inputs = None
         member.disk.busy_until = 0.0
         del self.network.receivers[name]
         if member.disk.is_deleted:
@@ -312,6 +314,13 @@ class Cluster:
         is_as_configured = member.other is None and member.listed is None
         if replica is not None and (is_as_configured or replica.may_be_asked(what, arguments)):
             member.loop.happens(lambda: member.replica is replica and replica.ask(what, *arguments))
+
+    def submit(self, name: Name, what: str, *arguments: Any) -> None:
+        """Call an input as an election's `inputs` do, so that it gives way to the protocol's own steps."""
+        member = self.members[name]
+        if member.replica is not None and not member.loop.is_paused:
+            member.inputs = member.inputs or SimulatedInputs(member.replica, member.disk)
+            member.inputs.submit(what, arguments)
 
     def _report_death(self, member: Member, replica: Replica, died: Name) -> None:
         if member.replica is replica:

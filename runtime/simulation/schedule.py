@@ -53,6 +53,8 @@ class Fault(Enum):
     """Make the peers of a process take it for dead, as a firewall does that rejects their connections."""
     ASK = "ask"
     """Invoke an input or action of the protocol, as the application would."""
+    SUBMIT = "queue a call on"
+    """Call an input through the queue that holds back a busy application."""
 
 
 # Labels for the faults whose values, which appear in JSON output, would be unclear to a reader.
@@ -90,6 +92,7 @@ TIMER_FACTORS = (1.0, 4.0, 0.5, 2.0)
 """The multiples of the configured timers that a process goes through when its timers are changed."""
 FIRST_POSITIONS = (0, 2**32, 2**53)
 """Where the positions that the application reports begin. The larger ones fit no 32-bit integer and no float."""
+STEADY_INPUTS_PER_SECOND = 50
 SLOW_SYNC_SECONDS = 0.15
 RECOVERY_EVENTS = {
     **dict.fromkeys(DEADLY, (Fault.START,)),
@@ -219,6 +222,24 @@ def generate_requests(
     return tuple(events)
 
 
+def generate_steady_inputs(seed: int, asks: Sequence[tuple[Name, str, tuple[Any, ...]]], seconds: float) -> Schedule:
+    """Generate a steady stream of calls from `asks` for each process. Most numbers rise, as positions do."""
+    random = Random(f"steady {seed}")
+    events: list[FaultEvent] = []
+
+    def draw(item: Any, at: float) -> Any:
+        if isinstance(item, AnyNumber) and random.random() < 0.8:
+            return FIRST_POSITIONS[seed % len(FIRST_POSITIONS)] + int(at * 1000)
+        return item.draw(random, seed, at) if isinstance(item, AnyNumber | AnySet) else item
+
+    for name in dict.fromkeys(name for name, _, _ in asks):
+        own, at = [ask for ask in asks if ask[0] == name], 0.0
+        while (at := at + random.expovariate(STEADY_INPUTS_PER_SECOND)) < seconds:
+            _, request, arguments = random.choice(own)
+            events.append(FaultEvent(at, Fault.SUBMIT, (name,), request, tuple(draw(item, at) for item in arguments)))
+    return tuple(sorted(events, key=lambda event: event.at))
+
+
 def play(cluster: Cluster, schedule: Schedule, seconds: float) -> TwoLeadersError | ImpossibleStepError | None:
     """Run `cluster` under `schedule` for `seconds`, and return the violation that occurred, if any."""
     try:
@@ -271,6 +292,8 @@ def inject_fault(cluster: Cluster, one: FaultEvent) -> None:
             cluster.reload_addresses(name)
         case Fault.ASK, (name,):
             cluster.ask(name, one.asked, *one.arguments)
+        case Fault.SUBMIT, (name,):
+            cluster.submit(name, one.asked, *one.arguments)
         case Fault.BEFORE_STORE, (name,):
             cluster.members[name].disk.cut = Cut.BEFORE
         case Fault.AFTER_STORE, (name,):

@@ -56,6 +56,7 @@ class Request:
     """Whether they change, and their spec, with three at first; `nodes` says on how many hosts."""
     loses_disks: bool = False
     """Whether nodes lose their disks, and are started with other member lists."""
+    has_inputs: bool = False
 
     @property
     def hosts(self) -> int:
@@ -122,7 +123,7 @@ async def suffer(request: Request) -> World:
         async with network_of(request, random) as network:
             print(f"network: {'; '.join(network.told)}\ndisks: {'; '.join(disks.told)}", flush=True)
             kind = Changing if request.members else MisconfiguredCluster if request.loses_disks else World
-            world = kind(request.folder, request.nodes, random, network, disks, request.application)
+            world = kind(request.folder, request.nodes, random, network, disks, request.application, request.has_inputs)
             try:
                 await world.open()
                 await world.suffer(request.seconds, stop)
@@ -170,6 +171,7 @@ def main() -> int:
     parser.add_argument(
         "--lose-disks", action="store_true", help="lose disks, restore backups, and start nodes with other member lists"
     )
+    parser.add_argument("--inputs", action="store_true", help="keep every node busy with durable inputs")
     parser.add_argument("--seed", type=int, default=int(time.time()))
     parser.add_argument("--network", choices=NETWORKS, default="auto")
     parser.add_argument("--disks", choices=DISKS, default="auto")
@@ -184,7 +186,7 @@ def main() -> int:
     folder = (given.folder or Path(tempfile.mkdtemp(prefix="chaos-"))).resolve()
     folder.mkdir(parents=True, exist_ok=True)
     request = Request(folder, given.seconds, given.seed, given.nodes, given.network, given.disks, members=given.members)
-    request = replace(request, loses_disks=given.lose_disks)
+    request = replace(request, loses_disks=given.lose_disks, has_inputs=given.inputs)
     if removed := remove_leftovers():
         print(f"removed what was left of {len(removed)} run(s) that had been killed", flush=True)
     print(f"seed {given.seed}, in {folder}", flush=True)

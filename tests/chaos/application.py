@@ -33,6 +33,7 @@ from oneleader.runtime.process import Process
 from oneleader.runtime.replica import TakenStep
 from oneleader.runtime.storage import StorageError, StorageInUseError
 from oneleader.runtime.trace import header_of, line_of, record_trace
+from tests.support.steady_inputs import INPUT, report_steadily
 
 PERIOD = 0.01
 LATE_WRITES = 20
@@ -188,6 +189,7 @@ async def main(
         with contextlib.closing(open_database(writes)) as connection:
             async with open_node(settings, process, record) as node:
                 work = [report_readiness(node), transfer_at_random(node), *([] if beside is None else [beside(node)])]
+                work += [report_steadily(node, pause_seconds=4 * PERIOD)] if INPUT in process.inputs else []
                 more = [asyncio.create_task(coroutine) for coroutine in (*work, follow_addresses(node, config))]
                 try:
                     await serve(node, connection)

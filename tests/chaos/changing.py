@@ -17,10 +17,6 @@ from collections.abc import AsyncGenerator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from oneleader.api.guarantees import check_runtime_support
-from oneleader.codegen.python.package import generate_package
-from oneleader.spec.analysis.upgrade import compare_for_upgrade
-from oneleader.spec.typechecking.typecheck import load
 from tests.chaos.application import count_writes
 from tests.chaos.faults import Fault
 from tests.chaos.world import SETTLING_SECONDS, World
@@ -63,7 +59,7 @@ class Changing(World):
 
     @property
     def specs(self) -> Sequence[str]:
-        return str(self.folder / "successor.elect"), "--upgrades", str(SPEC)
+        return str(self.prepare_spec(self.folder / "successor.elect")), "--upgrades", str(self.prepare_spec(SPEC))
 
     def name(self, node: int) -> str:
         return self.names[node]
@@ -81,12 +77,9 @@ class Changing(World):
         return self.folder / f"{self.name(node)}.toml"
 
     async def open(self) -> None:
-        old, new = load(SPEC)[0], load(successor(self.folder))[0]
+        old, new = SPEC, successor(self.folder)
         for package, spec, before in ((FIRST, old, None), (NEW, new, old), (BACK, old, new)):
-            (self.folder / package).mkdir()
-            follows = None if before is None else (compare_for_upgrade(before, spec), True)
-            for module in generate_package(spec, follows=follows, support=check_runtime_support(spec)):
-                (self.folder / package / module.name).write_text(module.text, encoding="utf-8")
+            self.write_package(package, spec, before)
         for host in range(FOUNDERS):
             self._named(host, FIRST)
         for host in range(FOUNDERS):

@@ -1,4 +1,4 @@
-"""The service on nodes whose members and whose spec change: it answers the command `members`, too.
+"""The service on nodes of a generated package. It answers the command `members`, too.
 
 python -m tests.chaos.members FOLDER PACKAGE NODE.TOML WRITES.DB, where the package is in the folder
 """

@@ -17,11 +17,16 @@ from pathlib import Path
 from random import Random
 from typing import IO
 
+from oneleader.api.guarantees import check_runtime_support
+from oneleader.codegen.python.package import generate_package
 from oneleader.runtime.storage import journal_path
+from oneleader.spec.analysis.upgrade import compare_for_upgrade
+from oneleader.spec.typechecking.typecheck import load
 from tests.chaos.application import STORE_FAILED, count_writes, create_tables
 from tests.chaos.faults import Disks, Fault, Network
 from tests.chaos.syncs import Syncs
 from tests.paths import ROOT
+from tests.support.steady_inputs import add_position
 
 SPEC = ROOT / "spec" / "protocols" / "production.elect"
 APPLICATION = ("tests.chaos.application",)
@@ -46,6 +51,8 @@ class World:
     network: Network
     disks: Disks
     application: Sequence[str] = APPLICATION
+    has_inputs: bool = False
+    """Whether every node keeps reporting a durable position."""
     running: dict[int, subprocess.Popen[bytes]] = field(default_factory=dict)
     pipes: dict[int, list[subprocess.Popen[bytes]]] = field(default_factory=dict)
     paused: set[int] = field(default_factory=set)
@@ -74,7 +81,22 @@ class World:
     @property
     def specs(self) -> Sequence[str]:
         """What traces are validated with."""
-        return (str(SPEC),)
+        return (str(self.prepare_spec(SPEC)),)
+
+    def prepare_spec(self, spec: Path) -> Path:
+        """Return the file of the spec that the nodes run in place of `spec`."""
+        if not self.has_inputs:
+            return spec
+        path = self.folder / f"busy_{spec.name}"
+        path.write_text(add_position(spec.read_text(encoding="utf-8")), encoding="utf-8")
+        return path
+
+    def write_package(self, package: str, spec: Path, before: Path | None = None) -> None:
+        protocol = load(self.prepare_spec(spec))[0]
+        follows = None if before is None else (compare_for_upgrade(load(self.prepare_spec(before))[0], protocol), True)
+        (self.folder / package).mkdir()
+        for module in generate_package(protocol, follows=follows, support=check_runtime_support(load(spec)[0])):
+            (self.folder / package / module.name).write_text(module.text, encoding="utf-8")
 
     def name(self, node: int) -> str:
         return f"node{node + 1}"
@@ -89,7 +111,11 @@ class World:
         return self.disks.state(node)
 
     def module(self, node: int) -> Sequence[str]:
-        return self.application
+        if not self.has_inputs:
+            return self.application
+        if not (self.folder / "busy").exists():
+            self.write_package("busy", SPEC)
+        return "tests.chaos.members", str(self.folder), "busy"
 
     async def open(self) -> None:
         """Start the nodes, of which one is late. The network and the disks must be open already."""

@@ -22,8 +22,10 @@ from oneleader.runtime.simulation.schedule import (
     Schedule,
     generate_faults,
     generate_requests,
+    generate_steady_inputs,
 )
 from oneleader.runtime.simulation.world import Link
+from oneleader.runtime.step_down import GIVE_UP, TRANSFER
 from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.environment import (
     StateLoss,
@@ -32,11 +34,12 @@ from oneleader.spec.environment import (
 )
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
-from oneleader.spec.protocol import OnInput, Protocol
+from oneleader.spec.protocol import Assign, OnInput, Protocol
 from oneleader.spec.source import Source
+from oneleader.spec.traversal import walk_with_callees
 from oneleader.spec.types import OptionType, ProcessType, SetType, Type, is_nat
 
-FAULTS = {
+FAULTS: dict[str, tuple[Fault, ...]] = {
     "kill": (Fault.KILL,),
     "power": (Fault.BEFORE_STORE, Fault.AFTER_STORE),
     "full": (Fault.FILL,),
@@ -56,9 +59,10 @@ FAULTS = {
     "return": (Fault.RETURN,),
     "move": (Fault.MOVE,),
     "upgrade": (Fault.CHANGE_SPEC,),
+    "busy": (),  # It lasts for the whole run.
 }
 """The faults by their names on the command line."""
-NOT_BY_DEFAULT = {"lie", "slow", "sync"}
+NOT_BY_DEFAULT = {"lie", "slow", "sync", "busy"}
 """No spec survives `lie`. The others are left out so that a seed gives the same run as in earlier releases."""
 OPERATIONS = {"delete", "late", "list", "return", "move"}
 RESTARTING = {"kill", "power", "full", "sync", "lie", "timers"}
@@ -125,6 +129,8 @@ def explain_unsupported_fault(
             "the spec has fixed membership; membership changes need a single process type, `founders`, and the "
             "inputs `add` and `remove`"
         )
+    if word == "busy" and not _find_durable_inputs(protocol):
+        return "it needs an input with which the application changes a durable variable"
     is_confirmed = protocol.leader is not None and protocol.leader.confirmed_by is not None
     if word in {"refuse", "timers"} and (protocol.timed or not is_confirmed):
         return "it needs a spec that has `confirmed by` and does not model time"
@@ -151,6 +157,19 @@ def explain_unsupported_fault(
     if word in {"cut", "partition", "refuse"} and sum(sizes) < 2:
         return "a single process has no links to cut"
     return None
+
+
+def _find_durable_inputs(protocol: Protocol) -> set[tuple[str, str]]:
+    """Return the process type and the name of each input that may write, except those that an operator calls."""
+    durable = {(kind.name, item.name) for kind in protocol.kinds for item in kind.variables if item.durable}
+    operations = (TRANSFER, GIVE_UP, *((ADD, REMOVE) if _has_dynamic_membership(protocol) else ()))
+    return {
+        (handler.kind, handler.event.name)
+        for handler in protocol.handlers
+        if isinstance(handler.event, OnInput) and handler.event.name not in operations
+        for node in walk_with_callees(protocol, handler.body)
+        if isinstance(node, Assign) and (handler.kind, node.variable) in durable
+    }
 
 
 def _has_one_kind_with_state(protocol: Protocol) -> bool:
@@ -183,6 +202,8 @@ def list_process_names(protocol: Protocol, sizes: tuple[int, ...]) -> tuple[Name
 def schedule_of(protocol: Protocol, world: World, seed: int, both: MixedCluster | None = None) -> Schedule:
     """Generate the faults and requests of a run from its seed. In a rolling upgrade, `both` is the mixed model."""
     asks = _list_requests(protocol, world.sizes)
+    busy_inputs = _find_durable_inputs(protocol) if "busy" in world.faults else set()
+    steady_asks = [(name, event, arguments) for name, event, arguments in asks if (name.kind, event) in busy_inputs]
     if both is not None:
         old = both.succession.old
         sizes = dict(zip((kind.name for kind in protocol.kinds), world.sizes, strict=True))
@@ -200,6 +221,7 @@ def schedule_of(protocol: Protocol, world: World, seed: int, both: MixedCluster 
     ]
     fault_events = generate_faults(seed, names, world.seconds, world.every, faults, world.lasting, budgets)
     request_events = generate_requests(seed, asks, world.seconds, world.asks)
+    request_events += generate_steady_inputs(seed, steady_asks, world.seconds)
     return tuple(sorted(fault_events + request_events, key=lambda event: event.at))
 
 

@@ -71,7 +71,9 @@ def left(pid: int, folder: Path) -> list[str]:
 @pytest.mark.parametrize("seed", [1, 2])
 def test_chaos_run_has_no_split_brain(tmp_path: Path, seed: int) -> None:
     disks = "limits" if sys.platform == "linux" else "sound"
-    found = judge_run(asyncio.run(suffer(Request(tmp_path, 8.0, seed, network="proxy", disks=disks))))
+    request = Request(tmp_path, 8.0, seed, network="proxy", disks=disks, has_inputs=seed == 1)
+    found = judge_run(asyncio.run(suffer(request)))
+    assert (b'"reached"' in (tmp_path / "node1.ndjson").read_bytes()) == request.has_inputs
     assert found.problems == []
     assert found.tokens > 0
     assert found.blocks > 0

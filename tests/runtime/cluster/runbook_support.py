@@ -16,25 +16,37 @@ from oneleader.codegen.python.package import generate_package
 from oneleader.runtime.main import main
 from oneleader.spec.analysis.upgrade import compare_for_upgrade
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.typechecking.typecheck import load
+from oneleader.spec.source import Source
+from oneleader.spec.typechecking.typecheck import check, load
 from tests.modelcheck.proof.trusted.runtime_models.edits_support import edit
 from tests.runtime.lease.cluster_support import Cluster
 from tests.support.idle_clock import run_on_idle_clock
 from tests.support.ports import free_ports
+from tests.support.steady_inputs import add_position, report_steadily
 
 NUMBERED = tuple(f"node{number}" for number in range(1, 9))
 HOST_NAMES = ("web-0", "web-1", "web-2", "web-3", "spare", "db-7.example.com", "web-4", "web-5")
 
 
-@functools.cache
-def generate_files(spec, upgrades):
-    """Generate a built-in spec, or `production` with a tuple of edits."""
+def load_spec(spec, is_busy=False):
     protocol = load(list_builtin_specs()[spec])[0] if isinstance(spec, str) else edit(spec)
+    return check(Source("busy.elect", add_position(protocol.source.text)))[0] if is_busy else protocol
+
+
+@functools.cache
+def find_support(spec):
+    return check_runtime_support(load_spec(spec))
+
+
+@functools.cache
+def generate_files(spec, upgrades, is_busy=False):
+    """Generate a built-in spec, or `production` with a tuple of edits. A busy one also has a position to report."""
+    protocol = load_spec(spec, is_busy)
     follows = None
     if upgrades is not None:
         is_rolling = spec != "production_members"
-        follows = compare_for_upgrade(load(list_builtin_specs()[upgrades])[0], protocol, talk=is_rolling), is_rolling
-    modules = generate_package(protocol, follows=follows, support=check_runtime_support(protocol))
+        follows = compare_for_upgrade(load_spec(upgrades, is_busy), protocol, talk=is_rolling), is_rolling
+    modules = generate_package(protocol, follows=follows, support=find_support(spec))
     return protocol, {module.name: module.text for module in modules}
 
 
@@ -52,15 +64,15 @@ async def wait_for(condition):
 class Hosts(Cluster):
     """`config` is what the operator would write into a file now, and `install` chooses the package of later starts."""
 
-    def __init__(self, directory, stack):
+    def __init__(self, directory, stack, is_busy=False):
         super().__init__(directory)
-        self.directory, self._stack = directory, stack
+        self.directory, self._stack, self._is_busy = directory, stack, is_busy
         self._ports = iter(free_ports(16))
         self.config = {"cluster": "test", "state": f"{directory}/{{node}}.state", "bootstrap": "all", "members": {}}
         self.election_class, self.processes = AsyncElection, AsyncElection.processes
 
     def install(self, spec, upgrades=None):
-        modules = self._stack.enter_context(load_modules(*generate_files(spec, upgrades)))
+        modules = self._stack.enter_context(load_modules(*generate_files(spec, upgrades, self._is_busy)))
         self.election_class = AsyncElection
         self.processes = {kind: module.PROCESS for kind, module in modules.items()}
 
@@ -88,6 +100,12 @@ class Hosts(Cluster):
             await election.__aenter__()
             self._running[name] = election, asyncio.create_task(self._work(name, election))
             self.nodes[name] = election.node
+
+    async def _work(self, name, election):
+        with contextlib.ExitStack() as stack:
+            if self._is_busy:
+                stack.callback(asyncio.create_task(report_steadily(election.node)).cancel)
+            await super()._work(name, election)
 
     async def stop(self, *names):
         for name in names:
@@ -149,20 +167,23 @@ class Hosts(Cluster):
         return [token for event, token in self.events if event == "enter"]
 
 
-def follow(procedure, tmp_path_factory, spec=None):
+def follow(procedure, tmp_path_factory, spec=None, is_busy=False):
     """Run `procedure(hosts)`, and assert that no blocks overlapped and that their tokens rose."""
 
     async def run(hosts):
         try:
             async with asyncio.timeout(120):
                 await procedure(hosts)
+                await wait_for(
+                    lambda: not is_busy or any(node.replica.state.checkpoint for node in hosts.nodes.values())
+                )
         finally:
             await hosts.stop(*hosts.nodes)
 
     with contextlib.ExitStack() as stack:
-        hosts = Hosts(tmp_path_factory.mktemp("hosts"), stack)  # The path of a Unix socket has to be short.
-        if spec is not None:
-            hosts.install(spec)
+        hosts = Hosts(tmp_path_factory.mktemp("hosts"), stack, is_busy)  # The path of a Unix socket has to be short.
+        if spec is not None or is_busy:
+            hosts.install(spec or "production")
         run_on_idle_clock(run(hosts))
     hosts.assert_blocks_took_turns()
     assert hosts.events

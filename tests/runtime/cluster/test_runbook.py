@@ -5,14 +5,17 @@ need an earlier release.
 """
 
 import asyncio
+from concurrent.futures import Future
 from functools import partial
 
 import pytest
 
 from oneleader.runtime.cluster.wanted_members import WantedMembersReconciler
 from oneleader.runtime.config import load_settings
+from oneleader.runtime.lifecycle.node_disk import NodeDisk
 from oneleader.runtime.main import main
 from oneleader.runtime.storage import ForeignStateError
+from tests.runtime.cluster import runbook_support
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
 
 pytestmark = pytest.mark.slow
@@ -251,3 +254,34 @@ def test_commands_read_the_environment_of_a_statefulset(follow, monkeypatch):
         assert (await hosts.settle(), len(hosts.nodes[successor].list_members())) == (successor, 2)
 
     follow(procedure, "production_members")
+
+
+BUSY_WRITE_SECONDS = 0.02
+BUSY_PROCEDURES = {
+    "restart": partial(test_restart_nodes, spec=None),
+    "move-leader": partial(test_move_the_leader, spec="production_members"),
+    "exclusive": test_turn_on_one_leader_at_a_time,
+    "move-node": partial(test_move_a_node_to_another_host, spec=None, keeps_disk=False),
+    "lost-disk": test_recover_from_a_lost_disk,
+    "start-over": partial(test_start_over, size=3),
+    "members": partial(test_add_replace_move_and_remove_members, names=NUMBERED),
+    "wanted-members": partial(test_change_members_through_the_configuration_file, names=NUMBERED),
+    "upgrade": test_upgrade_to_another_spec_and_roll_back,
+    "full-restart": partial(test_upgrade_with_a_full_cluster_restart, names=NUMBERED),
+}
+
+
+@pytest.mark.parametrize("name", BUSY_PROCEDURES)
+def test_procedure_under_steady_inputs(name, tmp_path_factory, monkeypatch):
+    def write_slowly(disk, changed):
+        def finish():
+            writing.set_result(BUSY_WRITE_SECONDS)
+            disk._end_write(writing)
+
+        writing = Future()
+        disk.storage.store(changed)
+        asyncio.get_running_loop().call_later(BUSY_WRITE_SECONDS, finish)
+        return writing
+
+    monkeypatch.setattr(NodeDisk, "_start_write", write_slowly)  # On the idle clock, a write would take no time.
+    BUSY_PROCEDURES[name](lambda steps, spec=None: runbook_support.follow(steps, tmp_path_factory, spec, is_busy=True))
