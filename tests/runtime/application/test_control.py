@@ -3,11 +3,15 @@
 import asyncio
 import json
 import socket
+import time
+import tracemalloc
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 
 from oneleader.runtime.main import main
+from oneleader.runtime.services.control_socket import connect_to_node
 from tests.runtime.application.package_support import make_config, open_cluster
 from tests.support.idle_clock import run_on_idle_clock
 from tests.support.waiting import eventually
@@ -74,7 +78,42 @@ def test_subcommands_report_each_result_in_their_exit_status(package, config, ca
         election.wait_for()
         assert [run("input", "flushed", value) for value in ("0x10", "16", "-1", "x", "9" * 30)] == [0, 3, 2, 2, 2]
         assert run("input", "report", "{node1}", "3", "none", "busy") == 0
+        assert run("input", "transfer", "x" * 70_000) == 2
         watching = pool.submit(run, "watch")
         outputs = json.loads(eventually(lambda: capsys.readouterr().out or None).splitlines()[0])["outputs"]
         assert (outputs["position"], outputs["healthy"], outputs["marks"]) == (16, ["node1"], {"node1": 3})
     assert watching.result() == 1
+
+
+def test_excess_data_is_refused_or_discarded(package, config):
+    with package.Election(config) as election:
+        for start, key, value in ((b'{"watch": true}\n', "unrestored", []), (b"", "status", 2)):
+            with connect_to_node(Path(election.settings.config.state)) as connection, connection.makefile() as lines:
+                tracemalloc.start()
+                try:
+                    for data in (start, *[b"x" * 2**16] * 200, b"\n"):
+                        connection.sendall(data)
+                    assert tracemalloc.get_traced_memory()[1] < 2**22
+                finally:
+                    tracemalloc.stop()
+                assert json.loads(lines.readline())[key] == value
+
+
+def test_watch_with_an_interval_repeats_when_the_token_expires(package, tmp_path):
+    async def run():
+        writers = []
+        async with open_cluster(package, make_config(tmp_path)) as (leader, elections):
+            for election in elections.values():
+                watch, began_at = await connect(election, writers), time.time()
+                for interval in (0, -1, "1 s", None, 1e9):
+                    assert (await watch({"watch": True, "interval": interval}))["status"] == 2
+                for now in (await watch({"watch": True, "interval": 0.01}), await watch(), await watch()):
+                    if election is leader:
+                        assert now["token"] == leader.token() and 0 < now["seconds_left"] <= 0.3001
+                        assert began_at < now["expires_at"] <= time.time() + now["seconds_left"]
+                    else:
+                        assert now["token"] is now["seconds_left"] is now["expires_at"] is None
+        for writer in writers:
+            writer.close()
+
+    run_on_idle_clock(run())

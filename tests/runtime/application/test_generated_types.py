@@ -4,12 +4,15 @@ import importlib
 import re
 import subprocess
 import sys
+import venv
 from pathlib import Path
 
+import msgspec
 import pytest
 
 from oneleader.codegen.python.module import map_python_names
 from oneleader.codegen.python.package import generate_package
+from oneleader.codegen.python.vendored import vendor_runtime
 from oneleader.modelcheck.translation_validation.package import check_package
 from oneleader.modelcheck.translation_validation.wiring import Names
 from oneleader.spec.analysis.identity import spec_names
@@ -71,10 +74,16 @@ def test_validation_rejects_classes_that_differ_from_the_spec(tmp_path):
         assert list(check_package(protocol, changed, names, "oneleader.runtime")), new
 
 
-def test_type_checker_knows_the_inputs_and_outputs(package):
-    (path := Path(package.__file__).parent.parent / "use.py").write_text(PROGRAM)
-    command = [sys.executable, "-m", "mypy", "--strict", "--cache-dir", path.with_name("cache"), path]
-    output = subprocess.run(command, cwd=ROOT, capture_output=True, text=True).stdout
+def test_type_checker_knows_the_inputs_and_outputs_with_only_msgspec(tmp_path):
+    modules = generate_package(load(write_spec(tmp_path))[0], ".runtime")
+    for module in (*modules, *vendor_runtime(ROOT / "runtime", "service_elector")):
+        (path := tmp_path / "service_elector" / module.name).parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(module.text)
+    (tmp_path / "use.py").write_text(PROGRAM)
+    venv.create(tmp_path / "env", symlinks=True)
+    (next(tmp_path.glob("env/lib/*/site-packages")) / "msgspec").symlink_to(Path(msgspec.__file__).parent)
+    command = [sys.executable, "-m", "mypy", "--strict", "--python-executable", tmp_path / "env/bin/python", "use.py"]
+    output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True).stdout
     wrong = [f"use.py:{number}" for number, line in enumerate(PROGRAM.splitlines(), 1) if "wrong" in line]
     assert re.findall(r"(\w+\.py:\d+): error", output) == wrong, output
 

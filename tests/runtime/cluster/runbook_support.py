@@ -18,7 +18,7 @@ from oneleader.spec.analysis.upgrade import compare_for_upgrade
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
-from tests.modelcheck.proof.trusted.runtime_models.edits_support import edit
+from tests.modelcheck.proof.trusted.runtime_models.edits_support import edit, edit_text
 from tests.runtime.lease.cluster_support import Cluster
 from tests.support.idle_clock import run_on_idle_clock
 from tests.support.ports import free_ports
@@ -29,8 +29,10 @@ HOST_NAMES = ("web-0", "web-1", "web-2", "web-3", "spare", "db-7.example.com", "
 
 
 def load_spec(spec, is_busy=False):
-    protocol = load(list_builtin_specs()[spec])[0] if isinstance(spec, str) else edit(spec)
-    return check(Source("busy.elect", add_position(protocol.source.text)))[0] if is_busy else protocol
+    if not is_busy:
+        return load(list_builtin_specs()[spec])[0] if isinstance(spec, str) else edit(spec)
+    text = edit_text((), spec) if isinstance(spec, str) else edit_text(spec)
+    return check(Source("busy.elect", add_position(text)))[0]
 
 
 @functools.cache

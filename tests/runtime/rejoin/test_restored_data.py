@@ -6,7 +6,11 @@ from dataclasses import replace
 import msgspec
 import pytest
 
+from oneleader import Election
+from oneleader.codegen.python.package import generate_package
+from oneleader.codegen.python.template_values import RuntimeSupport
 from oneleader.generated.production.node import PROCESS
+from oneleader.runtime.http import _check_health, _check_readiness
 from oneleader.runtime.process import Name, Rejoining
 from oneleader.runtime.rejoin.abstention import Abstainer
 from oneleader.runtime.rejoin.restored_values import parse_values
@@ -14,8 +18,11 @@ from oneleader.runtime.simulation import guard
 from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.runtime.simulation.schedule import Fault, generate_faults, play
 from oneleader.runtime.simulation.world import Link
+from oneleader.spec.typechecking.typecheck import load
+from oneleader.testing import Cluster
 from oneleader.tools.simulate.runs import load_processes
 from tests.modelcheck.proof.trusted.runtime_models.edits_support import NEAR_MISSES, UP_TO_DATE
+from tests.paths import ROOT
 from tests.runtime.cluster.runbook_support import follow, generate_files, wait_for
 from tests.runtime.rejoin.test_nodes import read_files, replace_files
 
@@ -199,3 +206,26 @@ def test_values_have_the_form_of_the_status():
 def test_value_outside_its_type_is_rejected(name, value):
     with pytest.raises(ValueError, match=name):
         parse_values(TYPED, NAMES[:2], VALUES | {name: value})
+
+
+@pytest.mark.parametrize("extra", [{}, {"promoted_at_lsn": 7}], ids=["omitted", "given"])
+def test_waiting_node_is_alive_and_needs_no_variable_that_only_properties_read(extra):
+    protocol = load(ROOT / "docs/examples/postgresql/failover.elect")[0]
+    restored = tuple(item.whole or item.name for item in protocol.kinds[0].variables if item.durable)
+    modules = generate_package(protocol, support=RuntimeSupport("", rejoining=("term", "voted_for"), restored=restored))
+    with load_processes(protocol, {module.name: module.text for module in modules}) as loaded:
+        cluster_type, election_type = (type("Edited", (base,), {"processes": loaded}) for base in (Cluster, Election))
+        with cluster_type(timeout=0) as cluster, election_type(cluster.config("node2")) as election:
+            cluster.elect("node1")
+            cluster.lose_disk("node2")
+            cluster.restart("node2")
+            node = election.call(lambda node: node)
+            values = {name: node.status().state[name] for name in cluster.wait_until(lambda: node.status().unrestored)}
+            assert (_check_health(node)[0], _check_readiness(node)[0]) == (200, 503)
+            assert "data_lsn" in values and "promoted_at_lsn" not in values
+            for invalid in ({}, values | {"promoted_at_lsn": -1}):
+                with pytest.raises(ValueError, match="_lsn"):
+                    node.confirm_restored(**invalid)
+            assert node.confirm_restored(**values, **extra)
+            cluster.wait_until(lambda: node.assess_readiness().ready)
+            assert node.status().state["promoted_at_lsn"] == extra.get("promoted_at_lsn", 0)

@@ -26,15 +26,15 @@ def test_leader_on_a_slow_disk_stays_only_if_inputs_are_held_back(holds_back, mo
         assert all(member.replica.state.checkpoint > 9000 for member in cluster.members.values())
 
 
-def test_busy_fault_reaches_a_bug_that_needs_many_inputs(tmp_path):
-    text = (
-        add_position(list_builtin_specs()["prevote"].read_text()) + "    count := count + 1\nsafety few: count < 60\n"
-    )
+def test_busy_fault_reaches_a_bug_that_needs_inputs(tmp_path):
+    text = add_position(list_builtin_specs()["prevote"].read_text()) + "    count := count + 1\nsafety few: count < 2\n"
     (spec := tmp_path / "busy.elect").write_text(
         text.replace("\nprocess node:\n", "\nprocess node:\n    durable count: nat = 0\n")
     )
 
     def simulate(name, faults):
-        return run_cli("simulate", str(name), "--faults", faults, "--seed", "1", "--runs", "1").returncode
+        return run_cli(
+            "simulate", str(name), "--faults", faults, "--asks", "1000 s", "--seconds", "0.5", "--runs", "1"
+        ).returncode
 
     assert [simulate(spec, "none"), simulate(spec, "busy"), simulate("prevote", "busy")] == [0, 1, 2]

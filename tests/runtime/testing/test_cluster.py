@@ -162,3 +162,54 @@ def test_each_node_of_a_built_in_spec_can_be_elected(spec, names, tmp_path, monk
     with importlib.import_module(f"tested_{spec}.testing").Cluster(names, timeout=0) as cluster:
         tokens = [cluster.elect(name) for name in names[:2] * 2]
     assert tokens == sorted(set(tokens))
+
+
+@pytest.mark.parametrize("bootstrap", ["quorum", "all", "command"])
+@pytest.mark.parametrize(("floor", "lowest"), [(1000, 1001), ("clock", 10**15)])
+def test_settings_of_the_first_start_apply(bootstrap, floor, lowest):
+    settings = {"bootstrap": bootstrap, "tokens-above": floor}
+    with Cluster(3, settings, timeout=0) as cluster, Election(cluster.config("node1")) as election:
+        assert (election.snapshot().unavailable is None) == (bootstrap != "command")
+        cluster.crash("node3")
+        assert cluster.elect("node1") >= lowest
+
+
+def test_node_rejoins_after_a_lost_disk_only_with_every_member():
+    with Cluster(3, {"bootstrap": "all"}, timeout=0) as cluster:
+        first = cluster.elect("node1")
+        cluster.lose_disk("node1")
+        cluster.pause("node3")
+        with Election(cluster.config("node1")) as election:
+            cluster.advance(3)
+            assert election.call(Node.status).rejoining.waiting_for == ("node3",)
+            cluster.resume("node3")
+            assert cluster.elect("node1") > first
+
+
+@pytest.mark.parametrize("bootstrap", ["all", "command"])
+def test_cluster_that_loses_all_disks_starts_again_unless_it_needs_init(bootstrap):
+    with Cluster(3, {"bootstrap": bootstrap}, timeout=0) as cluster:
+        cluster.elect("node1")
+        for change in (cluster.lose_disk, cluster.restart):
+            for name in cluster.names:
+                change(name)
+        with pytest.raises(TimeoutError, match="`init`") if bootstrap == "command" else contextlib.nullcontext():
+            assert cluster.elect("node2") == 1
+
+
+def test_leader_whose_disk_hangs_gives_way_until_it_recovers():
+    with Cluster(timeout=0) as cluster, Election(cluster.config("node1")) as election:
+        cluster.elect("node1")
+        with pytest.raises(ValueError, match="write"):
+            cluster.slow_disk("node1", -1)
+        cluster.slow_disk("node1", 3600)
+        cluster.wait_until(lambda: election.snapshot().unavailable)
+        assert cluster.wait_for_leader() != "node1"
+        cluster.slow_disk("node1", 0)
+        assert cluster.elect("node1") == election.token()
+
+
+def test_settings_that_need_ports_or_files_are_named(caplog, tmp_path):
+    with Cluster(3, {"http": "127.0.0.1:1", "trace": str(tmp_path / "{node}")}, timeout=0) as cluster:
+        assert cluster.elect("node1") == 1
+    assert "`http`, `trace`" in caplog.text and not list(tmp_path.iterdir())
