@@ -34,6 +34,7 @@ needs_linux = pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
 REQUIREMENTS = {
     "broken_links": [pytest.mark.external("network-tools")],
     "cluster": [needs_linux, pytest.mark.external("ray")],
+    "inputs": [needs_linux],
     "locks": [needs_linux, pytest.mark.external("redis", "postgresql")],
     "peers": [pytest.mark.external("spin")],
     "regressions": [needs_clone],

@@ -77,7 +77,7 @@ RUNS = {
         "--out {directory}", {"NODES": (2,), "TERMS": (1,), "TERMS_FOR_FAULTS": 1, "FAULTS": ("restart",)}, saves=False
     ),
     "handover": TinyRun("--trials 1", saves=False, expected_output="acts as the leader"),
-    "inputs": TinyRun("--seconds 1", has_goals=True, saves=False, expected_output="the leader"),
+    "inputs": TinyRun("--seconds 1 --trials 1 --sync-ms 1", has_goals=True, saves=False, expected_output="Ratio"),
     "intervals": TinyRun("--parts 2 --jobs 1", {"SETTINGS": intervals.SETTINGS[:1]}, saves=False),
     "kept": TinyRun("", {"ROW": "3 nodes, term <= 2", "DEPTH": 6}),
     "lateness": TinyRun("--runs 1", {"list_builtin_specs": lambda _: {"tiny": TINY_TIMED_SPEC}}, saves=False),
