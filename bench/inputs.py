@@ -196,7 +196,7 @@ def format_tables(rows: list[Row]) -> str:
             for row in rows
         ],
     )
-    return f"{availability}\n\n{cost}"
+    return f"{availability}\n{cost}"
 
 
 def main() -> int:
@@ -218,7 +218,7 @@ def main() -> int:
         rows = [asyncio.run(measure(Path(name), ms, options.seconds, options.trials)) for ms in options.sync_ms]
     is_met = all(row.losses == 0 and row.ratio <= MAX_FAILOVER_RATIO for row in rows)
     text = (
-        f"{format_tables(rows)}\n\nThe goals were {'met' if is_met else 'missed'}, with {options.seconds:g} s of load "
+        f"{format_tables(rows)}\nThe goals were {'met' if is_met else 'missed'}, with {options.seconds:g} s of load "
         f"and medians of {options.trials} failovers. The load average was {load:.1f} at the start.\n\n"
         f"{describe_machine()}"
     )
