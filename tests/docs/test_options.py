@@ -51,5 +51,14 @@ def test_documented_options_exist() -> None:
         assert option in known | _OTHERS, f"no command has {option}"
 
 
-_OTHERS = {"--authority-key", "--days", "--grace", "--prefer-binary", "--strict", "--node", "--listen-client-http-urls"}
+_OTHERS = {
+    "--authority-key",
+    "--days",
+    "--grace",
+    "--interval",
+    "--prefer-binary",
+    "--strict",
+    "--node",
+    "--listen-client-http-urls",
+}
 """Options of other tools, and of nodes, that the docs name in the running text."""

@@ -316,7 +316,8 @@ class SimulateOptions:
             "restarts with other timers), late (late first starts), list (an emptied node has another member list), "
             "slow (slow writes), sync (failing writes), delete (the state files of running nodes are deleted), "
             "members (membership change), return (a replaced node restarts with an empty disk), move (a node gets a "
-            "new address), upgrade, lie (a disk loses an acknowledged write), or none.",
+            "new address), busy (steady durable inputs on every node), upgrade, "
+            "lie (a disk loses an acknowledged write), or none.",
             metavar="LIST",
             shown="the faults that the spec allows",
         ),

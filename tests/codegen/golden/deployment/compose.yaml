@@ -7,6 +7,7 @@ x-node: &node
   build: .
   restart: unless-stopped
   working_dir: /etc/raft-election
+  # Keep this at least 5 s above the setting `handover` (5 s by default), or a leader is killed while it hands over.
   stop_grace_period: 10s
   read_only: true
   cap_drop: [ALL]

@@ -79,6 +79,7 @@ spec:
       labels: {app.kubernetes.io/name: raft-election, app.kubernetes.io/component: node}
     spec:
       automountServiceAccountToken: false
+      # Keep this at least 5 s above the setting `handover` (5 s by default), or a leader is killed while it hands over.
       terminationGracePeriodSeconds: 10
       affinity:
         podAntiAffinity:
