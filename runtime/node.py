@@ -77,15 +77,17 @@ MAX_CHECK_INTERVAL_SECONDS = 1.0
 class Node:
     """A running node. Create it with `open_node`. Its application API works from any thread, except `leadership`."""
 
+    disk: NodeDisk
+    """The open state file, which `open_node` sets."""
+
     def __init__(
         self,
         settings: Settings,
         replica: Replica,
         transport: TcpTransport | CoordinationTransport,
         failed: asyncio.Future[None],
-        disk: NodeDisk,
     ) -> None:
-        self.settings, self.disk = settings, disk
+        self.settings = settings
         self.blocks = RunningBlocks(settings.me, replica)
         self.terms = OpenTerms(settings.me, self.blocks)
         self.stalls = StallWarning(settings.me, replica.process)
@@ -129,7 +131,7 @@ class Node:
             self.settings, replica, transport, self.loop, self._describe_slow_writes, lambda: self.exchange.publish()
         )
         get_leader = self.announcer.leaders.get_leader_name
-        queue = InputQueue(replica, self.loop, self.disk)
+        queue = InputQueue(replica, self.loop, lambda: self.disk)
         self.exchange: Exchange = Exchange(
             self.settings.me, replica, queue, self.feeds, self._list_names, get_leader, self._list_unrestored
         )
@@ -148,7 +150,6 @@ class Node:
         disk.monitor.durations, disk.monitor.slow_count = self.disk.monitor.durations, self.disk.monitor.slow_count
         if wiring.rejoiner is not None and self.rejoiner is not None:
             wiring.rejoiner.completed = self.rejoiner.completed
-        self.disk = disk
         self._attach(wiring.replica, wiring.transport, failed)
         self.blocks.attach(wiring.replica)
         self.withdrawal.attach(wiring.replica)
@@ -564,10 +565,10 @@ async def open_node(
         wiring = Wiring(settings, process, everyone, store, service, record, fail, host)
         replica, transport = wiring.replica, wiring.transport
         stack.callback(replica.close)  # A node that cannot listen must not look healthy.
-        wiring.node = node = reopens or create_node(settings, replica, transport, failed, disk)
+        wiring.node = node = reopens or create_node(settings, replica, transport, failed)
         if reopens is not None:
             node._reopen(wiring, disk, failed)
-        node.tasks = wiring.tasks
+        node.disk, node.tasks = disk, wiring.tasks
         stack.callback(node.exchange.abandon_inputs)
         disk.writes.on_failure = replica.stop
         node.mode, node.rejoiner, node.admission = wiring.mode, wiring.rejoiner, wiring.admission

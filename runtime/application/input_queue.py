@@ -62,10 +62,10 @@ class _Input(NamedTuple):
 class InputQueue:
     """The inputs of one replica whose steps have not been taken yet, in the order of their arrival."""
 
-    def __init__(self, replica: Replica, loop: Clock, disk: DiskLoad) -> None:
+    def __init__(self, replica: Replica, loop: Clock, get_disk: Callable[[], DiskLoad]) -> None:
         self.is_full = False
         """Whether to refuse further inputs. It changes between turns, so a single burst of any size is accepted."""
-        self._replica, self._loop, self._disk = replica, loop, disk
+        self._replica, self._loop, self._get_disk = replica, loop, get_disk
         process = replica.process
         self._lease_seconds = find_leader_timeout(process)
         self._turn_seconds = min(self._lease_seconds * TURN_FRACTION, MAX_TURN_SECONDS)
@@ -104,7 +104,7 @@ class InputQueue:
             replica.counts.input_waits.add(max(0.0, started_at - arrived_at))
             take()
             count += 1
-            may_write = may_write and (replica.store_count == store_count or self._disk.has_open_write)
+            may_write = may_write and (replica.store_count == store_count or self._get_disk().has_open_write)
         if has_written := replica.store_count != store_count:
             self._is_writing = True
         if has_written or not self._waiting:
@@ -135,7 +135,7 @@ class InputQueue:
     def _may_write(self) -> bool:
         if self._is_writing:
             return False
-        now, seconds = self._loop.time(), self._disk.write_seconds
+        now, seconds = self._loop.time(), self._get_disk().write_seconds
         if seconds < min(self._lease_seconds * FAST_WRITE_FRACTION, MAX_TURN_SECONDS):
             return True
         renewed_at = self._estimate_renewal(now)
@@ -145,7 +145,7 @@ class InputQueue:
         if self._held_since is None:
             self._held_since = max(self._written_at, renewed_at + self._heartbeat_seconds)
         is_overdue = now >= self._held_since + min(MAX_HOLD_WRITES * seconds, MAX_HOLD_LEASES * self._lease_seconds)
-        return is_overdue or (is_fresh and self._disk.is_idle)
+        return is_overdue or (is_fresh and self._get_disk().is_idle)
 
     def _estimate_renewal(self, now: float) -> float:
         """Return the time from which the leader's lease counts, or `now` if no quorum has to renew it."""

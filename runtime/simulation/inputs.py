@@ -16,7 +16,7 @@ class SimulatedInputs:
         self.write_seconds = 0.0
         self._replica, self._disk = replica, disk
         self._write_began_at: float | None = None
-        self._queue = InputQueue(replica, replica.clock, self)
+        self._queue = InputQueue(replica, replica.clock, lambda: self)
 
     @property
     def is_idle(self) -> bool:
