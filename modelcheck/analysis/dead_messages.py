@@ -18,7 +18,7 @@ the search has more states.
 from __future__ import annotations
 
 import math
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from functools import cache, partial
 from itertools import product
@@ -37,7 +37,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Local as Parameter
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import contains_node, find_nodes
+from oneleader.spec.traversal import contains_node, find_nodes, find_reads
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -57,6 +57,8 @@ MAX_PROJECTED_STATES = 4_000
 """The maximum number of projected states. The variables with the largest domains are dropped until it is met."""
 MAX_DISTINCT_MESSAGES = 2_000
 """The maximum number of distinct messages to one receiver. With more, the analysis gives up."""
+MAX_GUARD_STATES, MAX_GUARD_MESSAGES, MAX_GUARD_PAIRS = 400, 20_000, 80_000
+"""The same two limits if only the variables of guards are kept, and the limit on the product of the two numbers."""
 BUDGET_STEPS = 5 * DEFAULT_BUDGET_STEPS
 """A larger budget, because most steps are memoized, and searches whose messages carry sets rarely finish without it."""
 
@@ -84,7 +86,7 @@ Place = tuple[str, str | int]
 
 
 def find_dead_messages(
-    model: Model, above: frozenset[Place] = frozenset(), until: float = math.inf, *, covers: bool = True
+    model: Model, above: frozenset[Place] = frozenset(), until: float = math.inf, *, covers: bool = True, prefers_guards: bool = False
 ) -> tuple[DeadMessages, ...]:
     """Find the dead messages of each process type that receives messages.
 
@@ -93,6 +95,8 @@ def find_dead_messages(
         above: The numbers that may exceed their bounds. All larger values are abstracted to one value, `UnknownAbove`.
         until: The deadline, as a `time.monotonic()` value.
         covers: Whether coverage matters, so that executing any statement counts as a reaction.
+        prefers_guards: Whether to keep the variables that the guards of message handlers read, instead of the smallest
+            ones. That is quicker and rarely gives up, but changes the state counts that reports contain.
 
     Returns:
         One entry per receiving process type. The result is empty unless the network is a monotonic message set and no
@@ -105,7 +109,7 @@ def find_dead_messages(
     for kind in model.protocol.kinds:
         if kind.name in receiving:
             try:
-                results.append(_analyze_kind(model, kind.name, above, Budget(BUDGET_STEPS, until), covers))
+                results.append(_analyze_kind(model, kind.name, above, Budget(BUDGET_STEPS, until), covers, prefers_guards))
             except BudgetExceededError as problem:
                 results.append(DeadMessages(kind.name, (), (), {}, str(problem)))
     return tuple(results)
@@ -116,10 +120,12 @@ def observes_network(claims: tuple[ir.Property, ...]) -> bool:
     return contains_node(claims, ir.MessageQuantification)
 
 
-def _analyze_kind(model: Model, kind: str, above: frozenset[Place], effort: Budget, covers: bool) -> DeadMessages:
+def _analyze_kind(model: Model, kind: str, above: frozenset[Place], effort: Budget, covers: bool, prefers_guards: bool) -> DeadMessages:
     """Find the dead messages of one process type. Raises BudgetExceededError."""
     unicast = _find_unicast_messages(model.protocol)
-    _check_universe_size(model, kind, above, unicast)
+    total = _count_messages(model, kind, above, unicast)
+    if total > (MAX_GUARD_MESSAGES if prefers_guards else MAX_DISTINCT_MESSAGES):
+        raise BudgetExceededError(f"one process can receive {total:,} different messages, which is too many to analyse")
     declared = model.protocol.kind(kind)
     clocks = clock_variables(model.protocol)
     sizes = {
@@ -127,6 +133,8 @@ def _analyze_kind(model: Model, kind: str, above: frozenset[Place], effort: Budg
         for v in declared.variables
         if (kind, v.name) not in clocks and not isinstance(v.type, SetType | MapType)
     }
+    if prefers_guards:
+        sizes = _select_guard_variables(model, kind, sizes, min(MAX_GUARD_STATES, MAX_GUARD_PAIRS // max(total, 1)))
     while prod(sizes.values()) > MAX_PROJECTED_STATES:
         del sizes[max(sizes, key=lambda name: sizes[name])]
     domains = {v.name: _domain(model, kind, v, above) for v in declared.variables if v.name in sizes}
@@ -147,6 +155,17 @@ def _analyze_kind(model: Model, kind: str, above: frozenset[Place], effort: Budg
     return DeadMessages(kind, ordered, tuple(domains[v] for v in ordered), dead)
 
 
+def _select_guard_variables(model: Model, kind: str, sizes: dict[str, int], max_states: int) -> dict[str, int]:
+    """Keep the variables that most guards of message handlers read, with the sizes of their domains."""
+    handlers = (handler for pairs in model.receivers.values() for handler, _ in pairs if handler.kind == kind)
+    uses = Counter(name for handler in handlers for _, name in find_reads(model.protocol, handler.guard or ()))
+    kept: dict[str, int] = {}
+    for name in sorted(sizes, key=lambda name: (-uses[name], not model.kinds[kind].variable(name).durable)):
+        if uses[name] and prod(kept.values()) * sizes[name] <= max_states:
+            kept[name] = sizes[name]
+    return kept
+
+
 def _swap_with_first(
     model: Model, receiver: Name, variables: tuple[str, ...], of_first: dict[Local, frozenset[Packet]]
 ) -> dict[Local, frozenset[Packet]]:
@@ -159,8 +178,8 @@ def _swap_with_first(
     return {rename_values(types, local, swap): renamed[packets] for local, packets in of_first.items()}
 
 
-def _check_universe_size(model: Model, kind: str, above: frozenset[Place], unicast: frozenset[str]) -> None:
-    """Raise BudgetExceededError if a process can receive too many distinct messages.
+def _count_messages(model: Model, kind: str, above: frozenset[Place], unicast: frozenset[str]) -> int:
+    """Return the number of distinct messages that a process can receive.
 
     They are counted without being enumerated, because one message can have more argument values than fit in memory.
     """
@@ -175,8 +194,7 @@ def _check_universe_size(model: Model, kind: str, above: frozenset[Place], unica
             total += combinations * (
                 model.size(message.sender) - (message.sender == kind and message.name not in unicast)
             )
-    if total > MAX_DISTINCT_MESSAGES:
-        raise BudgetExceededError(f"one process can receive {total:,} different messages, which is too many to analyse")
+    return total
 
 
 def _domain(model: Model, kind: str, variable: ir.Variable, above: frozenset[Place]) -> tuple[Value, ...]:

@@ -63,7 +63,7 @@ class Reductions:
 
 
 def compute_reductions(
-    model: Model, wanted: frozenset[str] = ALL, seconds: float = 0.0, *, covers: bool = True, deadline: float = math.inf
+    model: Model, wanted: frozenset[str] = ALL, seconds: float = 0.0, *, covers: bool = True, deadline: float = math.inf, prefers_guards: bool = False
 ) -> Reductions:
     """Run the analyses for the requested reductions.
 
@@ -73,6 +73,7 @@ def compute_reductions(
         seconds: The time limit of the search, of which the analyses may use half, or 0 for no limit.
         covers: Whether coverage must be preserved. Liveness checks do not need it.
         deadline: The value of `time.monotonic()` at which the analyses give up in any case.
+        prefers_guards: As in `find_dead_messages`.
 
     Returns:
         The reductions that apply. An analysis that gives up is noted in `left_out`.
@@ -95,7 +96,7 @@ def compute_reductions(
         messages = (
             find_shifted_dead_messages(model, epochs, until, covers=covers)
             if epochs
-            else find_dead_messages(model, until=until, covers=covers)
+            else find_dead_messages(model, until=until, covers=covers, prefers_guards=prefers_guards)
         )
     left_out += [f"{DEAD_MESSAGES} off for {dead.kind}: {dead.left_out}" for dead in messages if dead.left_out]
     symmetry = any(not kind.ordered and size > 1 for kind, size in zip(model.protocol.kinds, model.sizes, strict=True))

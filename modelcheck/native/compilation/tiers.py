@@ -55,7 +55,7 @@ def plan_tiers(program: Program, max_level: str = OPTIMISED) -> list[Tier]:
     if not program.is_separable:
         return [Tier(Target(program.text, max_level), 0.0)]
     specialized = replace(program, loads_start=True) if program.has_constants else program
-    start = array("Q", program.start).tobytes() if program.has_constants else b""
+    start = array("Q", program.start).tobytes() if specialized.loads_start else b""
     model, engine = specialized.model_unit, program.engine_unit
     tiers = [
         Tier(

@@ -28,12 +28,15 @@
 #define TOO_MUCH (MODEL_PROPERTIES - 1) /* pseudo-property: a state represents too many; stops the search */
 #define MOST_MOVES (8 * MOST_HELD)
 #define HELD_SLOTS (2 * MOST_HELD)
+#ifndef CACHE_FACTOR
+#define CACHE_FACTOR 1
 #define FEW_ENDS 6
-#define ENDS_KNOWN ((1 << 21) / sizeof(struct ends) + 1)
-#define GRAPHS_KNOWN ((1 << 21) / sizeof(struct known_graph) + 1)
-#define KNOWN_HELD (1 << 16)
-#define KNOWN_MOVES (1 << 18)
-#define CIRCLES_KNOWN ((1 << 21) / sizeof(struct circle) + 1)
+#endif
+#define ENDS_KNOWN ((CACHE_FACTOR << 21) / sizeof(struct ends) + 1)
+#define GRAPHS_KNOWN ((CACHE_FACTOR << 21) / sizeof(struct known_graph) + 1)
+#define KNOWN_HELD (CACHE_FACTOR << 16)
+#define KNOWN_MOVES (CACHE_FACTOR << 18)
+#define CIRCLES_KNOWN ((CACHE_FACTOR << 21) / sizeof(struct circle) + 1)
 
 /* A local state of a process. It is reached by invisible steps, followed by one visible step if `is_heard` is set. */
 struct held {
