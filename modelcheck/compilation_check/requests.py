@@ -10,6 +10,7 @@ from itertools import groupby
 
 from oneleader.modelcheck.analysis.abstraction import Abstraction
 from oneleader.modelcheck.analysis.compared_constants import find_thresholds
+from oneleader.modelcheck.analysis.flooding import FLOODING
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
@@ -18,12 +19,14 @@ from oneleader.modelcheck.compilation_check.abstraction import AbstractionCompar
 from oneleader.modelcheck.compilation_check.comparison import DifferenceError
 from oneleader.modelcheck.compilation_check.compiled import CompiledComparison
 from oneleader.modelcheck.compilation_check.constants import compare_assignments
+from oneleader.modelcheck.compilation_check.flooding import FloodingComparison
 from oneleader.modelcheck.compilation_check.partial_order import PartialOrderComparison
 from oneleader.modelcheck.compilation_check.plain import PlainComparison
 from oneleader.modelcheck.compilation_check.report import OPTIONS, find_avoiding_option, report_difference
 from oneleader.modelcheck.native.bindings.engine import Explorer, build_explorer
 from oneleader.modelcheck.native.compilation.build import CompilationError, identify_compilers
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.properties import list_checked_properties
 from oneleader.modelcheck.source_check.pending import require_check
 
 BUDGET_STEPS = DEFAULT_BUDGET_STEPS = 8_000
@@ -42,7 +45,8 @@ TYPICAL_PROCESSES = 3
 
 def request_search_check(explorer: Explorer, outcome: Outcome, run: RunContext) -> None:
     """Request the check of a safety search, unless it has found a violation or was cut short."""
-    if outcome.status in (Status.EXHAUSTED, Status.DEPTH) and not outcome.violations:
+    has_all_short_runs = outcome.status is Status.DEPTH and not explorer.reductions.partial_order
+    if (outcome.status is Status.EXHAUSTED or has_all_short_runs) and not outcome.violations:
         request_safety_check(explorer, run)
 
 
@@ -53,6 +57,25 @@ def request_safety_check(explorer: Explorer, run: RunContext) -> None:
         return (PartialOrderComparison if compiled.reductions.partial_order else PlainComparison)(compiled)
 
     request_check(explorer, make_comparison, partial(build_explorer, explorer.model), run)
+
+
+def request_flooding_check(model: Model, explorer: Explorer, run: RunContext) -> None:
+    """Request the check that a flooded build has all runs and violations of `model`. Raises like `request_check`."""
+
+    def check(budget: int) -> None:
+        try:
+            comparison = FloodingComparison(explorer)
+            safety = {item.name for item in list_checked_properties(model) if item.is_violation}
+            if missing := safety - {item.name for item in explorer.emitted.checked}:
+                raise DifferenceError(comparison.start, f"the property {min(missing)}", "no such property")
+            comparison.check(budget)
+        except DifferenceError as difference:
+            raise report_difference(model, difference, "the flooded model", "--without flooding") from None
+
+    check(0)  # All choices of types and constants share one check, but each has its own initial state.
+    key = _identify_build(explorer)
+    budget = _choose_budget(model, FLOODING, key)
+    require_check(f"flooding {key} {budget}", partial(check, budget), run, is_long=budget >= MIN_FORKED_STEPS)
 
 
 def request_check(
@@ -85,8 +108,7 @@ def request_check(
 
     if model.given:  # All assignments of the constants share one check, but each has its own initial state.
         check(0)
-    code = hashlib.sha256((program.macros + program.model).encode()).hexdigest()
-    key = digest((code, identify_compilers(), _identify(model)))
+    key = _identify_build(explorer)
     budget = _choose_budget(model, (explorer.reductions.names, program.has_liveness), key)
     budget //= LIVENESS_DIVISOR if program.has_liveness or model.lower is not None else 1
     require_check(f"compilation {key} {budget}", partial(check, budget), run, is_long=budget >= MIN_FORKED_STEPS)
@@ -123,6 +145,12 @@ def request_constants_check(models: Sequence[Model], run: RunContext, *, merges_
         group = list(members)
         key = digest((_identify(shared), shared.fixed, [model.given for model in group]))
         require_check(f"constants {key} {budget}", partial(check, group), run, is_long=budget >= MIN_FORKED_STEPS)
+
+
+def _identify_build(explorer: Explorer) -> str:
+    program = explorer.emitted.program
+    code = hashlib.sha256((program.macros + program.model).encode()).hexdigest()
+    return digest((code, identify_compilers(), _identify(explorer.model)))
 
 
 def _identify(model: Model) -> object:

@@ -7,7 +7,6 @@ states of several processes before and after a step. Some of those states are re
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from dataclasses import replace
 from random import Random
 
@@ -25,99 +24,17 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.sharded.search import Distribution
 from oneleader.modelcheck.sharded.worker_pool import LocalPool
-from oneleader.spec.protocol import ProcessKind, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.overrides import check_from
 from oneleader.spec.typechecking.typecheck import check
-from oneleader.spec.types import BoolType, EnumType, IntType, NatType, OptionType, SetType
 from tests.compiler import needs_compiler
 from tests.paths import ROOT
 from tests.properties.engines_support import drawn, everything, referred
-from tests.properties.partial_order_support import hold_against
-from tests.properties.protocols import Explored, bounded, choosing, founding, in_full, texts
+from tests.properties.partial_order_support import commuting_models, draw_claim, hold_against
+from tests.properties.protocols import Explored
 from tests.support.profiles import examples
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
-
-FAULTS = ("none", "restart", "restart", "restart up to 1", "crash", "crash up to 1", "disk loss", "disk loss up to 1")
-
-
-def _facts(text: str, kind: ProcessKind, who: str, after: str = "{}") -> Iterator[str]:
-    """Return statements about a process, which is `n.` or self. With `next({})`, they describe it after a step."""
-    for variable in (one for one in kind.variables if re.search(rf"\b{one.name}:", text)):  # no part of a pair
-        held = after.format(f"{who}{variable.name}")
-        match variable.type:
-            case BoolType():
-                yield from (held, f"not {held}")
-            case EnumType(values):
-                yield from (f"{held} == {value}" for value in values)
-            case IntType(low, high):
-                yield from (f"{held} == {value}" for value in range(low, high + 1))
-            case NatType():
-                yield from (f"{held} == {value}" for value in range(3))
-            case SetType():
-                yield from (f"size({held}) == {value}" for value in range(3))
-            case OptionType():
-                yield from (f"{held} == none", f"{held} != none")
-            case _:
-                pass
-    flags = [f"up({who.rstrip('.') or 'self'})", *(f"{who}armed({timer.name})" for timer in kind.timers)]
-    yield from (f"{negated}{after.format(flag)}" for flag in flags for negated in ("", "not "))
-
-
-def _claim(protocol: Protocol, number: int, chance: Random) -> str:
-    word = chance.choice(["reachable", "safety", "step", "step"])
-
-    def said(kind: ProcessKind, who: str) -> str:
-        times = ["{}", "next({})"] if word == "step" else ["{}", "{}"]
-        return " and ".join(chance.choice(list(_facts(protocol.source.text, kind, who, time))) for time in times)
-
-    own = chance.choice(protocol.kinds) if chance.random() < 0.7 else None
-    body, names = said(own, "") if own else "true", {own.name: ["self"]} if own else {}
-    quantifiers = ""
-    for other in range(chance.randint(0, 2) if own else chance.randint(2, 3)):
-        kind, name = chance.choice(protocol.kinds), f"other{other}"
-        apart = "".join(f"{name} != {before} and " for before in names.get(kind.name, ()) if chance.random() < 0.6)
-        names.setdefault(kind.name, []).append(name)
-        quantifiers += (
-            f"{chance.choice(['exists', 'exists', 'exists', 'forall', 'not exists'])} {name} in {kind.name}: "
-        )
-        body += f" and {apart}{said(kind, f'{name}.')}"
-    at = f" at {own.name}" if own and len(protocol.kinds) > 1 else ""
-    return f"{word} aimed{number}{at}: {'' if word == 'reachable' else 'not '}({quantifiers}{body})\n"
-
-
-def _relate_to_history(protocol: Protocol, chance: Random) -> Iterator[str]:
-    """Yield properties that relate the variables of one process to the leadership history and the messages."""
-    events = ["exists earlier led with its_token: true"] if protocol.leader else []
-    if chance.random() < 0.3:  # A property about messages turns off parts of the reduction.
-        for name, fields in re.findall(r"^message (\w+)\((.*)\)", protocol.source.text, flags=re.MULTILINE):
-            names = ", ".join(f"field{number}" for number in range(fields.count(":")))
-            events.append(f"exists {name}({names}) from origin to target: true")
-    for number, event in enumerate(events * 3):
-        kind = chance.choice(protocol.kinds)
-        at = f" at {kind.name}" if len(protocol.kinds) > 1 else ""
-        fact = chance.choice(list(_facts(protocol.source.text, kind, "")))
-        yield f"reachable related{number}{at}: {fact} and {chance.choice(['', 'not '])}({event})\n"
-
-
-def commuting(text: str, chance: Random) -> str | None:
-    """The protocol on a network that forgets nothing, with more properties; None where a bound is missing."""
-    faults = chance.choice(FAULTS)
-    text = chance.choice([str, str, choosing, str if "disk" in faults else founding])(text)
-    text = re.sub(r"^faults: .*\n", "", text, flags=re.MULTILINE)
-    world = f"network: loss, duplication, reordering\nfaults: {faults}"
-    text = re.sub(r"^network: .*", world, text, flags=re.MULTILINE)
-    if (model := bounded(text)) is None:
-        return None
-    claims = [_claim(model.protocol, number, chance) for number in range(16)]
-    return "".join([text, *claims, *_relate_to_history(model.protocol, chance)])
-
-
-def commuting_models(limit: int = 1500) -> st.SearchStrategy[Explored]:
-    changed = st.builds(commuting, texts(), st.integers(0, 2**32).map(Random))
-    found = changed.map(lambda text: text and in_full(text, limit))
-    return found.filter(lambda found: bool(found) and len(found.graph.successors) > 20)
 
 
 @settings(drawn, max_examples=examples(3))
@@ -154,7 +71,7 @@ def test_por_matches_full_search_on_builtin_specs(name, row, faults, monkeypatch
     path, chance = ROOT / "spec" / "protocols" / f"{name}.elect", Random(row + faults)
     text = re.sub(r"^faults: .*", f"faults: {faults}", path.read_text(encoding="utf-8"), flags=re.MULTILINE)
     protocol, _ = check(Source(str(path), text))
-    protocol, _ = check(Source(str(path), text + "".join(_claim(protocol, number, chance) for number in range(60))))
+    protocol, _ = check(Source(str(path), text + "".join(draw_claim(protocol, number, chance) for number in range(60))))
     model = build_models(protocol, check_from(row, protocol, "row"), Options())[0]
     unseeing = tuple(one for one in model.protocol.properties if not observes_network((one,)))
     model = replace(model, protocol=replace(model.protocol, properties=unseeing))

@@ -15,8 +15,7 @@ from oneleader.modelcheck.native.generation.rows import block_masks, merge_masks
 from oneleader.modelcheck.native.states.packing import pack_rows
 from oneleader.modelcheck.semantics.model import Model
 
-LARGER_CACHES = "#define FEW_ENDS 24\n#define CACHE_FACTOR 8\n"
-"""Flooding makes the local graphs larger and fewer, so it pays to keep them."""
+FLOODED_MACRO = "#define IS_FLOODED 1\n"
 
 
 def emit_floodable(model: Model, run: RunContext) -> ModelSource:
@@ -28,7 +27,9 @@ def emit_floodable(model: Model, run: RunContext) -> ModelSource:
     safety = keep_only_safety(model)
     reductions = find_reductions(safety, ALL, 0.0, run, prefers_guards=True)
     source = emit(safety, replace(reductions, partial_order=True))
-    return replace(source, program=replace(source.program, macros=LARGER_CACHES + source.program.macros, loads_start=True))
+    return replace(
+        source, program=replace(source.program, macros=FLOODED_MACRO + source.program.macros, loads_start=True)
+    )
 
 
 def flood(source: ModelSource, types: Collection[str]) -> ModelSource:

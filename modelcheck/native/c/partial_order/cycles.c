@@ -14,7 +14,8 @@ static inline void step_circled(struct graph *g, const uint64_t *rows, const uin
         sending[i] = wanted ? row[i] | (after[i] & wanted[i]) : after[i];
         leaves |= wanted ? 0 : (row[i] ^ first->row[i]) & (lasting_bits[KIND_OF(p)][i] | led_bits[KIND_OF(p)][i]);
     }
-    if (leaves)
+    /* Most flooded messages only cause a reply that is dead or in flight. Such a loop adds nothing to any path. */
+    if (leaves || (IS_FLOODED && same_words(sending, g->held[g->at].row, WORDS_OF(p))))
         return;
     const uint32_t to = held_number(g, row, first->world, 0);
     move_add(g, to, same_words(row, sending, WORDS_OF(p)) ? to : held_number(g, sending, first->world, 1));

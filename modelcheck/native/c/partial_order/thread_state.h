@@ -28,13 +28,15 @@
 #define TOO_MUCH (MODEL_PROPERTIES - 1) /* pseudo-property: a state represents too many; stops the search */
 #define MOST_MOVES (8 * MOST_HELD)
 #define HELD_SLOTS (2 * MOST_HELD)
-#ifndef CACHE_FACTOR
-#define CACHE_FACTOR 1
-#define FEW_ENDS 6
+#ifndef IS_FLOODED
+#define IS_FLOODED 0
 #endif
+/* Flooding makes the local graphs larger and fewer, so it pays to keep them. */
+#define CACHE_FACTOR (IS_FLOODED ? 8 : 1)
+#define FEW_ENDS (IS_FLOODED ? 24 : 6)
 #define ENDS_KNOWN ((CACHE_FACTOR << 21) / sizeof(struct ends) + 1)
 #define GRAPHS_KNOWN ((CACHE_FACTOR << 21) / sizeof(struct known_graph) + 1)
-#define KNOWN_HELD (CACHE_FACTOR << 16)
+#define KNOWN_HELD (IS_FLOODED ? (1 << 24) / sizeof(struct held) + MOST_HELD : 1 << 16)
 #define KNOWN_MOVES (CACHE_FACTOR << 18)
 #define CIRCLES_KNOWN ((CACHE_FACTOR << 21) / sizeof(struct circle) + 1)
 
