@@ -78,6 +78,16 @@ PROOF_BESIDE_SEARCH_SECONDS = 120.0
 """The search for the invariant of that proof."""
 WITNESS_SEARCH_STATES = 20_000
 """The search for the witnesses and the coverage of a model whose safety is proved."""
+BRIEF_WITNESS_WALK_STEPS, WITNESS_WALK_STEPS = 500_000, 8_000_000
+"""The walks for the witnesses that are then missing: in one model if there are no default walks, and then in all."""
+STATES_BEFORE_FLOODING = 2_000
+"""The exact search of a small cluster with partial-order reduction, after which flooding is tried."""
+FLOOD_SCREENING_STATES = 300
+"""The search for a violation that flooding one more type of message causes. Most need a few dozen states."""
+FLOOD_TRIAL_STATES = 10_000
+"""Each search with which the flooded types are chosen."""
+FLOODED_STATES = 4_000_000
+"""The search with the chosen types, after which the exact one starts."""
 BLOCKING_BOUNDS_SECONDS = 5.0
 """The search for the bounds that make a check vacuous."""
 STANDARD_VIOLATION_SECONDS = 5.0

@@ -56,6 +56,14 @@ class ProcessPool:
                 budget.add_worker(process_id)
         return future
 
+    def send_signal(self, number: signal.Signals) -> None:
+        """Signal the workers of a `process_pool`."""
+        assert isinstance(self._executor, ProcessPoolExecutor)
+        for worker in _list_live_workers(self._executor):
+            assert worker.pid is not None
+            with suppress(ProcessLookupError):
+                os.kill(worker.pid, number)
+
     def map(self, function: Callable[..., T], *iterables: Iterable[Any]) -> Iterator[T]:
         """Start the calls, and return an iterator over their results in order, which raises like `run.wait`."""
         # `Executor.map` cancels its futures when it is abandoned, and Python 3.11 fails on those once a worker is
@@ -93,13 +101,11 @@ def process_pool(
             they have to install a handler for it.
     """
     executor = ProcessPoolExecutor(count, get_context("fork"), _start_worker, (open_worker,))
+    pool = ProcessPool(executor, run)
     try:
-        yield ProcessPool(executor, run)
+        yield pool
     finally:
-        for worker in _list_live_workers(executor):
-            assert worker.pid is not None
-            with suppress(ProcessLookupError):
-                os.kill(worker.pid, stop_signal)
+        pool.send_signal(stop_signal)
         _close_result_writer(executor)
         executor.shutdown(cancel_futures=stop_signal != signal.SIGKILL)
 

@@ -124,6 +124,9 @@ class Outcome:
     """With hash compaction, an upper bound on the probability that a collision caused a state to be missed."""
     abstractions: tuple[str, ...] = ()
     """The abstractions of that reduced search, if it did not use partial-order reduction."""
+    flooded: tuple[str, ...] = ()
+    """The message types that it flooded. `hits` and `covered` then have only what some real runs have reached, and
+    `reached` may name bounds that no real run reaches."""
 
     @property
     def depth(self) -> int:

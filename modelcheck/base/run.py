@@ -226,6 +226,21 @@ def _restore_limits(seconds_left: float, max_optimization: str) -> RunContext:
     return RunContext(max_optimization=max_optimization).within(seconds_left)
 
 
+def call_once_after(seconds: float, call: Callable[[], None], run: RunContext) -> RunContext:
+    """Return a context whose work calls a quick function in this thread, once it has lasted `seconds`."""
+    due, owner = time.monotonic() + seconds, (os.getpid(), threading.get_ident())
+
+    def poll(may_block: bool) -> None:
+        nonlocal due
+        if run.on_poll is not None:
+            run.on_poll(may_block)
+        if time.monotonic() >= due and owner == (os.getpid(), threading.get_ident()):
+            due = math.inf
+            call()
+
+    return replace(run, on_poll=poll)
+
+
 def wait_briefly(futures: Collection[Future[T]], seconds: float = POLL_INTERVAL_SECONDS) -> set[Future[T]]:
     """Wait until a future is done or `seconds` have passed, and return the futures that are done."""
     from concurrent.futures import FIRST_COMPLETED, wait  # It is slow to import, and most checks start no worker.

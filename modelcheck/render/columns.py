@@ -84,9 +84,7 @@ def find_result(name: str, searches: Sequence[Exploration]) -> Result | None:
         entry.result
         for search in searches
         for entry in search.properties
-        if entry.name == name
-        # Where safety is proved, a witness is required only if no other model has one.
-        and not (search.is_proved and entry.kind == PropertyKind.REACHABLE.value and entry.result is Result.UNDECIDED)
+        if entry.name == name and not search.is_optional(entry)
     }
     return next((result for result in PRECEDENCE if result in results), None)
 
@@ -102,7 +100,9 @@ def group_by_properties(columns: Columns, wanted: Result | None) -> dict[tuple[s
     groups: dict[tuple[str, ...], list[Column]] = {}
     properties = collect_properties(columns)
     for column, searches in columns.items():
-        if names := tuple(name for name in properties if find_result(name, searches) is wanted):
+        own = {entry.name for search in searches for entry in search.properties}
+        candidates = (name for name in properties if wanted is not None or name not in own)
+        if names := tuple(name for name in candidates if find_result(name, searches) is wanted):
             groups.setdefault(names, []).append(column)
     return groups
 

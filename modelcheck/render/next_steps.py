@@ -64,6 +64,8 @@ def _suggest_next_steps(exploration: Exploration) -> Iterator[str]:
         if outcome is not None and not exploration.has_shortest_run:
             is_sample = outcome.sampled is not None and not outcome.sampled.is_default
             yield f"{SHORTEST_RUN_ADVICE}{' instead of --sample' if is_sample else ''}."
+    if exploration.stopped_after in NEXT_STEPS:
+        yield NEXT_STEPS[exploration.stopped_after]
     if exploration.answer is not Answer.UNKNOWN:
         return
     if outcome is None:

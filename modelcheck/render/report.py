@@ -134,13 +134,15 @@ def format_exploration(
         yield f"    engine: {exploration.engine}{threads if measured else ''}; reductions: {reductions}"
         if outcome.reduced_after is not None:
             reduction = " and ".join(outcome.abstractions) or "partial-order reduction"
+            reduction += f" and flooding of {', '.join(outcome.flooded)}" if outcome.flooded else ""
             restart_note = f"restarted with {reduction} after {outcome.reduced_after:,} states"
             yield f"    {restart_note}; the counts are those of the reduced search"
         if exploration.is_proved:
             yield "    safety is proved by induction; the counts are those of a brief search for witnesses"
         for bound in sorted(outcome.reached):
             stops = ", and time may stop at it" if model.protocol.clocks is not None else ""
-            yield f"    the bound {bound} was reached; runs that exceed it are not covered{stops}"
+            verb = "may be" if outcome.flooded else "was"
+            yield f"    the bound {bound} {verb} reached; runs that exceed it are not covered{stops}"
         if outcome.status is Status.EXHAUSTED and not outcome.reached:
             is_whole = outcome.reduced_after is None and outcome.omission is None
             yield "    no bound was reached" + (", so this is the entire state space" if is_whole else "")
@@ -329,6 +331,8 @@ def _format_properties(verdict: Verdict) -> Iterator[str]:
     for exploration in verdict.explorations:
         for result in exploration.properties:
             checked_sizes.setdefault(result.name, {})[describe_sizes(exploration.model)] = None
+            if exploration.is_optional(result) and verdict.coverage.complete:
+                continue
             previous = worst.get(result.name)
             if previous is None or order.index(result.result) < order.index(previous.result):
                 worst[result.name] = result

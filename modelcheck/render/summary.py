@@ -20,9 +20,11 @@ from oneleader.modelcheck.render.columns import (
     group_by_column,
     group_by_properties,
     list_explorations,
+    merge_sizes,
 )
 from oneleader.modelcheck.render.conditions import describe_conditions
 from oneleader.modelcheck.render.facts import Summary, format_briefly, format_in_full
+from oneleader.modelcheck.render.interim import describe_walks
 from oneleader.modelcheck.render.labels import describe_timers, name_property, summarize_properties
 from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, join_words
 from oneleader.modelcheck.render.next_steps import list_next_steps, select_blocked_results, suggest_for_conditions
@@ -33,6 +35,7 @@ from oneleader.modelcheck.search.models import describe_fixed_constants, describ
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
 from oneleader.modelcheck.search.walks import WalkViolation
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import PropertyKind
 
@@ -47,6 +50,7 @@ class Findings:
         standard: A standard property that is violated too, if the counterexample is about a declared one.
         unrun_count: The number of planned checks that did not run, because an earlier one ended the command.
         walked: A violation that random walks have found beyond the bounds.
+        walked_models: The models in which they have found none.
     """
 
     verdicts: tuple[Verdict, ...]
@@ -56,6 +60,7 @@ class Findings:
     standard: str | None = None
     unrun_count: int = 0
     walked: WalkViolation | None = None
+    walked_models: tuple[Model, ...] = ()
 
     @property
     def explorations(self) -> list[Exploration]:
@@ -80,6 +85,7 @@ def describe_findings(findings: Findings, width: int = COLUMNS) -> list[str]:
         "",
         *format_section("Bounds", filter(None, [", ".join(list_common_limits(columns))]), width),
         *format_in_full("Assumptions", list_assumptions(columns), width),
+        *format_section("Tested", _list_walks(findings), width),
         *format_section("Timers", describe_timers(protocol), width),
         *format_section("Results", _list_measurements(columns), width),
         *format_in_full("Caveats", list_conditions(findings.explorations), width),
@@ -105,7 +111,9 @@ def summarize_findings(findings: Findings, spec: str, width: int = COLUMNS) -> S
     else:
         claims = [
             *format_section("Holds", _list_results(findings, columns, Result.HOLDS), width),
-            *format_section("Tested", _list_results(findings, columns, Result.TESTED), width),
+            *format_section(
+                "Tested", [*_list_results(findings, columns, Result.TESTED), *_list_walks(findings)], width
+            ),
             *format_section("Reached", _count_witnesses(columns), width),
             *format_section("Unknown", _list_results(findings, columns, Result.UNDECIDED), width),
             *format_section("Results", _list_measurements(columns), width),
@@ -139,6 +147,11 @@ def _list_results(findings: Findings, columns: Columns, wanted: Result) -> Itera
     """Yield the properties that have this result, with the sizes and bounds for which they have it."""
     for names, selected in group_by_properties(columns, wanted).items():
         yield from _format_scopes(summarize_properties(findings.decisive.protocol, names), selected)
+
+
+def _list_walks(findings: Findings) -> list[str]:
+    is_violated = findings.violated is not None or findings.walked is not None
+    return [] if is_violated else describe_walks(findings.walked_models, findings.explorations)
 
 
 def _format_scopes(subject: str, columns: Sequence[Column]) -> Iterator[str]:
@@ -227,11 +240,11 @@ def _state_bounded_answer(findings: Findings) -> str:
     conditions = [describe_conditions(findings.explorations)]
     if chosen := describe_fixed_constants(findings.explorations[0].model):
         conditions.insert(0, f"only for {chosen}")
-    proved = (
-        describe_cluster(item.model.protocol, item.model.sizes) for item in findings.explorations if item.is_proved
-    )
-    if clusters := list(dict.fromkeys(proved)):
-        conditions.append(f"safety by proof for {join_words(clusters)}")
+    proved = [item.model for item in findings.explorations if item.is_proved]
+    flooded = [item.model for item in findings.explorations if item.is_flooded]
+    for method, models in (("flooding", flooded), ("proof", proved)):
+        if clusters := dict.fromkeys(describe_cluster(model.protocol, model.sizes) for model in models):
+            conditions.append(f"safety by {method} for {join_words(merge_sizes(clusters))}")
     caveat = f" ({'; '.join(filter(None, conditions))})" if any(conditions) else ""
     if findings.answer is Answer.HOLDS:
         return f"{Answer.HOLDS.value}{caveat}"

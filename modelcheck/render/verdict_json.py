@@ -122,7 +122,7 @@ def _convert_exploration(exploration: Exploration) -> ExplorationPart:
         properties=[_convert_property(finding) for finding in exploration.properties],
         future=[_convert_liveness(finding) for finding in exploration.liveness],
         trace=None if exploration.trace is None else trace_to_json(exploration.trace),
-        method="proof" if exploration.is_proved else UNSET,
+        method="proof" if exploration.is_proved else "flooding" if exploration.is_flooded else UNSET,
     )
 
 
@@ -140,6 +140,7 @@ def _convert_search(outcome: Outcome) -> Search:
         bytes=outcome.bytes,
         sampled=UNSET if sampled is None else SampledPart(sampled.seed, sampled.walks, is_shortest),
         reduced_after=UNSET if outcome.reduced_after is None else outcome.reduced_after,
+        flooded=list(outcome.flooded) or UNSET,
         chance_of_omission=UNSET if outcome.omission is None else outcome.omission,
     )
 

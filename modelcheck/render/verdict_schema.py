@@ -247,6 +247,12 @@ class Search(Part):
             "the search restarted with it. The other counts then refer to the reduced search."
         ),
     ] = UNSET
+    flooded: Annotated[
+        list[str] | UnsetType,
+        with_description(
+            "The message types of a flooded search. `bounds_reached` may then name bounds that no real run reaches."
+        ),
+    ] = UNSET
     chance_of_omission: Annotated[
         float | UnsetType,
         with_description(
@@ -297,8 +303,10 @@ class ExplorationPart(Part):
     method: (
         Annotated[
             str,
-            one_of("proof"),
-            with_description("Present if a proof decided safety. `search` then only looked for witnesses."),
+            one_of("proof", "flooding"),
+            with_description(
+                "Present unless an exact search decided safety. After a proof, `search` only looked for witnesses."
+            ),
         ]
         | UnsetType
     ) = UNSET

@@ -46,7 +46,7 @@ class AbstractingSearch(SearchSequence):
         self._abstraction = abstraction
 
     def run(self, watch: Watch | None = None) -> Outcome:
-        outcome = self._run_first_search(self._plain, watch, self._after)
+        outcome = self._announce_if_large(self._run_first_search(self._plain, watch, self._after))
         if outcome.status is Status.DEPTH:
             outcome = self._run_abstraction(outcome, watch)
         return replace(outcome, seconds=self._elapsed_seconds)

@@ -12,10 +12,12 @@ from contextlib import AbstractContextManager, ExitStack
 from dataclasses import replace
 from typing import Self
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Status, Watch
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.native.bindings.engine import SHORT_SEARCH_STATES
 from oneleader.modelcheck.native.generation.partial_order import TOO_MUCH
+from oneleader.modelcheck.search.flooded_search import FloodedSearch
 from oneleader.modelcheck.search.shortening import (
     TracedOutcome,
     announce_violation,
@@ -85,6 +87,9 @@ class SearchSequence:
         is_short = outcome.status is Status.DEPTH and 5 * max_states <= SHORT_SEARCH_STATES
         if is_short and (_measure_growth(outcome) or SLOW_GROWTH) < SLOW_GROWTH:
             outcome = self._run_search(plain, watch, 5 * max_states)
+        return outcome
+
+    def _announce_if_large(self, outcome: Outcome) -> Outcome:
         if outcome.status is Status.DEPTH and self._on_large is not None:
             try:
                 self._on_large()
@@ -110,7 +115,7 @@ class RestartingSearch(SearchSequence):
         self._after = after
 
     def run(self, watch: Watch | None = None) -> Outcome:
-        first = self._run_first_search(self._plain, watch, self._after)
+        first = self._announce_if_large(self._run_first_search(self._plain, watch, self._after))
         return self._run_search(self._plain, watch) if first.status is Status.DEPTH else first
 
 
@@ -119,7 +124,7 @@ class ReducingSearch(SearchSequence):
 
     `reduced` compiles the POR search. It receives the names of the properties that already have a witness, and omits
     them, and whether the search will probably be long. `shortening_states` limits the search for the shortest
-    counterexample, unless it is 0.
+    counterexample, unless it is 0. The `flooded` search is tried before a long one with POR.
     """
 
     def __init__(
@@ -130,10 +135,12 @@ class ReducingSearch(SearchSequence):
         shortening_states: int,
         limits: Limits,
         on_large: Callable[[], None] | None = None,
+        flooded: FloodedSearch | None = None,
     ) -> None:
         super().__init__(limits, on_large)
         self._plain = plain
         self._reduced = reduced
+        self._flooded = flooded
         self._after = after
         self._shortening_states = shortening_states
 
@@ -141,7 +148,7 @@ class ReducingSearch(SearchSequence):
         first = self._run_first_search(self._plain, watch, self._after)
         if first.status is not Status.DEPTH:
             return first
-        outcome = self._run_reduced(first, watch)
+        outcome = self._run_reductions(first, watch)
         if outcome is None:
             self._remarks = (ABANDONED_REMARK,)
             outcome = self._run_search(self._plain, watch)
@@ -151,20 +158,41 @@ class ReducingSearch(SearchSequence):
             self.resume_remarks = self._get_last().resume_remarks
         return replace(outcome, seconds=self._elapsed_seconds)
 
-    def _run_reduced(self, first: Outcome, watch: Watch | None) -> Outcome | None:
+    def _run_reductions(self, first: Outcome, watch: Watch | None) -> Outcome | None:
+        """Return the result of the flooded search or the POR search, or None if the latter had to be abandoned."""
+        if self._flooded is not None and self._flooded.is_small:  # An exact search has all witnesses too.
+            brief = self._run_reduced(first, watch, budgets.STATES_BEFORE_FLOODING)
+            if brief is not None and brief.status is not Status.DEPTH:
+                return brief
+        if (first := self._announce_if_large(first)).status is not Status.DEPTH:
+            return first
+        return self._run_flooded(first, watch) or self._run_reduced(first, watch)
+
+    def _run_flooded(self, first: Outcome, watch: Watch | None) -> Outcome | None:
+        """Run the flooded search, or return None if it does not show that safety holds."""
+        if self._flooded is None:
+            return None
+        try:
+            outcome = self._flooded.run(watch)
+        except STOP_ERRORS as error:
+            return replace(first, status=Status.from_error(error))
+        self._elapsed_seconds += self._flooded.seconds
+        return outcome and replace(outcome, hits=first.witnesses, covered=first.covered, reduced_after=first.states)
+
+    def _run_reduced(self, first: Outcome, watch: Watch | None, max_states: int = 0) -> Outcome | None:
         """Run the POR search, or return None if the reduction had to be abandoned.
 
         A `reachable` property often makes more steps visible than all other properties. So an abandoned search is
         retried without the properties for which it found witnesses.
         """
         witnesses = first.witnesses
-        is_long = (_measure_growth(first) or 0) > FAST_GROWTH
+        is_long = not max_states and (_measure_growth(first) or 0) > FAST_GROWTH
         while True:
             try:
                 reduced = self._reduced(frozenset(hit.checked.name for hit in witnesses), is_long)
             except STOP_ERRORS as error:
                 return replace(first, status=Status.from_error(error))
-            outcome = self._run_search(reduced, watch)
+            outcome = self._run_search(reduced, watch, max_states)
             hits = tuple(hit for hit in outcome.hits if hit.checked != TOO_MUCH)
             if len(hits) == len(outcome.hits) or len(hits) > len(outcome.witnesses):
                 covered = first.covered | outcome.covered

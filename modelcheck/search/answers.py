@@ -71,7 +71,8 @@ def iter_property_results(
     *,
     is_proved: bool = False,
 ) -> Iterator[PropertyResult]:
-    complete = outcome.status is Status.EXHAUSTED
+    complete = outcome.status is Status.EXHAUSTED and not outcome.flooded
+    is_safe = is_proved or outcome.status is Status.EXHAUSTED
     hits = {hit.checked.name: hit for hit in outcome.hits}
     for item in list_checked_properties(model):
         if model.for_proofs and item.declared is None:
@@ -80,7 +81,7 @@ def iter_property_results(
         hit = hits.get(item.name)
         if hit is not None:
             result = Result.VIOLATED if item.is_violation else Result.WITNESSED
-        elif not complete and not (is_proved and item.is_violation):
+        elif not complete and not (is_safe and item.is_violation):
             result = Result.UNDECIDED
         else:
             result = Result.HOLDS if item.is_violation else Result.NOT_WITNESSED
@@ -180,6 +181,9 @@ def _format_steps(count: int) -> str:
 
 
 def describe_exhaustive_search(outcomes: list[Outcome]) -> str:
+    if any(outcome.flooded for outcome in outcomes):
+        scope = "" if all(outcome.flooded for outcome in outcomes) else "for some models, "
+        return f"{scope}safety was checked on a flooded network, which has every run within the bounds and more"
     chance = bound_omission_probability(outcomes)
     caveat = "" if chance is None else f", unless hash compaction missed some: {describe_probability(chance)}"
     return f"every reachable state within the bounds was explored{caveat}"

@@ -27,6 +27,8 @@ from oneleader.modelcheck.semantics.model import Model
 if TYPE_CHECKING:
     from concurrent.futures import Future
 
+    from oneleader.modelcheck.base.executor import ProcessPool
+
 MAX_WORKERS = 3
 MEMORY_DIVISOR = 4
 """The workers share this part of the default memory limit, which is what that limit leaves free."""
@@ -50,7 +52,11 @@ class BackgroundExplorer:
         self._progress = mmap.mmap(-1, (len(self._models) + 1) * PROGRESS_BYTES)
         self._futures: dict[int, Future[Any]] = {}
         self._is_started = False
-        self.is_active = False
+        self._pool: ProcessPool | None = None
+
+    @property
+    def is_active(self) -> bool:
+        return self._pool is not None
 
     def __enter__(self) -> Self:
         return self
@@ -78,7 +84,7 @@ class BackgroundExplorer:
         with suppress(OSError, NotImplementedError):  # The system refuses to fork, or has no semaphores.
             pool = self._cleanup.enter_context(process_pool(count, self._open_worker, stop_signal=signal.SIGINT))
             self._futures = {index: pool.submit(call_worker, (index, memory_bytes)) for index in reversed(unclaimed)}
-            self.is_active = True
+            self._pool = pool
 
     def claim(self, model: Model) -> bool:
         """Keep the workers from starting on a model, and return whether one of them has already done so."""
@@ -91,7 +97,7 @@ class BackgroundExplorer:
     def take(self, model: Model, run: RunContext) -> Exploration | None:
         """Wait for a worker's result. Return None if the caller must explore the model. Raises like `run.check`."""
         index = self._models.index(model)
-        future = self._futures.pop(index)
+        future = self._futures[index]
         shown = ""
         while not wait_briefly([future]):
             run.check()
@@ -99,17 +105,28 @@ class BackgroundExplorer:
                 shown = line
                 run.report(line.removeprefix(f"{describe_sizes(model)}: "))
         # After an error, the caller repeats the exploration, and reports the error if it recurs.
-        result = None if future.exception() else future.result()
-        return None if result is None else read(result, _list_shared(model))
+        result = self._read_result(index)
+        del self._futures[index]
+        return result if result is not None and _is_final(result) else None
 
-    def find_violation(self) -> Exploration | None:
-        """Return a violation that a worker has delivered and nobody has taken, without waiting."""
-        for index, future in sorted(self._futures.items()):
-            if future.done() and not future.cancelled() and not future.exception() and future.result() is not None:
-                exploration: Exploration = read(future.result(), _list_shared(self._models[index]))
-                if exploration.answer is Answer.VIOLATED:
-                    return exploration
-        return None
+    def interrupt(self) -> Exploration | None:
+        """Pass Ctrl-C on to the workers, and return a violation that nobody has taken, with its best run so far."""
+        self._claims[:] = bytes([CLAIMED]) * len(self._claims)
+        if self._pool is not None:
+            self._pool.send_signal(signal.SIGINT)
+        with suppress(KeyboardInterrupt):  # A second Ctrl-C ends the wait.
+            for future in self._futures.values():
+                while not wait_briefly([future]):
+                    pass
+        results = filter(None, map(self._read_result, sorted(self._futures)))
+        return next((result for result in results if result.answer is Answer.VIOLATED), None)
+
+    def _read_result(self, index: int) -> Exploration | None:
+        future = self._futures[index]
+        if not future.done() or future.cancelled() or future.exception() or future.result() is None:
+            return None
+        result: Exploration = read(future.result(), _list_shared(self._models[index]))
+        return result
 
     def _read_progress(self, index: int) -> str:
         line = self._progress[index * PROGRESS_BYTES : (index + 1) * PROGRESS_BYTES]
@@ -121,7 +138,7 @@ class BackgroundExplorer:
         return nullcontext(self._work)
 
     def _work(self, task: tuple[int, int]) -> object:
-        """Explore a model in a worker, and return its serialized result if that is final."""
+        """Explore a model in a worker, and return its serialized result if that is final or a violation."""
         index, memory_bytes = task
 
         def report(line: str) -> None:
@@ -136,7 +153,9 @@ class BackgroundExplorer:
             run = replace(self._options.run, report=report, lookahead=None)
             model = self._models[index]
             exploration = self._explore(model, self._options.with_limits(run=run, memory_bytes=memory_bytes))
-            return serialize(exploration, _list_shared(model)) if _is_final(exploration) else None
+            signal.signal(signal.SIGINT, signal.SIG_IGN)
+            is_useful = _is_final(exploration) or exploration.answer is Answer.VIOLATED
+            return serialize(exploration, _list_shared(model)) if is_useful else None
         finally:
             signal.signal(signal.SIGINT, signal.SIG_IGN)
 

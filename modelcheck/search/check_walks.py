@@ -6,7 +6,7 @@ timing. A violation within the bounds ends only a large search, because a small 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
@@ -23,6 +23,7 @@ from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.search.walk_plan import WalkScope
 from oneleader.modelcheck.search.walks import WalkViolation, find_walk_violation
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import defer_checks
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol
@@ -46,6 +47,7 @@ class CheckWalks:
         is_strict: Whether a violation beyond the bounds decides the command.
         on_beyond: Receives such a violation at once, if it does not.
         passed: The searches so far in which safety holds.
+        tested: The models in which the walks have found no violation.
     """
 
     protocol: Protocol
@@ -56,21 +58,22 @@ class CheckWalks:
     on_beyond: Callable[[WalkViolation], None]
     on_remark: RemarkCallback
     passed: list[Exploration] = field(default_factory=list)
+    tested: list[Model] = field(default_factory=list)
     beyond: WalkViolation | None = None
     is_interrupted: bool = False
     _within: tuple[Check, WalkViolation] | None = None
     _has_run: bool = False
     _failures: list[str] = field(default_factory=list)
 
-    def run_before_large_search(self) -> None:
+    def run_before_large_search(self, *safe: Model) -> None:
         """Raise SearchesSuperseded if the search is no longer needed, or KeyboardInterrupt after Ctrl-C."""
-        self.run()
+        self.run(*safe)
         if self._within is not None:
             raise SearchesSuperseded
         if self.is_interrupted:
             raise KeyboardInterrupt
 
-    def run(self) -> None:
+    def run(self, *safe: Model) -> None:
         """Walk only once. A strict command raises SearchesSuperseded at a violation beyond its bounds."""
         if self._has_run or self.scope is None:
             return
@@ -78,10 +81,10 @@ class CheckWalks:
         options = self.options.with_run(
             self.options.run.take_share(TIME_SHARE).within(self.options.limits.seconds or None)
         )
-        safe = [search.model for search in self.passed]
+        safe += tuple(search.model for search in self.passed)
         try:
             if found := find_walk_violation(
-                self.protocol, self.checks, self.scope, options, safe, self._failures.append
+                self.protocol, self.checks, self.scope, options, safe, self._failures.append, self.tested.append
             ):
                 self.is_interrupted = found.outcome.status is Status.CANCELLED
                 self._classify(found)
@@ -114,14 +117,23 @@ class CheckWalks:
             index = self.checks.index(check)
             skipped = (self._report_skipped(earlier, check) for earlier in self.checks[len(verdicts) : index])
             return [*verdicts[:index], *skipped, self._build_verdict(check, self._shorten(found, verdicts))]
-        if self.is_interrupted and len(verdicts) < len(self.checks) and not verdicts[-1].is_interrupted:
-            check = self.checks[len(verdicts)]
-            first = plan_models(self.protocol, check, self.options)[0]
-            return [*verdicts, self._build_verdict(check, report_unstarted(first))]
         failures = ["the random walks were interrupted"] if self.is_interrupted else self._failures
         if self.is_strict and failures and verdicts[-1].answer is Answer.HOLDS:
             return [*verdicts[:-1], replace(verdicts[-1], answer=Answer.UNKNOWN, reason=failures[0])]
         return list(verdicts)
+
+    def report_interruption(self, verdicts: Sequence[Verdict]) -> Iterator[Verdict]:
+        """Yield the verdicts that follow the given ones after a Ctrl-C between searches, with all that has passed."""
+        self.is_interrupted = True
+        if any(verdict.answer is Answer.VIOLATED or verdict.is_interrupted for verdict in verdicts):
+            return
+        for check in self.checks[len(verdicts) :]:
+            models = plan_models(self.protocol, check, self.options)
+            passed = [search for search in self.passed if search.model in models]
+            if missing := [model for model in models if all(search.model != model for search in passed)]:
+                yield self._build_verdict(check, report_unstarted(missing[0]))
+                return
+            yield self._build_verdict(check, replace(passed[-1], stopped_after=Status.CANCELLED))
 
     def _report_skipped(self, check: Check, violated: Check) -> Verdict:
         """Return a verdict for an unfinished check, so that the later ones keep their positions in the JSON."""

@@ -81,6 +81,8 @@ def _reuse_earlier_run(task: _ModelTask, _: RunContext) -> Exploration | Reason:
     accepts_proof = task.options.race is not None and task.safety is None
     if task.earlier_run is None or (exploration := task.earlier_run.load(accepts_proof=accepts_proof)) is None:
         return Reason.INCONCLUSIVE
+    if task.safety is not None and exploration.is_indirect:  # It may lack witnesses that have been found since.
+        return Reason.INCONCLUSIVE
     task.on_remark(REUSE_REMARK)
     return exploration
 
@@ -109,6 +111,8 @@ def _check_safety(task: _ModelTask, run: RunContext) -> Exploration | Reason:
     if task.may_defer and max(task.model.sizes) > SMALL_SIZE and _is_large_success(exploration):
         return replace(exploration, answer=Answer.UNKNOWN, reason=DEFERRED_REASON, is_deferred=True)
     task.safety = exploration
+    if options.on_large_search is not None and exploration.outcome and exploration.outcome.reduced_after is not None:
+        options.on_large_search(task.model)  # Its liveness checks may take long.
     return Reason.INCONCLUSIVE
 
 
@@ -211,8 +215,8 @@ def run_check(
                 break
         if any(result.is_safe for result in results.values()):
             request_constants_check(models, run, merges_orders=options.merges_orders)
-        if results and not is_deferring(options.run):
-            results[number] = _confirm(results[number], run)
+        if results and not is_deferring(options.run) and _confirm(results[number], run) is not results[number]:
+            results[number] = replace(results[number], stopped_after=Status.CANCELLED)  # It may have been announced.
     skipped = tuple(model for number, model in enumerate(models) if number not in results)
     return build_verdict(protocol, check.name, [results[number] for number in sorted(results)], skipped)
 

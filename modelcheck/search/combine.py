@@ -45,15 +45,18 @@ def _compute_coverage(protocol: Protocol, explorations: list[Exploration]) -> Co
     witnessed = {hit.checked.name for outcome in outcomes for hit in outcome.witnesses}
     reachable = list(dict.fromkeys(p.name for e in explorations for p in e.properties if p.kind == REACHABLE))
     missing = tuple((point.label, point.span.line) for number, point in expected if number not in taken)
-    if any(item.is_proved for item in explorations) and all(item.is_safe for item in explorations):
-        complete = not missing and witnessed.issuperset(reachable)  # A longer search could find no more.
+    if any(item.is_indirect for item in explorations):
+        has_all = not missing and witnessed.issuperset(reachable)  # A longer search could find no more.
+        complete = has_all and all(item.is_safe for item in explorations)
+    is_sampled = any(outcome.sampled is not None for outcome in outcomes)
+    is_sampled |= any(item.is_indirect and item.stopped_after is not None for item in explorations)
     return Coverage(
         taken=sum(number in taken for number, _ in expected),
         total=len(expected),
         missing=missing if complete else (),
         unwitnessed=tuple(name for name in reachable if name not in witnessed) if complete else (),
         complete=complete,
-        not_yet=missing if any(outcome.sampled is not None for outcome in outcomes) else (),
+        not_yet=missing if is_sampled else (),
     )
 
 
@@ -65,6 +68,8 @@ def combine_answers(explorations: list[Exploration], coverage: Coverage) -> tupl
             is_optional = exploration.model.for_proofs and not exploration.is_interrupted
             if exploration.answer is answer and not (answer is Answer.UNKNOWN and is_optional):
                 return answer, f"{describe_sizes(exploration.model)}: {exploration.reason}"
+    if any(item.is_interrupted for item in explorations):
+        return Answer.UNKNOWN, "interrupted before the coverage and the compilation checks were complete"
     outcomes = [item.outcome for item in explorations if item.outcome is not None]
     # The chosen constants may well rule out a part of the spec, such as the handlers of a witness.
     chosen = describe_fixed_constants(explorations[0].model) if explorations else ""
@@ -76,9 +81,9 @@ def combine_answers(explorations: list[Exploration], coverage: Coverage) -> tupl
             f"vacuous: a handler, branch or `reachable` property is never reached within the bounds{caveat}",
         )
     reason = describe_exhaustive_search(outcomes)
+    if any(item.is_indirect for item in explorations) and not coverage.complete and not chosen:
+        return Answer.UNKNOWN, "safety holds, but the search for witnesses is incomplete"
     if any(item.is_proved for item in explorations):
-        if not coverage.complete:
-            return Answer.UNKNOWN, "safety is proved, but the search for witnesses is incomplete"
         reason = f"for some models, {PROVED_REASON}"
     if chosen:
         reason += f", only for {chosen}"

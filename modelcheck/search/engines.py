@@ -13,6 +13,7 @@ from dataclasses import field, replace
 from typing import TYPE_CHECKING, Literal
 
 from oneleader.modelcheck.analysis.abstraction import Abstraction, find_abstraction
+from oneleader.modelcheck.analysis.flooding import can_flood
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, steps_commute
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Watch
 from oneleader.modelcheck.base.run import RunContext
@@ -42,6 +43,7 @@ from oneleader.modelcheck.native.states.state_layout import Layout, UnsupportedM
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.adaptive_abstraction import AbstractingSearch
 from oneleader.modelcheck.search.adaptive_por import ReducingSearch, RestartingSearch, Search
+from oneleader.modelcheck.search.flooded_search import FloodedSearch, allows_flooding
 from oneleader.modelcheck.search.memoizing_engine import MemoizingSearch, can_memoize
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
 from oneleader.modelcheck.search.python_engine import PythonSearch
@@ -153,8 +155,9 @@ def prepare_native_engine(model: Model, options: Options, *, is_long: bool = Fal
 
     def abstract(abstraction: Abstraction) -> Search:
         request_abstraction_check(model, abstraction, options.run)
+        exact = replace(options, choice=replace(choice, floods=False), on_large_search=None)
         try:
-            return prepare_native_engine(abstraction.model, replace(options, on_large_search=None), is_long=True).search
+            return prepare_native_engine(abstraction.model, exact, is_long=True).search
         except (CompilerNotFoundError, CompilationError) as problem:
             raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
 
@@ -167,7 +170,13 @@ def prepare_native_engine(model: Model, options: Options, *, is_long: bool = Fal
         if may_abstract and (abstraction := find_abstraction(model)) is not None:
             return AbstractingSearch(plain, abstract, abstraction, after, left, on_large)
         if steps_commute(model):
-            return ReducingSearch(plain, reduced, after, shortening_states, left, on_large)
+            may_flood = choice.floods and _find_native_option(options) is None and allows_flooding(left)
+            flooded = (
+                FloodedSearch(model, left, is_repeatable=choice.is_repeatable)
+                if may_flood and can_flood(model)
+                else None
+            )
+            return ReducingSearch(plain, reduced, after, shortening_states, left, on_large, flooded)
         return plain(left) if on_large is None else RestartingSearch(plain, after, left, on_large)
 
     active_reductions = tuple(sorted(reductions.names - {SYMMETRY}))

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
+from oneleader.modelcheck.analysis.flooding import FLOODING
 from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.base.budgets import WITNESS_SEARCH_STATES
 from oneleader.modelcheck.base.memory import get_default_memory_limit
@@ -130,7 +131,7 @@ def search_with_engine(model: Model, engine: Engine, options: Options, on_remark
 def _name_late_reduction(outcome: Outcome) -> tuple[str, ...]:
     if outcome.reduced_after is None:
         return ()
-    return outcome.abstractions or (PARTIAL_ORDER,)
+    return (PARTIAL_ORDER, FLOODING) if outcome.flooded else outcome.abstractions or (PARTIAL_ORDER,)
 
 
 def _run_search(model: Model, engine: Engine, options: Options) -> SearchResult:

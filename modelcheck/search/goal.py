@@ -164,7 +164,7 @@ def _search(
     claim = goal.get_property(model)
     never = replace(claim, kind=PropertyKind.SAFETY, expression=Not(claim.expression))
     negated = replace(model, protocol=replace(model.protocol, properties=(never,)), only=frozenset({goal.name}))
-    engine = prepare_engine(negated, options)
+    engine = prepare_engine(negated, replace(options, choice=replace(options.choice, floods=False)))
     for remark in engine.remarks:
         on_remark(remark)
     limits = replace(options.limits, memory_bytes=options.limits.memory_bytes or get_default_memory_limit())

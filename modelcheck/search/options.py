@@ -51,6 +51,9 @@ class EngineOptions:
             None for never. It applies only if all reductions are enabled.
         fingerprints: The seed for hash compaction, or None to store full states.
         shortening_words: The budget of the search for the shortest counterexample, or 0 for no limit.
+        floods: Whether a large search tries a flooded network first. That finds no witnesses, so a caller that needs
+            them calls `complete_coverage`.
+        is_repeatable: Whether the search must not depend on which specs this machine has checked before.
     """
 
     engine: EngineKind = EngineKind.AUTO
@@ -58,6 +61,12 @@ class EngineOptions:
     reduced_after: int | None = POR_THRESHOLD_STATES
     fingerprints: int | None = None
     shortening_words: int = SHORTENING_WORDS
+    floods: bool = False
+    is_repeatable: bool = False
+
+
+CHECK_ENGINE = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES, floods=True)
+"""The choice of a `check` without any option."""
 
 
 @immutable
@@ -109,8 +118,11 @@ class Options:
     """The states that the Python engine has already explored in this command. See `no_compiler`."""
     race: ProofRace | None = field(default=None, compare=False, metadata=TRANSIENT)
     """The proof that may replace the safety searches."""
-    on_large_search: Callable[[], None] | None = field(default=None, compare=False, metadata=TRANSIENT)
-    """Called when a safety search has passed its first budget of states. It may raise to end the search."""
+    on_large_search: Callable[..., None] | None = field(default=None, compare=False, metadata=TRANSIENT)
+    """Called when a safety search has passed its first budget of states, with its model if that is safe.
+
+    It may raise to end the search.
+    """
 
     @property
     def run(self) -> RunContext:
@@ -129,7 +141,7 @@ def build_default_options(prover: RecoveryProver) -> Options:
     """Return the settings of a `check` without any option, under which other commands look for its results."""
     return Options(
         limits=Limits(threads=DEFAULT_RUN.jobs),
-        choice=EngineOptions(reduced_after=CHECK_THRESHOLD_STATES),
+        choice=CHECK_ENGINE,
         recovery_prover=prover,
         recovery_budget=RECOVERY_BUDGET_STATES,
     )

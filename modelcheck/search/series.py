@@ -14,15 +14,17 @@ from itertools import zip_longest
 from typing import Any
 
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.search.background import BackgroundExplorer
 from oneleader.modelcheck.search.checks import ends_check, explore, plan_models, rank_by_size, run_check
 from oneleader.modelcheck.search.combine import build_verdict
-from oneleader.modelcheck.search.exploration import RemarkCallback
+from oneleader.modelcheck.search.exploration import RemarkCallback, report_unstarted, report_unstarted_liveness
 from oneleader.modelcheck.search.no_compiler import count_python_states
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.proof_race import SafetyProver, open_race
 from oneleader.modelcheck.search.sampling_turns import sample_in_turns
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.search.witnesses import complete_coverage
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol
@@ -38,15 +40,17 @@ def run_series(
     on_remark: RemarkCallback,
     on_size: SizeCallback,
     prover: SafetyProver | None = None,
+    is_interrupted: Callable[[], bool] = lambda: False,
 ) -> Generator[Verdict]:
     """Yield the verdict of each check once it is final, up to the first violation. Raises like `run_check`.
 
     Close the iterator to stop its workers. The `prover` runs beside the safety searches if they take long.
+    `is_interrupted` tells whether the caller has received Ctrl-C since the last verdict.
     """
     if options.sampling is not None:
         yield from sample_in_turns(protocol, checks, options, options.sampling, on_remark)
         return
-    tracker = _Tracker(_plan_all(protocol, checks, options), on_size)
+    tracker = _Tracker(plan_series(protocol, checks, options), on_size, is_interrupted)
     waiting: list[Verdict] = []
     python_states = 0
     with (
@@ -67,9 +71,9 @@ def run_series(
                 decide=partial(tracker.explore, may_defer=True),
                 rank=rank_by_size,
             )
-            verdict = _complete_coverage(verdict, check, options, tracker)
+            verdict = complete_coverage(verdict, check, options)
             python_states += count_python_states(verdict.explorations)
-            if verdict.is_interrupted and verdict.answer is Answer.UNKNOWN and (found := background.find_violation()):
+            if verdict.is_interrupted and verdict.answer is Answer.UNKNOWN and (found := background.interrupt()):
                 waiting += _add_violation(verdict, found, checks, options)
                 break
             if waiting or any(search.is_deferred for search in verdict.explorations):
@@ -84,28 +88,18 @@ def run_series(
 def _add_violation(verdict: Verdict, found: Exploration, checks: Sequence[Check], options: Options) -> list[Verdict]:
     """Return an interrupted verdict together with a worker's violation, which may belong to a later check."""
     protocol = verdict.protocol
-    if found.model in verdict.skipped_models:
+    found = replace(found, stopped_after=Status.CANCELLED)
+    others = [search for search in verdict.explorations if search.model != found.model]
+    if found.model in verdict.skipped_models or len(others) < len(verdict.explorations):
         skipped = tuple(model for model in verdict.skipped_models if model != found.model)
-        return [build_verdict(protocol, verdict.check, [*verdict.explorations, found], skipped)]
+        return [build_verdict(protocol, verdict.check, [*others, found], skipped)]
     check = next(check for check in checks if found.model in plan_models(protocol, check, options))
     skipped = tuple(model for model in plan_models(protocol, check, options) if model != found.model)
     return [verdict, build_verdict(protocol, check.name, [found], skipped)]
 
 
-def _complete_coverage(verdict: Verdict, check: Check, options: Options, tracker: _Tracker) -> Verdict:
-    """Search the proved models after all, from the smallest, for as long as a witness or some code is not reached."""
-    while not verdict.coverage.complete and not verdict.skipped:
-        known = dict(enumerate(verdict.explorations))
-        proved = [number for number, search in known.items() if search.is_proved]
-        if not proved or any(ends_check(search, options.run) for search in known.values()):
-            break
-        del known[min(proved, key=lambda number: sum(verdict.explorations[number].model.sizes))]
-        decide = partial(tracker.explore, may_defer=True)
-        verdict = run_check(verdict.protocol, check, options, known=known, reuse=is_reuse_enabled(), decide=decide)
-    return verdict
-
-
-def _plan_all(protocol: Protocol, checks: Sequence[Check], options: Options) -> list[Model]:
+def plan_series(protocol: Protocol, checks: Sequence[Check], options: Options) -> list[Model]:
+    """Return the models of all checks, in the order of the first pass."""
     models: list[Model] = []
     with suppress(SpecError):  # The check reports its own errors, and no later one runs.
         for check in checks:
@@ -144,13 +138,21 @@ def _check_deferred(verdicts: Sequence[Verdict], options: Options, tracker: _Tra
 class _Tracker:
     """Numbers the models in the lines of progress, and announces each size whose models have all passed."""
 
-    def __init__(self, models: Sequence[Model], on_size: SizeCallback) -> None:
+    def __init__(self, models: Sequence[Model], on_size: SizeCallback, is_interrupted: Callable[[], bool]) -> None:
+        self._is_interrupted = is_interrupted
         self.models = models
         self._on_size = on_size
         self._results: dict[int, Exploration] = {}
 
     def explore(self, model: Model, options: Options, **arguments: Any) -> Exploration:
         """Call `checks.explore`."""
+        if self._is_interrupted():
+            safety = arguments.get("safety")
+            return (
+                report_unstarted(model)
+                if safety is None
+                else report_unstarted_liveness(safety, Status.CANCELLED, options.run)
+            )
         siblings = [
             number for number, other in enumerate(self.models) if _identify_size(other) == _identify_size(model)
         ]

@@ -45,7 +45,7 @@ def _search(violated: Exploration, names: frozenset[str], options: Options) -> t
         .limit_optimization(QUICKLY_COMPILED)
         .quiet()
     )
-    brief = replace(options.with_run(run), checkpoint_directory=None)
+    brief = replace(options.with_run(run), choice=replace(options.choice, floods=False), checkpoint_directory=None)
     # Ctrl-C must not discard the counterexample that has been found. Only a violation counts, so no check is awaited.
     with suppress(*STOP_ERRORS, EngineUnavailableError), defer_checks(run) as unchecked:
         outcome = search_safety(replace(violated.model, only=names), brief.with_run(unchecked), lambda _: None).outcome

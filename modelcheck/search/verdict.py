@@ -15,7 +15,7 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import PropertyKind, Protocol
 
 
 class Answer(Enum):
@@ -95,6 +95,21 @@ class Exploration:
     """Whether the answer is unknown only because the liveness checks have been put off."""
     is_proved: bool = False
     """Whether safety is proved. `outcome` is then that of a brief search for witnesses."""
+    stopped_after: Status | None = None
+    """What has ended the work that follows the answer: the search for witnesses, or the compilation checks."""
+
+    @property
+    def is_flooded(self) -> bool:
+        return self.outcome is not None and bool(self.outcome.flooded)
+
+    @property
+    def is_indirect(self) -> bool:
+        """Whether safety holds without a search of all real states, so that an unreached goal may be reachable."""
+        return self.is_proved or self.is_flooded
+
+    def is_optional(self, entry: PropertyResult) -> bool:
+        """Return whether a result is only a missing witness, which any other model of the check may provide."""
+        return self.is_indirect and entry.kind == PropertyKind.REACHABLE.value and entry.result is Result.UNDECIDED
 
     @property
     def tested(self) -> list[str]:
@@ -122,6 +137,7 @@ class Exploration:
     def is_interrupted(self) -> bool:
         """Whether the safety search or a liveness check was cancelled."""
         statuses = [
+            self.stopped_after,
             self.outcome.status if self.outcome is not None else None,
             *(result.stopped for result in self.liveness),
         ]

@@ -111,10 +111,11 @@ def find_walk_violation(
     options: Options,
     safe: Sequence[Model] = (),
     on_failure: Callable[[str], None] = lambda _: None,
+    on_pass: Callable[[Model], None] = lambda _: None,
 ) -> WalkViolation | None:
     """Return the first violation that the walks find. They skip the models that are known to be `safe`.
 
-    `on_failure` receives the reason whenever a model cannot be walked.
+    `on_failure` receives the reason whenever a model cannot be walked, and `on_pass` each model without a violation.
 
     Raises like `options.run.check`, unless a violation is known by then. Its outcome then has the status of the stop.
     """
@@ -130,25 +131,33 @@ def find_walk_violation(
     ]
     # With their own lookahead, the compilers of the later models stop at a violation.
     with allow_precompilation(replace(options.run, lookahead=None)) as run:
-        limits = Limits(options.limits.threads, MEMORY_BYTES, max_depth=options.limits.max_depth, run=run)
         for index, target in enumerate(targets):
-            model = target.model
-            key = "walks", model, target.steps, limits.max_depth
-            walked: _Walked | None = recall(key, run, model.protocol.properties)
-            if walked is None:
-                run.check()
-                run.report(f"random walks with {describe_sizes(model)} ({index + 1} of {len(targets)})")
-                _precompile(targets[index:], limits.threads, run)
-                try:
-                    walked = _walk(target, limits)
-                except NATIVE_ERRORS as error:
-                    on_failure(f"the random walks failed with {describe_sizes(model)}: {error}")
-                    continue
-                if walked[0].status in (Status.WALKS, Status.VIOLATION):
-                    remember(key, walked, run, model.protocol.properties)
-            if walked[0].violations:
-                return _fit_bounds(protocol, target, *walked)
+            sizes = describe_sizes(target.model)
+            run.report(f"random walks with {sizes} ({index + 1} of {len(targets)})")
+            try:
+                outcome, steps = recall_or_walk(targets[index:], options.with_run(run))
+            except NATIVE_ERRORS as error:
+                on_failure(f"the random walks failed with {sizes}: {error}")
+                continue
+            if outcome.violations:
+                return _fit_bounds(protocol, target, outcome, steps)
+            on_pass(target.model)
     return None
+
+
+def recall_or_walk(targets: Sequence[WalkTarget], options: Options) -> _Walked:
+    """Walk the first target, and compile the next ones meanwhile. Raises `NATIVE_ERRORS`, or like `run.check`."""
+    model, run = targets[0].model, options.run
+    limits = Limits(options.limits.threads, MEMORY_BYTES, max_depth=options.limits.max_depth, run=run)
+    key = "walks", model, targets[0].steps, limits.max_depth
+    walked: _Walked | None = recall(key, run, model.protocol.properties)
+    if walked is None:
+        run.check()
+        _precompile(targets, limits.threads, run)
+        walked = _walk(targets[0], limits)
+        if walked[0].status in (Status.WALKS, Status.VIOLATION):
+            remember(key, walked, run, model.protocol.properties)
+    return walked
 
 
 def _precompile(targets: Sequence[WalkTarget], count: int, run: RunContext) -> None:

@@ -14,10 +14,11 @@ from typing import Any
 from oneleader.api.errors import InputError, make_run, public, require_positive
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import RunContext, call_once_after
 from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.render.interim import describe_interim
 from oneleader.modelcheck.render.summary import Findings, describe_findings, describe_passed_size
 from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
 from oneleader.modelcheck.search.check_walks import CheckWalks, SearchesSuperseded
@@ -25,13 +26,12 @@ from oneleader.modelcheck.search.checks import Options, recall_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
 from oneleader.modelcheck.search.options import (
-    CHECK_THRESHOLD_STATES,
+    CHECK_ENGINE,
     RECOVERY_BUDGET_STATES,
-    EngineOptions,
     build_default_options,
 )
 from oneleader.modelcheck.search.proof_race import SafetyProver
-from oneleader.modelcheck.search.series import run_series
+from oneleader.modelcheck.search.series import plan_series, run_series
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Exploration, Verdict, collect_needs
 from oneleader.modelcheck.search.walk_plan import WalkScope
 from oneleader.modelcheck.search.walks import WalkViolation
@@ -45,6 +45,9 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol, Row
 from oneleader.spec.typechecking.overrides import check_from, parse_fairness, parse_faults, parse_network, parse_timing
 
+INTERIM_SECONDS = 60.0
+"""When a check that is still running says what it has decided and tested."""
+
 
 class CheckResult(Result):
     """The result of `check`. Its `answer` is `"holds within bounds"`, `"violated"` or `"unknown"`."""
@@ -55,10 +58,12 @@ class CheckResult(Result):
         planned: int,
         beyond: DeepeningResult | None = None,
         walked: WalkViolation | None = None,
+        walked_models: Sequence[Model] = (),
         *,
         is_interrupted: bool = False,
     ) -> None:
         self.walked = walked
+        self._walked_models = tuple(walked_models)
         self.is_interrupted = is_interrupted or any(verdict.is_interrupted for verdict in verdicts)
         self.planned_verdicts = tuple(verdicts)
         self.beyond = beyond
@@ -144,6 +149,7 @@ class CheckResult(Result):
             tuple(beyond),
             unrun_count=self._planned - len(self.planned_verdicts),
             walked=self.walked,
+            walked_models=self._walked_models,
         )
 
     @property
@@ -218,7 +224,7 @@ def check(
 
 
 def _add_default_engine(options: Options, run: RunContext) -> Options:
-    return replace(options, choice=EngineOptions(reduced_after=CHECK_THRESHOLD_STATES)).with_limits(threads=run.jobs)
+    return replace(options, choice=CHECK_ENGINE).with_limits(threads=run.jobs)
 
 
 def recall_explorations(protocol: Protocol, check: Check) -> tuple[Exploration, ...] | None:
@@ -317,8 +323,8 @@ def run_checks(
     """Run the planned checks until one is violated, and then raise the bounds if that was requested.
 
     After Ctrl-C, return the partial result. `on_verdict` receives each verdict as soon as it is known, and `on_remark`
-    receives notes about the engine, such as a missing C compiler. `on_size` receives a line for each size that holds.
-    `on_beyond` receives a violation beyond the bounds, unless the plan is strict.
+    receives notes about the engine, such as a missing C compiler. `on_size` receives a line for each size that holds,
+    and a summary after a minute. `on_beyond` receives a violation beyond the bounds, unless the plan is strict.
     """
     protocol = plan.protocol
     searched: list[Verdict] = []
@@ -334,22 +340,35 @@ def run_checks(
             walks.passed += explorations
             on_size(describe_passed_size(explorations))
 
+        def announce_interim() -> None:
+            for line in describe_interim(plan_series(protocol, plan.checks, options), walks.passed, walks.tested):
+                on_size(line)
+
         searching = replace(options, on_large_search=None if scope is None else walks.run_before_large_search)
-        series = run_series(protocol, plan.checks, searching, on_remark, announce, _choose_prover(plan, run))
+        searching = searching.with_run(call_once_after(INTERIM_SECONDS, announce_interim, options.run))
+        prover = _choose_prover(plan, run)
+        series = run_series(protocol, plan.checks, searching, on_remark, announce, prover, lambda: walks.is_interrupted)
+
+        def add_verdict(verdict: Verdict, check: Check) -> None:
+            searched.append(
+                verdict if verdict.is_interrupted else add_blocking_bounds(protocol, check, verdict, options)
+            )
+            wait_for_source_check()
+            on_verdict(searched[-1])
+            is_open = any(item.is_interrupted or item.is_deferred for item in verdict.explorations)
+            if verdict.answer is not Answer.VIOLATED and not is_open:
+                walks.run()
+
         try:
-            with closing(series), suppress(SearchesSuperseded):
-                for verdict, check in zip(series, plan.checks, strict=False):
-                    searched.append(
-                        verdict if verdict.is_interrupted else add_blocking_bounds(protocol, check, verdict, options)
-                    )
-                    wait_for_source_check()
-                    on_verdict(searched[-1])
-                    if verdict.answer is not Answer.VIOLATED and not any(
-                        item.is_interrupted or item.is_deferred for item in verdict.explorations
-                    ):
-                        walks.run()
-                    if walks.is_interrupted:
-                        break
+            try:
+                with closing(series), suppress(SearchesSuperseded):
+                    for verdict, check in zip(series, plan.checks, strict=False):
+                        add_verdict(verdict, check)
+            except KeyboardInterrupt:
+                if not walks.passed or run.is_cancelled:
+                    raise
+                for verdict in walks.report_interruption(tuple(searched)):
+                    add_verdict(verdict, plan.checks[len(searched)])
             verdicts = walks.conclude(searched)
         except EngineUnavailableError as problem:
             raise InputError(str(problem)) from None
@@ -358,7 +377,9 @@ def run_checks(
             on_verdict(verdicts[-1])
         if plan.beyond_seconds and not walks.is_interrupted and all(item.answer is Answer.HOLDS for item in verdicts):
             beyond = raise_bounds(protocol, verdicts[-1], plan.checks[-1], options, plan.beyond_seconds)
-    return CheckResult(verdicts, len(plan.checks), beyond, walks.beyond, is_interrupted=walks.is_interrupted)
+    return CheckResult(
+        verdicts, len(plan.checks), beyond, walks.beyond, walks.tested, is_interrupted=walks.is_interrupted
+    )
 
 
 def _choose_prover(plan: CheckPlan, run: RunContext) -> SafetyProver | None:

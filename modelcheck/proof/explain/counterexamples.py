@@ -287,7 +287,7 @@ def explore_requested_sizes(
     seconds: float,
     run: RunContext,
     checks: Sequence[Check] | None = None,
-    on_verdict: Callable[[Verdict], None] = lambda _: None,
+    on_verdict: Callable[[Verdict], None] | None = None,
     max_states: int = 0,
 ) -> ProofFailure | None:
     """Run `checks` as `explore_checks` does, but return only a violation with one of the requested sizes.
@@ -314,7 +314,7 @@ def explore_checks(
     seconds: float,
     run: RunContext = DEFAULT_RUN,
     checks: Sequence[Check] | None = None,
-    on_verdict: Callable[[Verdict], None] = lambda _: None,
+    on_verdict: Callable[[Verdict], None] | None = None,
     only: frozenset[str] | None = None,
     max_states: int = 0,
 ) -> ProofFailure | None:
@@ -326,14 +326,13 @@ def explore_checks(
     # Importing the search engines takes half a second, and not every proof needs them.
     from oneleader.modelcheck.search.checks import Options, explore_within_cpu, run_check
     from oneleader.modelcheck.search.engines import EngineUnavailableError
-    from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, RECOVERY_BUDGET_STATES, EngineOptions
+    from oneleader.modelcheck.search.options import CHECK_ENGINE, RECOVERY_BUDGET_STATES, EngineOptions
+    from oneleader.modelcheck.search.witnesses import complete_coverage
 
     # Override the faults only if the user did, so that a check's own restrictions otherwise apply.
     faults = proof.faults if proof.faults != proof.original.faults else None
     limits = Limits(threads=run.jobs, max_states=max_states, run=run.quiet())
-    choice = EngineOptions(
-        reduced_after=None if max_states else CHECK_THRESHOLD_STATES
-    )  # This shares results with `check`.
+    choice = EngineOptions(reduced_after=None) if max_states else CHECK_ENGINE  # This shares results with `check`.
     options = Options(limits, choice, network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver())
     options = replace(options, recovery_budget=RECOVERY_BUDGET_STATES)
     decide = partial(explore_within_cpu, seconds)
@@ -345,9 +344,11 @@ def explore_checks(
             protocol = replace(protocol, properties=safety)
         try:
             verdict = run_check(protocol, check, options, reuse=is_reuse_enabled(), decide=decide)
+            if on_verdict is not None:
+                verdict = complete_coverage(verdict, check, options.with_run(options.run.within_cpu(seconds)))
+                on_verdict(verdict)
         except (EngineUnavailableError, SpecError):
             return None
-        on_verdict(verdict)
         verdict.raise_if_interrupted()
         for exploration in verdict.explorations:
             if exploration.answer is Answer.VIOLATED:

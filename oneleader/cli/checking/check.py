@@ -41,6 +41,7 @@ from oneleader.cli.shared.given_option import split_given
 from oneleader.cli.shared.memory import parse_memory
 from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.cli.shared.resume import UnfinishedExit, open_run
+from oneleader.modelcheck.analysis.flooding import FLOODING
 from oneleader.modelcheck.analysis.reductions import (
     ALL,
     ALWAYS_ARMED,
@@ -77,6 +78,7 @@ REDUCTIONS = {
     "dead-messages": DEAD_MESSAGES,
     "always-armed": ALWAYS_ARMED,
     "partial-order": PARTIAL_ORDER,
+    "flooding": FLOODING,
 }
 """The reductions by their names on the command line."""
 SAMPLED_SECONDS = 60.0
@@ -316,7 +318,8 @@ def _choose_engine(request: CheckOptions) -> EngineOptions:
     reduce_after = threshold if request.reduce_after is None else request.reduce_after
     if reduce_after < 1:
         fail("--reduce-after: expected 1 or more")
-    if request.reduce_after is not None and (request.without or request.depth is not None or not is_native):
+    without = {REDUCTIONS[name] for name in request.without} - {FLOODING}
+    if request.reduce_after is not None and (without or request.depth is not None or not is_native):
         fail("--reduce-after cannot be combined with --without, --depth, --sample or --engine python")
     if request.hash_compaction and (request.disk is not None or request.on is not None or not is_native):
         fail("--hash-compaction cannot be combined with --disk, --on, --sample or --engine python")
@@ -324,9 +327,10 @@ def _choose_engine(request: CheckOptions) -> EngineOptions:
         fail("--for cannot be combined with --hash-compaction, which may miss states")
     return EngineOptions(
         EngineKind(request.engine),
-        ALL - {REDUCTIONS[name] for name in request.without},
-        None if request.without else reduce_after,
+        ALL - without,
+        None if without else reduce_after,
         _validate_seed(request) if request.hash_compaction else None,
+        floods=not request.without and request.reduce_after is None,
     )
 
 

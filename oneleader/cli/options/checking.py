@@ -27,7 +27,7 @@ from oneleader.cli.output.formats import CHART
 from oneleader.spec.immutable import immutable
 
 ENGINES = ("auto", "native", "python")
-REDUCTIONS = ("symmetry", "dead-variables", "dead-messages", "always-armed", "partial-order")
+REDUCTIONS = ("symmetry", "dead-variables", "dead-messages", "always-armed", "partial-order", "flooding")
 
 
 @immutable
@@ -116,14 +116,15 @@ class CheckOptions:
             "Disable a state-space reduction (repeatable). `symmetry` merges states that differ only in node names. "
             "`dead-variables` ignores values that are overwritten before they are read. `dead-messages` ignores "
             "messages that can no longer have an effect. `always-armed` does not store timers that always run. "
-            "`partial-order` skips redundant orders of independent steps, and needs all of the other reductions.",
+            "`partial-order` skips redundant orders of independent steps, and needs those four. "
+            "`flooding` first tries a network that already holds every message of some types, and needs all five.",
             choices=REDUCTIONS,
             shown="all reductions enabled",
         ),
     ] = ()
     reduce_after: Annotated[
         int | None,
-        Option("Try a reduced search after this many states.", metavar="N", shown="20000"),
+        Option("Try a reduced search after this many states, without flooding.", metavar="N", shown="20000"),
     ] = None
     hash_compaction: Annotated[
         bool,

@@ -20,8 +20,9 @@ from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import
 from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, RECOVERY_BUDGET_STATES, EngineOptions
+from oneleader.modelcheck.search.options import CHECK_ENGINE, RECOVERY_BUDGET_STATES, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.search.witnesses import complete_coverage
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
 from oneleader.modelcheck.traces.trace import Trace
@@ -91,7 +92,8 @@ def collect_inputs(
 
     To verify a report that `predates_tests` of random states, every model is searched in full, as its author did.
     `tests_small_sizes` repeats the work of release 0.5.0, which did not always decide `recovers` for three nodes.
-    `needs_shortest_run` repeats that of the releases up to 0.6.0, which searched for it without a budget.
+    `needs_shortest_run` repeats that of the releases up to 0.6.0, which searched for it without a budget,
+    and never flooded the network.
 
     Raises:
         SpecError: A check leaves a number unbounded.
@@ -103,7 +105,7 @@ def collect_inputs(
     measured: list[StepDuration] = []
     options = Options(
         Limits(run.jobs, MEMORY_LIMIT_BYTES, run=run),
-        EngineOptions() if predates_tests else EngineOptions(reduced_after=CHECK_THRESHOLD_STATES),
+        EngineOptions() if predates_tests else replace(CHECK_ENGINE, is_repeatable=True),
         recovery_prover=ScheduleProver(calls_inputs=not predates_tests),
         recovery_budget=0 if predates_tests else RECOVERY_BUDGET_STATES,
         merges_orders=not predates_tests,
@@ -111,7 +113,7 @@ def collect_inputs(
     if tests_small_sizes:
         options = replace(options, min_tested_size=1)
     if needs_shortest_run:
-        options = replace(options, choice=replace(options.choice, shortening_words=0))
+        options = replace(options, choice=replace(options.choice, shortening_words=0, floods=False))
     first, others = protocol.checks[:1], protocol.checks[1:]
     verdicts = list(_run_checks(protocol, first, options, measured))
     result = None if _has_safety_violation(verdicts) else certify(protocol, run)
@@ -162,6 +164,7 @@ def _run_checks(
     for check in checks:
         with defer_checks(options.run.labelled(f"check {check.name}")) as run:
             verdict = run_check(add_leader_witness(protocol), check, options.with_run(run), reuse=is_reuse_enabled())
+            verdict = complete_coverage(verdict, check, options.with_run(run))
             verdict.raise_if_interrupted()
             wait_for_checks(run)  # A report with a counterexample still lists what holds.
         measured += (_measure_exploration(check, exploration) for exploration in verdict.explorations)

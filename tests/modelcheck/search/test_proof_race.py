@@ -7,7 +7,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.checked_models import prove_models
-from oneleader.modelcheck.search import exploration, proof_race
+from oneleader.modelcheck.search import exploration, proof_race, witnesses
 from oneleader.modelcheck.search.checks import Options, plan_models
 from oneleader.spec.protocol import Fault, FaultKind
 from tests.compiler import needs_compiler
@@ -29,6 +29,7 @@ def _start_the_proof_at_once(monkeypatch):
     monkeypatch.setattr(proof_race, "SEARCH_SECONDS_BEFORE_PROOF", 0.0)
     monkeypatch.setattr(proof_race, "can_fork", lambda _: True)
     monkeypatch.setattr(exploration, "WITNESS_SEARCH_STATES", 5)
+    monkeypatch.setattr(witnesses, "plan_walks", lambda *_: [])
 
 
 def test_proof_ends_a_search_that_would_take_hours():

@@ -1,0 +1,50 @@
+"""Say what the random walks of a check have tested, and what a slow check has decided so far."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from oneleader.modelcheck.render.columns import describe_sizes_without_given, merge_sizes
+from oneleader.modelcheck.render.conditions import describe_conditions
+from oneleader.modelcheck.render.report import describe_bounds
+from oneleader.modelcheck.search.verdict import Exploration
+from oneleader.modelcheck.semantics.model import Model
+
+
+def describe_walks(walked: Sequence[Model], searches: Sequence[Exploration]) -> list[str]:
+    """Return a line for the widest bounds with which each size was walked, unless a search has covered them."""
+    covered = {_name_scope(search.model) for search in searches if search.is_safe}
+    widest = {model.sizes: _name_scope(model) for model in walked}  # The raised bounds come last.
+    constants = " with some values of the constants" if any(model.given for model in walked) else ""
+    scopes = _merge_scopes(scope for scope in widest.values() if scope not in covered)
+    return [f"{scope}: safety, in random walks{constants}" for scope in scopes]
+
+
+def describe_interim(planned: Sequence[Model], passed: Sequence[Exploration], walked: Sequence[Model]) -> Iterator[str]:
+    """Yield a heading and indented lines. `passed` has the searches of the announced sizes, with the latest last."""
+    latest = [next((item for item in reversed(passed) if item.model == model), None) for model in planned]
+    missing = [model for model, item in zip(planned, latest, strict=True) if item is None]
+    deferred = [_name_scope(item.model) for item in latest if item is not None and item.is_deferred]
+    final = [item for item in latest if item is not None and _name_scope(item.model) not in deferred]
+    conditions = describe_conditions(final)
+    running = [
+        *_merge_scopes(_name_scope(model) for model in missing if not model.for_proofs),
+        *(f"{scope}: liveness" for scope in _merge_scopes(deferred)),
+    ]
+    yield "the check continues; to stop with the result so far, press Ctrl-C"
+    for scope in _merge_scopes(_name_scope(item.model) for item in final):
+        yield f"  Decided:  {scope}: holds" + (f" ({conditions})" if conditions else "")
+    yield from (f"  Decided:  {scope}: safety holds" for scope in _merge_scopes(deferred))
+    yield from (f"  Tested:   {line}" for line in describe_walks(walked, passed))
+    yield from (f"  Running:  {line}" for line in running or ["proof-only invariants" if missing else "coverage"])
+
+
+def _name_scope(model: Model) -> tuple[str, str]:
+    return describe_sizes_without_given(model), describe_bounds(model)
+
+
+def _merge_scopes(scopes: Iterable[tuple[str, str]]) -> list[str]:
+    sizes_by_bounds: dict[str, list[str]] = {}
+    for sizes, bounds in scopes:
+        sizes_by_bounds.setdefault(bounds, []).append(sizes)
+    return [f"{merged}, {bounds}" for bounds, sizes in sizes_by_bounds.items() for merged in merge_sizes(sizes)]

@@ -1,0 +1,60 @@
+"""Choose the message types to flood, by trial searches. The choice cannot affect soundness."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
+
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.outcome import Outcome, Status
+
+Trial = Callable[[frozenset[str], int], Outcome]
+"""Searches one model with some types flooded, up to about a number of states."""
+
+MIN_SAVING = 0.1
+"""The share of the states that a type has to save, because its messages make every state more expensive."""
+
+
+class FloodChoice(NamedTuple):
+    """The types to flood, and the states that their trial has needed."""
+
+    types: frozenset[str]
+    states: int
+
+
+def choose_types(trial: Trial, names: Sequence[str], likely: Sequence[str]) -> FloodChoice:
+    """Flood the `likely` types that cause no violation, and then change one type at a time while that helps."""
+    types = frozenset[str]()
+    for name in likely:
+        if not trial(types | {name}, budgets.FLOOD_SCREENING_STATES).hits:
+            types |= {name}
+    types, outcome = drop_harmful_types(trial, types, budgets.FLOOD_TRIAL_STATES)
+    if outcome.hits:
+        return FloodChoice(frozenset(), 0)
+    best = FloodChoice(types, min(outcome.states, budgets.FLOOD_TRIAL_STATES))
+    for name in sorted(names, key=lambda name: name not in types):
+        limit = best.states * (1 - MIN_SAVING) ** (-1 if name in best.types else 1)
+        outcome = trial(best.types ^ {name}, int(limit) + 1)
+        if outcome.status is Status.EXHAUSTED and outcome.states <= limit:
+            best = FloodChoice(best.types ^ {name}, outcome.states)
+    return best
+
+
+def drop_harmful_types(trial: Trial, types: frozenset[str], max_states: int) -> tuple[frozenset[str], Outcome]:
+    """Search, and drop a type after each hit. Return the remaining types and the outcome of their search.
+
+    That still has a hit if no single type delays it, which suggests that the violation is real.
+    """
+    outcome = trial(types, max_states)
+    while outcome.hits and types:
+        limit = min(max(2 * outcome.states, budgets.FLOOD_SCREENING_STATES), max_states)
+        trials = [(types - {name}, trial(types - {name}, limit)) for name in sorted(types)]
+        fewer, brief = max(trials, key=lambda entry: _rank(entry[1]))
+        if brief.hits and brief.depth <= outcome.depth:
+            break
+        types, outcome = fewer, trial(fewer, max_states) if brief.status is Status.DEPTH else brief
+    return types, outcome
+
+
+def _rank(outcome: Outcome) -> tuple[bool, bool, int]:
+    return outcome.status is Status.EXHAUSTED, not outcome.hits, outcome.depth

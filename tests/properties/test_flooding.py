@@ -1,0 +1,84 @@
+"""A flooded search has every violation of the exact one, on random protocols and on the broken specs."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import combinations
+
+import pytest
+from hypothesis import assume, given, settings
+
+from oneleader import api
+from oneleader.modelcheck.analysis.dead_messages import observes_network
+from oneleader.modelcheck.analysis.flooding import can_flood
+from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.compilation_check.flooding import FloodingComparison
+from oneleader.modelcheck.native.bindings.engine import compile_tiered
+from oneleader.modelcheck.native.generation.partial_order import TOO_MUCH
+from oneleader.modelcheck.native.partial_order.flooded import emit_floodable, flood
+from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness
+from oneleader.modelcheck.search.checks import Options, plan_models, run_check
+from oneleader.modelcheck.search.flooded_search import search_flooded
+from oneleader.modelcheck.search.options import EngineOptions
+from oneleader.modelcheck.search.walk_plan import WalkScope
+from oneleader.modelcheck.search.walks import find_walk_violation
+from tests.compiler import needs_compiler
+from tests.paths import ROOT
+from tests.properties.engines_support import drawn, referred
+from tests.properties.partial_order_support import commuting_models
+from tests.properties.protocols import Explored
+from tests.support.profiles import examples
+
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+
+FOLDERS = ("spec/broken", "bench/bugs", "bench/*/broken", "docs/examples/*/broken")
+BROKEN = sorted(str(path.relative_to(ROOT)) for folder in FOLDERS for path in ROOT.glob(f"{folder}/*.elect"))
+IN_GATE = ("spec/broken/vote_forgotten.elect", "spec/broken/stale_vote_counted.elect", "spec/broken/wiped_disk.elect")
+MAX_STATES = 10_000
+
+
+@settings(drawn, max_examples=examples(60))
+@given(commuting_models(600))
+def test_flooded_search_finds_all_that_the_reference_does(found: Explored) -> None:
+    claims = tuple(claim for claim in found.model.protocol.properties if not observes_network((claim,)))
+    model = replace(found.model, protocol=replace(found.model.protocol, properties=claims))
+    assume(can_flood(model))
+    expected, source = referred(Explored(model, found.graph)), emit_floodable(model, DEFAULT_RUN)
+    violated = {hit.checked.name for hit in expected.violations}
+    for types in (subset for size in range(len(model.messages) + 1) for subset in combinations(model.messages, size)):
+        outcome = search_flooded(source, Limits(threads=2, stop_at_violation=False), frozenset(types), MAX_STATES)
+        hits = {hit.checked.name for hit in outcome.hits}
+        if outcome.status is not Status.DEPTH and TOO_MUCH.name not in hits:
+            assert hits >= violated if types else hits == violated
+            assert outcome.reached >= expected.reached
+            assert outcome.covered >= expected.covered
+        FloodingComparison(compile_tiered(flood(source, types))).check(300)
+
+
+@pytest.mark.parametrize(
+    "path", [pytest.param(path, marks=() if path in IN_GATE else pytest.mark.exhaustive) for path in BROKEN]
+)
+def test_broken_spec_never_holds_with_a_flooded_type(path, default_walks) -> None:
+    protocol = api.load(ROOT / path)
+    if not any(can_flood(model) for check in protocol.checks for model in plan_models(protocol, check, Options())):
+        pytest.skip("flooding does not apply")
+    trace = find_violation(protocol)
+    if trace is None or not can_flood(trace.model):
+        pytest.skip("no safety violation is in reach")
+    source = emit_floodable(trace.model, DEFAULT_RUN)
+    for name in trace.model.messages:
+        outcome = search_flooded(source, Limits(), frozenset({name}), MAX_STATES)
+        assert outcome.hits or (outcome.status is Status.DEPTH and path not in IN_GATE)
+
+
+def find_violation(protocol):
+    """Return a run that violates safety, from an exact search or from random walks."""
+    options = Options(
+        Limits(max_states=2 * MAX_STATES), EngineOptions(reduced_after=MAX_STATES // 2, shortening_words=1)
+    )
+    for search in run_check(drop_liveness(protocol), protocol.checks[0], options).explorations:
+        if search.trace is not None:
+            return search.trace
+    walked = find_walk_violation(protocol, protocol.checks, WalkScope(), Options())
+    return walked and walked.trace
