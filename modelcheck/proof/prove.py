@@ -20,13 +20,18 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import SEARCH_SECONDS_AFTER_VIOLATION
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.earlier_runs import may_reuse
-from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.base.run import STOP_ERRORS, OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.proof import established
 from oneleader.modelcheck.proof.diagnosis import Examination, check_own_clauses, find_quick_counterexample, try_clauses
 from oneleader.modelcheck.proof.explain import counterexamples, large_literals
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
-from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure, Refutation, describe_violation
+from oneleader.modelcheck.proof.explain.counterexamples import (
+    ProofFailure,
+    Refutation,
+    describe_violation,
+    make_refutation,
+)
 from oneleader.modelcheck.proof.explain.explanations import explain_failed_proof, search_beyond_checks
 from oneleader.modelcheck.proof.explain.findings import Announcement, Diagnosis, Finding, Findings
 from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness, load_violation, save_violation
@@ -34,6 +39,7 @@ from oneleader.modelcheck.proof.explain.suggestions import suggest_clauses
 from oneleader.modelcheck.proof.explain.walk_violations import refute_by_walks
 from oneleader.modelcheck.proof.handover import Handover
 from oneleader.modelcheck.proof.induction import prove
+from oneleader.modelcheck.proof.larger_checks import LargerChecks
 from oneleader.modelcheck.proof.other_properties import prove_other_properties
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search import own_clauses
@@ -90,6 +96,7 @@ class ProofTask:
         should_save: Whether it has found an invariant that later runs may reuse.
         was_thorough: Whether its search has gone at least as far as that of a comparison would.
         has_walked: Whether the random walks have spent their budget.
+        larger_checks: The searches for a violation that run beside the proof.
     """
 
     original: Protocol
@@ -113,6 +120,7 @@ class ProofTask:
     should_save: bool = False
     was_thorough: bool = False
     has_walked: bool = False
+    larger_checks: LargerChecks = field(default_factory=LargerChecks)
     findings: Findings = field(init=False)
 
     def __post_init__(self) -> None:
@@ -215,8 +223,13 @@ def _run_other_checks(task: ProofTask, run: RunContext) -> Conclusion | Reason:
 
 def _search_for_shallow_bug(task: ProofTask, run: RunContext) -> Conclusion | Reason:
     """Look for a bug that the first check, if any, is too small for. Inference fails on it only after minutes."""
-    checks = _list_shallow_checks(task)
-    return _refute(replace(task, verdicts=[]), task.original, checks, run, budgets.SHALLOW_SEARCH_STATES)
+
+    def refute(own: RunContext) -> ProofFailure | None:
+        checks = _list_shallow_checks(task)
+        conclusion = _refute(replace(task, verdicts=[]), task.original, checks, own, budgets.SHALLOW_SEARCH_STATES)
+        return None if isinstance(conclusion, Reason) else conclusion[1]
+
+    return _conclude_from(task.larger_checks.start(refute, run) if task.original.checks else refute(run), task)
 
 
 def _walk(task: ProofTask, run: RunContext) -> Conclusion | Reason:
@@ -230,6 +243,9 @@ def _walk(task: ProofTask, run: RunContext) -> Conclusion | Reason:
         ends_command=task.purpose.is_standalone,
     )
     task.has_walked = True
+    with suppress(*STOP_ERRORS if task.purpose.is_standalone else (OutOfTimeError,)):
+        if trace is not None and (shortest := task.larger_checks.wait(run)) is not None:
+            return _conclude_from(shortest, task)
     return _conclude_from(None if trace is None else describe_violation(trace), task)
 
 
@@ -267,13 +283,17 @@ def _prove_only_safety(task: ProofTask, run: RunContext) -> Conclusion:
 
 def _prove_safety(task: ProofTask, run: RunContext) -> Conclusion | Reason:
     """Prove the safety properties by induction, unless a check with more processes refutes them on the way."""
-    require_solvers()
+    try:
+        require_solvers()
+    except MissingSolverError:
+        if (failure := task.larger_checks.wait(run)) is None:
+            raise
+        return _conclude_from(failure, task)
     if not task.purpose.should_search():
         return make_unattempted_proof(task.protocol, task.options), None
     options = replace(task.options, reuses_invariant=task.use_stored and may_reuse(run))
     effort = CpuBudget(budgets.COMPARISON_PROOF_SECONDS)
-    refute = partial(_refute_with_more_processes, task) if task.purpose.seeks_violation else None
-    proof = prove(task.protocol, options, run, refute)
+    proof = _prove_beside_checks(task, options, run)
     if isinstance(proof, Refutation):
         return proof, proof.failure
     has_unused_time = proof.was_out_of_time and time.monotonic() < options.search_deadline
@@ -286,6 +306,22 @@ def _prove_safety(task: ProofTask, run: RunContext) -> Conclusion | Reason:
         task.proof = replace(_add_found_clauses(task, proof, run), has_unused_time=has_unused_time)
         task.has_failed = True
     return Reason.INCONCLUSIVE
+
+
+def _prove_beside_checks(task: ProofTask, options: ProofOptions, run: RunContext) -> Proof:
+    """Call `prove`. Only an incomplete proof waits for the checks of larger clusters, whose violation ends it."""
+    with closing(task.larger_checks) as checks:
+        refute = partial(checks.start, partial(_refute_with_more_processes, task))
+        try:
+            proof = prove(task.protocol, options, checks.watch(run), refute if task.purpose.seeks_violation else None)
+        except (OutOfTimeError, UnprovableError):
+            if (failure := checks.wait(run)) is None:
+                raise
+        else:
+            is_settled = proof.proved or (has_only_fixed_sizes(proof) and not checks.watch(run).is_expired)
+            if is_settled or (failure := checks.wait(run)) is None:
+                return proof
+    return make_refutation(task.protocol, options, failure)
 
 
 def _refute_with_more_processes(task: ProofTask, run: RunContext) -> ProofFailure | None:
@@ -485,6 +521,7 @@ STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
 def prove_or_refute(task: ProofTask, run: RunContext) -> Conclusion:
     """Decide a spec's safety properties as far as the time limits allow. Raises like `prove`."""
     with ExitStack() as cleanup:
+        cleanup.callback(task.larger_checks.close)
         if task.options.search and task.use_stored:
             previous = load_previous_invariant(task.protocol) if may_reuse(run) else ()
             task.stored = StoredAttempt(task.protocol, task.options, previous, task.purpose.add_recovery)

@@ -1,11 +1,14 @@
 """`prove` gives the useful answer first, and says why something is missing from it."""
 
+import time
+
 import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.run import OutOfTimeError
-from oneleader.modelcheck.proof import prove
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
+from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.proof import larger_checks, prove
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.search import searches
 from oneleader.modelcheck.proof.trusted.result import RecoveryGap
@@ -55,8 +58,29 @@ def without_inference(monkeypatch):
 
 @pytest.mark.usefixtures("without_inference")
 def test_bug_with_one_more_node_is_found_before_inference():
-    result = api.prove(api.parse(FLAGS))
+    result = api.prove(api.parse(FLAGS), jobs=1)
     assert (result.answer, len(result.counterexample)) == ("violated", 3)
+
+
+def wait_until_stopped(run):
+    while True:
+        run.check()
+        time.sleep(0.01)
+
+
+def test_bug_with_one_more_node_ends_the_proof_beside_it(monkeypatch):
+    monkeypatch.setattr(larger_checks, "can_fork", lambda _: True)
+    monkeypatch.setattr(prove, "prove", lambda _spec, _options, run, _refute: wait_until_stopped(run))
+    result = api.prove(api.parse(FLAGS), jobs=1)
+    assert (result.answer, len(result.counterexample)) == ("violated", 3)
+
+
+def test_proof_does_not_wait_for_larger_clusters(monkeypatch):
+    monkeypatch.setattr(larger_checks, "can_fork", lambda _: True)
+    monkeypatch.setattr(
+        prove, "_refute", lambda *arguments: wait_until_stopped(DEFAULT_RUN) if arguments[4:] else Reason.INCONCLUSIVE
+    )
+    assert api.prove(api.parse(ELECTION), sizes=[4], jobs=1, recovery_seconds=1e-9).answer == "proved"
 
 
 @pytest.mark.usefixtures("without_inference")
@@ -122,7 +146,7 @@ def test_checks_that_never_finish_leave_time_for_the_proof(monkeypatch):
 
     monkeypatch.setattr(prove, "_refute", run_out_of_time)
     monkeypatch.setattr(budgets, "BRIEF_SEARCH_SECONDS", 1e9)
-    assert api.prove(api.parse(FLAGS.replace("< 3", ">= 0")), sizes=[3], search_seconds=4000).answer == "proved"
+    assert api.prove(api.parse(FLAGS.replace("< 3", ">= 0")), sizes=[3], search_seconds=4000, jobs=1).answer == "proved"
     assert limits[:2] == [pytest.approx(3000)] * 2
 
 
