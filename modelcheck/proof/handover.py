@@ -14,6 +14,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 from oneleader.modelcheck.base.budgets import EXAMINATION_SECONDS
+from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.jobs import Job, start_on_free_core
 from oneleader.modelcheck.base.run import RunContext, is_only_thread
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
@@ -48,7 +49,9 @@ class Handover:
         self._report = run.report
         self._owner = os.getpid(), threading.get_ident()
         self._next_poll = now = time.monotonic()
-        self._examine_at = now + EXAMINE_AFTER_SECONDS * (1.0 if run.jobs > 1 else INLINE_DELAY_FACTOR)
+        delay = EXAMINE_AFTER_SECONDS * (1.0 if run.jobs > 1 else INLINE_DELAY_FACTOR)
+        self._examine_at = now + delay
+        self._patience = CpuBudget(delay / 2)  # Other processes do a part of the work.
         self._show_at = now + SHOW_AFTER_SECONDS
         self._worker: Job[Finding] | None = None
         self._cleanup = ExitStack()
@@ -62,6 +65,7 @@ class Handover:
     def note_failure(self) -> None:
         """Bring the schedule forward, because no search for an invariant is left to wait for."""
         now = time.monotonic()
+        self._patience = CpuBudget(0.0)
         self._examine_at = min(self._examine_at, now + EXAMINE_AFTER_FAILURE_SECONDS)
         self._show_at = min(self._show_at, now + SHOW_AFTER_FAILURE_SECONDS)
 
@@ -88,9 +92,13 @@ class Handover:
             self._postpone_examination()
             if count_proved_sizes(self._findings.proof):
                 return  # It announces one size after another, and needs no help.
-        elif not self._is_started and now >= self._examine_at and self._can_examine():
+        elif not self._is_started and self._is_due(now) and self._can_examine():
             self._start(may_block)
         self._show_if_due()
+
+    def _is_due(self, now: float) -> bool:
+        """Return whether the proof has had its time. On a busy machine, it may be about to succeed."""
+        return now >= self._examine_at and (self._patience.seconds_left <= 0 or now >= self._show_at)
 
     def _postpone_examination(self) -> None:
         if self._worker is not None:
