@@ -51,8 +51,13 @@ def run_check_once(key: str, check: Callable[[], None]) -> None:
     """Run a further check, which raises if it fails, unless one with this key has passed in this build."""
     if not has_passed(key):
         check()
-        if is_reuse_enabled():
-            FURTHER_CHECKS.save(_name_entry(key), "passed")
+    mark_passed(key)
+
+
+def mark_passed(key: str) -> None:
+    """Record that a further check has passed, possibly in another process."""
+    if is_reuse_enabled() and not has_passed(key):
+        FURTHER_CHECKS.save(_name_entry(key), "passed")
     if len(_passed_keys) >= MAX_REMEMBERED:
         _passed_keys.clear()
     _passed_keys.add(key)

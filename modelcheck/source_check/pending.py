@@ -14,7 +14,7 @@ from functools import partial
 
 from oneleader.modelcheck.base.jobs import start_job
 from oneleader.modelcheck.base.run import OutOfTimeError, PendingChecks, RunContext
-from oneleader.modelcheck.source_check.background import has_passed, may_fork, run_check_once
+from oneleader.modelcheck.source_check.background import has_passed, mark_passed, may_fork, run_check_once
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 
 
@@ -83,7 +83,7 @@ def _start_children(pending: PendingChecks, run: RunContext, reserved: str | Non
     """Collect the children that have succeeded, and give each free core a check other than the `reserved` one."""
     for key, (child, _) in list(pending.children.items()):
         if any(child.take()):
-            run_check_once(key, lambda: None)
+            mark_passed(key)
             _finish(pending, key, run)
     for key, check in pending.checks.items():
         if key != reserved and key not in pending.children and len(pending.children) < run.jobs and may_fork(run):
@@ -102,6 +102,6 @@ def _finish(pending: PendingChecks, key: str, run: RunContext) -> None:
         child, cleanup = pending.children.pop(key)
         with cleanup:
             if any(child.follow(run.without_deadline())):
-                run_check_once(key, lambda: None)
+                mark_passed(key)
     run_check_once(key, pending.checks[key])  # Unless a child has passed it, this finds the difference and raises it.
     del pending.checks[key]
