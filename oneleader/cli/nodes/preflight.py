@@ -21,6 +21,7 @@ from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.checks import Options, explore_within_cpu, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.options import CHECK_ENGINE
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.search.walk_plan import WalkScope
 from oneleader.modelcheck.search.walks import WalkViolation, find_walk_violation
@@ -125,7 +126,11 @@ def _explore(protocol: Protocol, check: Check) -> tuple[Exploration, ...]:
     properties = tuple(claim for claim in protocol.properties if claim.kind in CHECKED_BY_EXPLORATION)
     decide = partial(explore_within_cpu, GENERATION_CHECK_SECONDS)
     verdict = run_check(
-        replace(protocol, properties=properties), check, Options(), reuse=is_reuse_enabled(), decide=decide
+        replace(protocol, properties=properties),
+        check,
+        Options(choice=CHECK_ENGINE),
+        reuse=is_reuse_enabled(),
+        decide=decide,
     )
     if any(exploration.is_interrupted for exploration in verdict.explorations):
         raise KeyboardInterrupt  # the search caught the original interrupt
