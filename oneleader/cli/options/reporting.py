@@ -92,6 +92,10 @@ class ReportOptions:
     check: Annotated[
         Path | None, Option("Verify this report instead of writing one.", metavar="FILE", shown="none")
     ] = None
+    recovery_seconds: Annotated[
+        float | None,
+        Option("Limit the time of the recovery proofs.", ("--recovery-time",), metavar="SECONDS", shown="no limit"),
+    ] = None
     jobs: Jobs = None
     resume: Resume = None
     progress: Annotated[bool | None, PROGRESS] = None

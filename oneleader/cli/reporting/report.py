@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import shlex
 import sys
 from pathlib import Path
@@ -48,6 +49,8 @@ def run(request: ReportOptions) -> None:
         from oneleader.cli.reporting.verify import check_report
 
         check_report(request)
+    if request.recovery_seconds is not None and not request.recovery_seconds > 0:
+        fail("--recovery-time: expected more than 0 seconds")
     spec = request.spec or PRODUCTION
     protocol = read_without_directory(spec)
     form = request.format or _infer_format(request.out)
@@ -66,8 +69,9 @@ def _write_report(
 ) -> None:
     requested_parts = frozenset(PARTS if ALL in request.parts else request.parts)
     requested_parts |= {COMPARISON} if request.given else set()
+    recovery_seconds = request.recovery_seconds or math.inf
     try:
-        with start_certificate(protocol, context, REFUTATIONS in requested_parts) as certify:
+        with start_certificate(protocol, context, REFUTATIONS in requested_parts, recovery_seconds) as certify:
             report, certificate, measured = build_report(
                 protocol, requested_parts, certify, context, given=request.given, author=author
             )

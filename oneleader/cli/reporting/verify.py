@@ -82,6 +82,7 @@ def check_report(request: ReportOptions) -> NoReturn:
         ("baseline", request.baseline),
         ("config", request.config),
         ("notes", request.notes),
+        ("recovery-time", request.recovery_seconds is not None),
     ):
         if value:
             fail(f"--{option} cannot be combined with --check, which writes no report")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
@@ -52,13 +53,15 @@ def name_certificate(protocol: Protocol) -> str:
     return f"{protocol.name}-certificate"
 
 
-def build_certificate(protocol: Protocol, run: RunContext, refutations: bool = False) -> ProverResult:
+def build_certificate(
+    protocol: Protocol, run: RunContext, refutations: bool = False, recovery_seconds: float = math.inf
+) -> ProverResult:
     """Run the prover and return the certificate, a violation, or None if nothing is decided.
 
     Raises:
         MissingSolverError: The solver is not available.
     """
-    options = ProofOptions.within_cpu(REQUESTED_PROOF_SECONDS)
+    options = replace(ProofOptions.within_cpu(REQUESTED_PROOF_SECONDS), recovery_seconds=recovery_seconds)
     task = ProofTask(protocol, protocol, options, use_stored=True, purpose=Purpose(is_standalone=False))
     try:
         proof, failure = prove_or_refute(task, run.labelled("proof"))
@@ -86,15 +89,19 @@ def build_certificate(protocol: Protocol, run: RunContext, refutations: bool = F
 
 
 @contextmanager
-def start_certificate(protocol: Protocol, run: RunContext, refutations: bool) -> Iterator[Certify]:
+def start_certificate(
+    protocol: Protocol, run: RunContext, refutations: bool, recovery_seconds: float = math.inf
+) -> Iterator[Certify]:
     """Provide `build_certificate` for a spec. If an earlier command has proved it, the work starts on a free core."""
 
     def build_ahead(emit: Callable[[ProverResult], None], ahead: RunContext) -> None:
-        emit(build_certificate(protocol, ahead, refutations))
+        emit(build_certificate(protocol, ahead, refutations, recovery_seconds))
 
     def finish(_: Protocol, waiting: RunContext) -> ProverResult:
         # If the job has failed, the second attempt raises its error.
-        return (job and next(job.follow(waiting), None)) or build_certificate(protocol, waiting, refutations)
+        return (job and next(job.follow(waiting), None)) or build_certificate(
+            protocol, waiting, refutations, recovery_seconds
+        )
 
     record = load_records(protocol, run).get(None)
     is_proved = record is not None and not record.obstacle
