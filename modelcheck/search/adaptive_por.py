@@ -177,6 +177,8 @@ class ReducingSearch(SearchSequence):
         except STOP_ERRORS as error:
             return replace(first, status=Status.from_error(error))
         self._elapsed_seconds += self._flooded.seconds
+        if self._flooded.is_too_large:
+            return first
         return outcome and replace(outcome, hits=first.witnesses, covered=first.covered, reduced_after=first.states)
 
     def _run_reduced(self, first: Outcome, watch: Watch | None, max_states: int = 0) -> Outcome | None:

@@ -59,6 +59,8 @@ class FloodedSearch:
         self._limits = replace(limits, threads=threads)
         self._uses_earlier_types = not is_repeatable and may_reuse(limits.run)
         self.is_small = max(model.sizes) <= SMALL_SIZE
+        self.is_too_large = False
+        """Whether it has passed the caller's own limit on states, as the exact search then would."""
         self.seconds = 0.0
 
     def run(self, watch: Watch | None) -> Outcome | None:
@@ -74,6 +76,7 @@ class FloodedSearch:
             if outcome.status is Status.EXHAUSTED and not outcome.hits and types:
                 request_flooding_check(self._model, compile_tiered(flood(source, types), run), run)
                 return replace(outcome, covered=frozenset(), flooded=tuple(sorted(types)))
+            self.is_too_large = outcome.status is Status.DEPTH and bool(self._limits.max_states)
         return None
 
     def _search(self, source: ModelSource, watch: Watch | None, types: frozenset[str], max_states: int) -> Outcome:

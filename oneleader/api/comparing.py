@@ -123,6 +123,8 @@ def compare(
     proofs: Proofs | None = None,
     is_brief: bool = False,
     table_width: int | None = None,
+    on_preview: Callable[[str], None] | None = None,
+    floods: bool = True,
 ) -> CompareResult:
     """Compute the fault tolerance, availability, write latency and failover time of each cluster size.
 
@@ -159,6 +161,8 @@ def compare(
         proofs: The proofs to use instead of calling the prover. Only the command line uses this.
         is_brief: Whether to skip the partitions that the summary does not need. Only the command line uses this.
         table_width: The width of the terminal, for `on_tolerance`. Only the command line uses this.
+        on_preview: Called with a preliminary table if the final one takes long. It needs `on_size`.
+        floods: Whether the safety of a large model may be checked on a flooded network.
 
     Raises:
         InputError: An argument is invalid, or the spec cannot be compared.
@@ -205,15 +209,27 @@ def compare(
         checkpoints,
         proofs,
         is_brief and not layouts,
+        floods,
     )
 
     def report_tolerance(partial: Comparison) -> None:
         on_tolerance(_join_lines(format_tolerance(partial, table_width)))
 
+    def report_preview(partial: Comparison) -> None:
+        assert on_preview is not None
+        on_preview(_join_lines(format_tolerance(partial, table_width and table_width - 2)))  # It may be indented.
+
     try:
         with allow_precompilation(replace(context, jobs=jobs or context.jobs, report=progress)) as run:
             return CompareResult(
-                run_comparison(request, lambda: _generate_node(protocol), run, report_tolerance, on_size)
+                run_comparison(
+                    request,
+                    lambda: _generate_node(protocol),
+                    run,
+                    report_tolerance,
+                    on_size,
+                    on_preview and report_preview,
+                )
             )
     except EngineUnavailableError as problem:
         raise InputError(str(problem)) from None

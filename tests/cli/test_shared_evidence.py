@@ -193,6 +193,32 @@ def test_ctrl_c_during_the_proof_keeps_the_sampled_tolerance(monkeypatch):
     assert "1 (tested)" in result.stderr
 
 
+def test_table_does_not_wait_for_the_proof(monkeypatch):
+    def search_until_shown(_spec, _nodes, context, **_):
+        while not shown.called:
+            context.check()
+            time.sleep(0.01)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(preview, "DELAY_SECONDS", 0.0)
+    monkeypatch.setattr(preview, "SLOW_PROOF_SECONDS", 0.0)
+    monkeypatch.setattr(preview, "can_fork", lambda _: True)
+    monkeypatch.setattr(preview, "Comparison", shown := Mock(wraps=preview.Comparison))
+    monkeypatch.setattr(run, "prove_sizes", search_until_shown)
+    result = run_on(CORRECT, "compare", *SMALL_COMPARISON, "--progress")
+    (size,) = shown.call_args.args[2]
+    assert (size.tolerance.largest, size.tolerance.evidence, size.has_safety_answer) == (1, "tested", True)
+    assert (result.returncode, result.stdout, "availability" in result.stderr) == (130, "", True)
+
+
+def test_report_limits_its_recovery_proofs(monkeypatch):
+    monkeypatch.setattr(certificates, "share_proof", shared := Mock())
+    assert run_on(CORRECT, "report", *COMMANDS["report"], "--recovery-time", "0").returncode == 2
+    assert run_on(CORRECT, "report", *COMMANDS["report"], "--recovery-time", "1e-9").returncode == 0
+    proof = shared.call_args.args[1]
+    assert (proof.proved, proof.recovery, proof.recovery_gap.name) == (True, (), "OUT_OF_TIME")
+
+
 @pytest.mark.parametrize(
     ("faults", "is_violated"), [("faults: restart\n", True), ("", False)], ids=["allowed", "beyond the spec"]
 )

@@ -145,6 +145,7 @@ def compute_optional_sections(
             context=run,
             proofs=proofs if report_format >= FIRST_FORMAT_WITH_SHARED_EVIDENCE else None,
             progress=run.labelled("comparison").report,
+            floods=False,  # A reader repeats the comparison, and must get the same bounds.
         ).comparison
     mutants = run_mutation_testing(protocol, run) if MISTAKES in parts else None
     shared = tuple(

@@ -7,6 +7,7 @@ import shutil
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
 from click.exceptions import Exit
@@ -46,7 +47,12 @@ def run(request: CompareOptions) -> None:
     _validate_outputs(request)
     is_streaming = not (request.as_json or request.verbose)
     with open_run(request, "compare", protocol.source.sha256) as context:
-        with exit_on_error(), exit_on_cluster_error(request.on), _announce_sizes(request) as announce:
+        with (
+            exit_on_error(),
+            exit_on_cluster_error(request.on),
+            open_announcer(request.progress) as announce,
+            _announce_sizes(announce) as on_size,
+        ):
             result = compare(
                 protocol,
                 nodes=None if request.nodes is None else _split_numbers(request.nodes),
@@ -72,7 +78,8 @@ def run(request: CompareOptions) -> None:
                 context=context,
                 progress=context.report,
                 on_tolerance=_print_early if is_streaming else ignore,
-                on_size=announce,
+                on_size=on_size,
+                on_preview=None if request.progress is False else partial(_announce_table, announce),
                 table_width=measure_terminal(sys.stdout),
                 is_brief=is_streaming and not (request.csv or request.plot or request.resume),
             )
@@ -81,21 +88,26 @@ def run(request: CompareOptions) -> None:
 
 
 @contextmanager
-def _announce_sizes(request: CompareOptions) -> Iterator[Callable[[int, str], None]]:
+def _announce_sizes(announce: Callable[[str], None]) -> Iterator[Callable[[int, str], None]]:
     """Provide a function that announces what is known about a size. Ctrl-C prints the latest line of each."""
     known: dict[int, str] = {}
+
+    def record(nodes: int, line: str) -> None:
+        known[nodes] = line
+        announce(line)
+
     try:
-        with open_announcer(request.progress) as announce:
-
-            def record(nodes: int, line: str) -> None:
-                known[nodes] = line
-                announce(line)
-
-            yield record
+        yield record
     except KeyboardInterrupt:
         if known:
             print_note("\n  ".join(("this is the result so far", *(known[nodes] for nodes in sorted(known)))))
         raise
+
+
+def _announce_table(announce: Callable[[str], None], table: str) -> None:
+    announce("this table is preliminary; the final one follows the proofs and searches")
+    for line in table.splitlines():
+        announce(f"  {line}")
 
 
 def _split_numbers(text: str) -> list[Any]:

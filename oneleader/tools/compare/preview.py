@@ -2,6 +2,7 @@
 
 The crashes come first, and give an early answer. If a size turns out to be too large for a search, the comparison takes
 its whole result from here. The job uses the same engines in the same order, so that changes only the time.
+Finally it checks safety briefly, which completes a preliminary table. No final result depends on that.
 """
 
 from __future__ import annotations
@@ -25,14 +26,20 @@ from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
 from oneleader.modelcheck.fault_tolerance.scenarios import Scenario, ScenarioResult, Survives, iter_crash_scenarios
 from oneleader.modelcheck.fault_tolerance.stored import StoredTolerance
 from oneleader.modelcheck.liveness.models.needs import describe_needs
+from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.number_format import format_crashes
-from oneleader.tools.compare.sizes import sizes_of
+from oneleader.tools.compare.result import PROVED, Assumptions, Comparison, ProofStatus, SizeResult
+from oneleader.tools.compare.safety import preview_safety
+from oneleader.tools.compare.sizes import analyze_size, sizes_of
 from oneleader.tools.compare.tolerance import Tolerance, count_crashes, evaluate_tolerance
 
 DELAY_SECONDS = 2.0
 """How long the job waits before it compiles anything. The comparison of a small spec has ended by then."""
+SLOW_PROOF_SECONDS = 15.0
+"""When the job starts even if the proof needs no search for an invariant."""
 POLL_SECONDS = 0.1
 
 
@@ -52,13 +59,22 @@ class Preview:
     """Announces the fault tolerance of each size as soon as anything is known, and keeps the complete samples."""
 
     def __init__(
-        self, search: NativeEngine, nodes: Sequence[int], announce: Callable[[int, str], None] | None, *, is_brief: bool
+        self,
+        search: NativeEngine,
+        nodes: Sequence[int],
+        assumptions: Assumptions,
+        announce: Callable[[int, str], None] | None,
+        show_table: Callable[[Comparison], None] | None,
+        *,
+        is_brief: bool,
     ) -> None:
         self._search, self._announce, self._is_brief = search, announce, is_brief
+        self._nodes, self._assumptions, self._show_table = nodes, assumptions, show_table
+        self._results: dict[int, SizeResult] = {}
         self._open_sizes = sorted(nodes)
         self._complete: dict[int, Tolerance] = {}
         self._is_skipped = mmap.mmap(-1, max(nodes) + 1)  # The job sees later changes to this memory.
-        self._job: Job[_Sample] | None = None
+        self._job: Job[_Sample | SizeResult] | None = None
         self._cleanup = ExitStack()
         self._owner = os.getpid(), threading.get_ident()
         self._next_poll = 0.0
@@ -72,6 +88,17 @@ class Preview:
         if self._job is None and self._announce is not None and can_fork(run):
             job = start_job(partial(self._sample, sizes), replace(run.quiet(), cache=NO_CACHE), unwinds=True)
             self._job = self._cleanup.enter_context(job)
+
+    def start_when_slow(self, run: RunContext) -> RunContext:
+        """Return the context for a proof, during which the sampling of all sizes starts after a while."""
+        due = time.monotonic() + SLOW_PROOF_SECONDS
+
+        def poll(may_block: bool) -> None:
+            if may_block and time.monotonic() >= due and self._owner == (os.getpid(), threading.get_ident()):
+                self.start(self._nodes, run)
+            self._poll(may_block)
+
+        return run if self._show_table is None else replace(run, on_poll=poll)
 
     @property
     def has_started(self) -> bool:
@@ -90,11 +117,12 @@ class Preview:
         """Make the job go on to the other sizes after its current scenario."""
         self._is_skipped[nodes] = True
 
-    def conclude(self, nodes: int, tolerance: Tolerance, safety: str) -> None:
+    def conclude(self, size: SizeResult) -> None:
         """Announce the final result of a size."""
-        self._describe(nodes, tolerance, safety)
-        self._open_sizes.remove(nodes)
-        self.skip(nodes)
+        self._describe(size.nodes, size.tolerance, _name_safety(size))
+        self._results[size.nodes] = size
+        self._open_sizes.remove(size.nodes)
+        self.skip(size.nodes)
 
     def close(self) -> None:
         self._job = None
@@ -104,11 +132,19 @@ class Preview:
         is_due = time.monotonic() >= self._next_poll
         if is_due and self._job is not None and self._owner == (os.getpid(), threading.get_ident()):
             self._next_poll = time.monotonic() + POLL_SECONDS
-            for nodes, tolerance, is_complete in self._job.take():
-                if is_complete:
-                    self._complete[nodes] = tolerance
+            for result in self._job.take():
+                if isinstance(result, SizeResult):
+                    self._results.setdefault(result.nodes, result)
+                    self._describe(result.nodes, result.tolerance, _name_safety(result))
+                elif result.is_complete:
+                    self._complete[result.nodes] = result.tolerance
                 else:
-                    self._describe(nodes, tolerance, "not decided yet")
+                    self._describe(result.nodes, result.tolerance, "not decided yet")
+            if self._show_table is not None and self._open_sizes and len(self._results) == len(self._nodes):
+                show, self._show_table = self._show_table, None
+                sizes = tuple(self._results[nodes] for nodes in self._nodes)
+                if all(size.explored.answer is not Answer.VIOLATED for size in sizes):  # Its line has said so.
+                    show(Comparison(self._search.protocol, self._assumptions, sizes, 0.0))
 
     def _describe(self, nodes: int, tolerance: Tolerance, safety: str) -> None:
         if self._announce is not None and nodes in self._open_sizes:
@@ -119,7 +155,7 @@ class Preview:
             cluster = describe_cluster(protocol, sizes_of(protocol, nodes))
             self._announce(nodes, f"{cluster}: failures tolerated: {crashes}; safety: {safety}")
 
-    def _sample(self, sizes: Sequence[int], emit: Callable[[_Sample], None], run: RunContext) -> None:
+    def _sample(self, sizes: Sequence[int], emit: Callable[[_Sample | SizeResult], None], run: RunContext) -> None:
         time.sleep(DELAY_SECONDS)
         search, protocol = self._search, self._search.protocol
         with ExitStack() as cleanup:
@@ -144,6 +180,18 @@ class Preview:
                     complete = evaluate_tolerance(protocol, sizes_of(protocol, nodes), engine, is_brief=self._is_brief)
                     if not any(result.is_interrupted for result in complete.unknown):
                         emit(_Sample(nodes, complete, is_complete=True))
+                        self._complete[nodes] = complete
+            for nodes, complete in sorted(self._complete.items()) if self._show_table is not None else ():
+                if not self._is_skipped[nodes]:
+                    options = Options().with_run(run)
+                    evidence = (
+                        ProofStatus(),
+                        preview_safety(protocol, search.row, sizes_of(protocol, nodes), options),
+                        complete,
+                    )
+                    emit(
+                        analyze_size(protocol, search.row, nodes, self._assumptions, engines[nodes], options, *evidence)
+                    )
 
     def _ask_unless_skipped(
         self, nodes: int, engine: Survives, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario
@@ -151,6 +199,16 @@ class Preview:
         if self._is_skipped[nodes]:
             raise _SkippedError
         return engine(protocol, sizes, scenario)
+
+
+def _name_safety(size: SizeResult) -> str:
+    if size.explored.answer is Answer.VIOLATED:
+        return "a property is violated"
+    if size.proof.status == PROVED:
+        return PROVED
+    if not size.has_safety_answer and (scope := size.explored.safety) is not None:
+        return f"checked up to {scope.steps} steps"
+    return Answer.HOLDS.value if size.has_safety_answer else Answer.UNKNOWN.value
 
 
 def _continue_after(

@@ -71,6 +71,7 @@ class Request:
     checkpoints: Path | None
     proofs: Proofs | None = None
     is_brief: bool = False
+    floods: bool = True
 
 
 def run_comparison(
@@ -79,9 +80,11 @@ def run_comparison(
     run: RunContext,
     on_tolerance: Callable[[Comparison], None],
     on_size: Callable[[int, str], None] | None = None,
+    on_preview: Callable[[Comparison], None] | None = None,
 ) -> Comparison:
     """Compare the sizes. `on_tolerance` receives the results before the trials, and `on_size` any before that.
 
+    `on_preview` receives preliminary results once every size has some, unless the final ones come first.
     `generate` returns the files of the node, or the reason why there is none. Only the trials need it.
 
     Raises:
@@ -113,7 +116,7 @@ def run_comparison(
         memory_bytes=memory,
         given=assumptions.given,
     )
-    preview = Preview(search, nodes, on_size, is_brief=request.is_brief)
+    preview = Preview(search, nodes, assumptions, on_size, on_preview, is_brief=request.is_brief)
     search.run = preview.watch(run)
     options = options.with_run(search.run)
     with search, _start_trials(request, generate, run) as wait_for_trials:
@@ -206,7 +209,7 @@ def _recall_or_analyze_sizes(
     models = [build_scenario_model(protocol, row, sizes, request.assumptions.given) for sizes in counts.values()]
     goals = frozenset((proof.goal, proof.size) for proof in proofs.recovery)
     question = protocol, row, counts, request.assumptions, request.is_brief, replace(options.limits, threads=1)
-    inputs = "compared sizes", question, proofs.safety, goals, held
+    inputs = "compared sizes", question, proofs.safety, goals, held, request.floods and bool(unproved)
     stored: list[SizeResult] | None = recall(inputs, run, models)
     if not (searched := [nodes for nodes in counts if goals.isdisjoint((goal, nodes) for goal in ELECTION_GOALS)]):
         preview.close()
@@ -221,7 +224,7 @@ def _recall_or_analyze_sizes(
         if request.proofs is None and size.nodes in unproved:  # A report already has the prover's walks.
             result = _add_walks(result, protocol, options)
         result = results[size.nodes] = _add_violation(result, earlier)
-        preview.conclude(size.nodes, size.tolerance, _name_safety(result))
+        preview.conclude(result)
     is_repeatable = search.is_repeatable and not options.limits.seconds
     if stored is None and is_repeatable and all(size.explored.engine == "native" for size in analyzed):
         remember(inputs, analyzed, run, models)
@@ -238,7 +241,9 @@ def _analyze_sizes(
     def check_up_to(largest: int) -> None:
         for nodes in sorted(size for size in request.nodes if size <= largest and size not in checks):
             smaller, proof = checks[max(checks)] if checks else None, proofs.safety.get(nodes, ProofStatus())
-            checks[nodes] = check_after(smaller, protocol, row, nodes, options, proof, has_held=nodes in held)
+            checks[nodes] = check_after(
+                smaller, protocol, row, nodes, options, proof, has_held=nodes in held, floods=request.floods
+            )
             if checks[nodes].states > search.graph_states > 0:
                 search.rule_out(sizes_of(protocol, nodes))
 
@@ -291,16 +296,6 @@ def _mark_violated(size: SizeResult, reason: str) -> SizeResult:
     return replace(size, explored=explored, proof=replace(size.proof, status=NOT_PROVED))
 
 
-def _name_safety(size: SizeResult) -> str:
-    if size.explored.answer is Answer.VIOLATED:
-        return "a property is violated"
-    if size.proof.status == PROVED:
-        return PROVED
-    if not size.has_safety_answer and (scope := size.explored.safety) is not None:
-        return f"checked up to {scope.steps} steps"
-    return Answer.HOLDS.value if size.has_safety_answer else Answer.UNKNOWN.value
-
-
 def _require_bounds(request: Request, options: Options) -> None:
     try:
         for size in request.nodes:
@@ -329,7 +324,7 @@ def _prove(request: Request, options: Options, preview: Preview) -> Proofs:
     return prove_sizes(
         request.protocol,
         request.nodes,
-        options.run.quiet(),
+        preview.start_when_slow(options.run.quiet()),
         is_required=bool(request.prove),
         is_violated=is_violated,
         on_search=partial(preview.start, request.nodes, options.run),

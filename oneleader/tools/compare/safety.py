@@ -10,12 +10,19 @@ from oneleader.modelcheck.analysis.reductions import steps_commute
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
+from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.checks import explore, plan_models, recall_check
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions, Options, build_default_options
+from oneleader.modelcheck.search.options import (
+    CHECK_ENGINE,
+    CHECK_THRESHOLD_STATES,
+    EngineOptions,
+    Options,
+    build_default_options,
+)
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol, Row
@@ -23,6 +30,8 @@ from oneleader.tools.compare.check_results import CheckSummary, SafetyScope
 
 MAX_STATES = 100_000
 """The states that all models of one size and bounds may have together."""
+PREVIEW_STATES = 20_000
+"""The same for the preliminary table."""
 UNREDUCED_FACTOR = 10
 """How many more are allowed for a search that must finish without partial-order reduction, whose states cost less."""
 MIN_STATES = 1_000
@@ -30,7 +39,14 @@ MIN_STATES = 1_000
 
 
 def add_safety(
-    summary: CheckSummary, protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options, widest: SafetyScope
+    summary: CheckSummary,
+    protocol: Protocol,
+    row: Row,
+    sizes: tuple[int, ...],
+    options: Options,
+    widest: SafetyScope,
+    *,
+    floods: bool = False,
 ) -> CheckSummary:
     """Return the summary with the widest scope in which a reduced search finishes, or with a violation that it finds.
 
@@ -41,7 +57,8 @@ def add_safety(
     """
     row = replace(row, sizes=(sizes,))
     safety_only = drop_liveness(protocol)
-    reducing = replace(options, choice=EngineOptions(reduced_after=CHECK_THRESHOLD_STATES), checkpoint_directory=None)
+    choice = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES, floods=floods)
+    reducing = replace(options, choice=choice, checkpoint_directory=None)
     for lower in _list_rising_rows(protocol, row) if widest.steps is None else ():
         searches = _search(safety_only, lower, reducing, must_finish=True)
         if searches[-1].outcome is None and lower != row:
@@ -55,11 +72,33 @@ def add_safety(
             break
     if summary.safety is not None:
         return summary
-    searches = _search(safety_only, row, replace(reducing, choice=EngineOptions(reduced_after=None)), must_finish=False)
+    return _check_short_runs(summary, safety_only, row, reducing, MAX_STATES)
+
+
+def _check_short_runs(
+    summary: CheckSummary, protocol: Protocol, row: Row, options: Options, states: int
+) -> CheckSummary:
+    plain = replace(options, choice=EngineOptions(reduced_after=None))
+    searches = _search(protocol, row, plain, must_finish=False, states=states)
     if searches[-1].answer is Answer.VIOLATED:
         return _report_violation(summary, searches[-1])
     steps = min((_count_checked_steps(search) for search in searches if search.answer is Answer.UNKNOWN), default=None)
     return summary if steps == 0 else replace(summary, safety=SafetyScope(steps=steps))
+
+
+def preview_safety(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> CheckSummary:
+    """Return what a few seconds of searching show about the safety of one size. Raises like `add_safety`."""
+    row, safety_only = replace(row, sizes=(sizes,)), drop_liveness(protocol)
+    summary = CheckSummary(0, False, "", "none", Answer.UNKNOWN, "", 0.0, safety=SafetyScope())
+    if has_held_before(protocol, row):
+        return summary
+    if max(sizes) <= SMALL_SIZE:
+        last = _search(
+            safety_only, row, replace(options, choice=CHECK_ENGINE), must_finish=True, states=PREVIEW_STATES
+        )[-1]
+        if last.answer is not Answer.UNKNOWN:
+            return summary if last.answer is Answer.HOLDS else _report_violation(summary, last)
+    return _check_short_runs(replace(summary, safety=None), safety_only, row, options, PREVIEW_STATES)
 
 
 def try_other_founders(
@@ -97,10 +136,10 @@ def _list_rising_rows(protocol: Protocol, row: Row) -> Iterator[Row]:
     yield row
 
 
-def _search(protocol: Protocol, row: Row, options: Options, *, must_finish: bool) -> list[Exploration]:
+def _search(protocol: Protocol, row: Row, options: Options, *, must_finish: bool, states: int = 0) -> list[Exploration]:
     """Search the models of a row up to the first violation, or if they `must_finish`, up to the first that does not."""
     models = [model for model in plan_models(protocol, Check("compare", (row,)), options) if not model.for_proofs]
-    states = MAX_STATES * (UNREDUCED_FACTOR if must_finish and not steps_commute(models[0]) else 1)
+    states = (states or MAX_STATES) * (UNREDUCED_FACTOR if must_finish and not steps_commute(models[0]) else 1)
     options = options.with_limits(max_states=max(states // len(models), MIN_STATES))
     # Released reports state the length of the shortest run, and the limit on states already bounds the search for it.
     options = replace(options, choice=replace(options.choice, shortening_words=0))

@@ -97,6 +97,7 @@ def check_after(
     proof: ProofStatus,
     *,
     has_held: bool = False,
+    floods: bool = False,
 ) -> CheckSummary:
     """Model check one size, without repeating what has failed for the next `smaller` one. Raises like `check_size`.
 
@@ -114,4 +115,6 @@ def check_after(
         return summary
     if has_held:
         return replace(summary, safety=SafetyScope())
-    return add_safety(summary, protocol, row, sizes, options, (smaller and smaller.safety) or SafetyScope())
+    return add_safety(
+        summary, protocol, row, sizes, options, (smaller and smaller.safety) or SafetyScope(), floods=floods
+    )
