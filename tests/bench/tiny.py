@@ -71,6 +71,7 @@ RUNS = {
         {"SETUPS": ((Timers(150, 300, 50), ""),)},
         has_goals=True,
     ),
+    "finishing": TinyRun(f"{TINY_SPEC} --limit 600 --disable proof", saves=False, expected_output="proof | holds"),
     "further": TinyRun(f"{TINY_SPEC} --seconds 1", saves=False),
     "generality": TinyRun("38", expected_output="zen2"),
     "growth": TinyRun(
