@@ -19,5 +19,7 @@ any time and a condition on an unknown value can go either way. No message is de
 Always-armed timers. If `on start` arms a timer on every path, nothing stops it, and its handler always arms it again,
 then it is armed whenever its process is up, and the engine does not store its bit.
 
+`abstraction` and `flooding` are not reductions in this sense. They add runs, and have their own arguments.
+
 If an analysis takes too long, the search runs without that reduction. It stores more states and has the same verdict.
 """
