@@ -13,6 +13,8 @@ Trial = Callable[[frozenset[str], int], Outcome]
 
 MIN_SAVING = 0.1
 """The share of the states that a type has to save, because its messages make every state more expensive."""
+UNFINISHED_FACTOR = 4
+"""If no trial finishes, one without flooding gets this many times the states, because the exact search may be short."""
 
 
 class FloodChoice(NamedTuple):
@@ -33,11 +35,19 @@ def choose_types(trial: Trial, names: Sequence[str], likely: Sequence[str]) -> F
         return FloodChoice(frozenset(), 0)
     best = FloodChoice(types, min(outcome.states, budgets.FLOOD_TRIAL_STATES))
     for name in sorted(names, key=lambda name: name not in types):
-        limit = best.states * (1 - MIN_SAVING) ** (-1 if name in best.types else 1)
-        outcome = trial(best.types ^ {name}, int(limit) + 1)
-        if outcome.status is Status.EXHAUSTED and outcome.states <= limit:
-            best = FloodChoice(best.types ^ {name}, outcome.states)
-    return best
+        if name in types or best.states < budgets.FLOOD_TRIAL_STATES:  # Other types rarely repay a long trial.
+            best = _prefer_smaller(trial, best, best.types ^ {name})
+    if best.states == budgets.FLOOD_TRIAL_STATES:
+        best = best._replace(states=UNFINISHED_FACTOR * best.states)
+    return _prefer_smaller(trial, best, frozenset()) if best.types else best
+
+
+def _prefer_smaller(trial: Trial, best: FloodChoice, types: frozenset[str]) -> FloodChoice:
+    limit = best.states / (1 - MIN_SAVING) if types < best.types else best.states * (1 - MIN_SAVING)
+    outcome = trial(types, int(limit) + 1)
+    return (
+        FloodChoice(types, outcome.states) if outcome.status is Status.EXHAUSTED and outcome.states <= limit else best
+    )
 
 
 def drop_harmful_types(trial: Trial, types: frozenset[str], max_states: int) -> tuple[frozenset[str], Outcome]:
