@@ -139,7 +139,7 @@ def builtin_spec_jobs(environment: dict[str, str]) -> list[Callable[[], Measurem
 
 def command_jobs(environment: dict[str, str]) -> list[Callable[[], Measurement]]:
     """Return the jobs that time whole commands. The warm one reuses a previously compiled model."""
-    check = ("check", ORACLE, "--within", COMMAND_ROW, "--json")
+    check = ("check", ORACLE, "--within", COMMAND_ROW, "--without", "flooding", "--json")
     return [
         partial(_run_cold, check, "oneleader check, cold", COMMAND_STATES),
         partial(run_command, check, "oneleader check, warm", environment, COMMAND_STATES),

@@ -86,7 +86,7 @@ def measure_check(spec: str, row: str, *options: str) -> SearchTotals:
         # Fill the parser's cache first, as any earlier command would have done.
         environment = {"ONELEADER_CACHE": cache}
         run_process([*command, "fmt", "--check", str(path)], environment=environment)
-        check = ["check", str(path), "--within", row, *selection, *options, "--json"]
+        check = ["check", str(path), "--within", row, *selection, *options, "--without", "flooding", "--json"]
         done = run_process([*command, *check], environment=environment)
     verdict, _ = json.JSONDecoder().raw_decode(done.output[done.output.index("{\n") :])
     searches = [item["search"] for item in verdict["explorations"]]
