@@ -11,10 +11,12 @@ from hypothesis import assume, given, settings
 from oneleader import api
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.flooding import can_flood
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.compilation_check.flooding import FloodingComparison
 from oneleader.modelcheck.native.bindings.engine import compile_tiered
+from oneleader.modelcheck.native.compilation import build
 from oneleader.modelcheck.native.generation.partial_order import TOO_MUCH
 from oneleader.modelcheck.native.partial_order.flooded import emit_floodable, flood
 from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness
@@ -36,6 +38,7 @@ FOLDERS = ("spec/broken", "bench/bugs", "bench/*/broken", "docs/examples/*/broke
 BROKEN = sorted(str(path.relative_to(ROOT)) for folder in FOLDERS for path in ROOT.glob(f"{folder}/*.elect"))
 IN_GATE = ("spec/broken/vote_forgotten.elect", "spec/broken/stale_vote_counted.elect", "spec/broken/wiped_disk.elect")
 MAX_STATES = 10_000
+DEEP_BUG_WALK_STEPS = 8_000_000
 
 
 @settings(drawn, max_examples=examples(60))
@@ -59,7 +62,9 @@ def test_flooded_search_finds_all_that_the_reference_does(found: Explored) -> No
 @pytest.mark.parametrize(
     "path", [pytest.param(path, marks=() if path in IN_GATE else pytest.mark.exhaustive) for path in BROKEN]
 )
-def test_broken_spec_never_holds_with_a_flooded_type(path, default_walks) -> None:
+def test_broken_spec_never_holds_with_a_flooded_type(path, monkeypatch) -> None:
+    monkeypatch.setattr(budgets, "WALK_STEPS", DEEP_BUG_WALK_STEPS)
+    monkeypatch.setattr(build, "FLAGS", build.FLAGS if path in IN_GATE else (*build.FLAGS, "-Og"))
     protocol = api.load(ROOT / path)
     if not any(can_flood(model) for check in protocol.checks for model in plan_models(protocol, check, Options())):
         pytest.skip("flooding does not apply")
@@ -68,17 +73,20 @@ def test_broken_spec_never_holds_with_a_flooded_type(path, default_walks) -> Non
         pytest.skip("no safety violation is in reach")
     source = emit_floodable(trace.model, DEFAULT_RUN)
     for name in trace.model.messages:
-        outcome = search_flooded(source, Limits(), frozenset({name}), MAX_STATES)
+        outcome = search_flooded(source, Limits(), frozenset({name}), MAX_STATES // 10)
         assert outcome.hits or (outcome.status is Status.DEPTH and path not in IN_GATE)
+        # Even if the search is too large, it covers each step of the run and reports the last state.
+        FloodingComparison(compile_tiered(flood(source, {name}))).check(1, trace.states)
 
 
 def find_violation(protocol):
     """Return a run that violates safety, from an exact search or from random walks."""
+    if walked := find_walk_violation(protocol, protocol.checks, WalkScope(), Options()):
+        return walked.trace
     options = Options(
         Limits(max_states=2 * MAX_STATES), EngineOptions(reduced_after=MAX_STATES // 2, shortening_words=1)
     )
     for search in run_check(drop_liveness(protocol), protocol.checks[0], options).explorations:
         if search.trace is not None:
             return search.trace
-    walked = find_walk_violation(protocol, protocol.checks, WalkScope(), Options())
-    return walked and walked.trace
+    return None
