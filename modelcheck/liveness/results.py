@@ -209,10 +209,14 @@ class StaysResult(BaseResult):
     Attributes:
         spared: The process and its quorum, which can always communicate.
         steady_states: The number of steady states that were checked.
+        idle_inputs: The inputs that the application is assumed not to call once the system is in a steady state.
+        omits_input_states: Whether some of the steady states that inputs lead to were not checked.
     """
 
     spared: tuple[Name, ...] = ()
     steady_states: int = 0
+    idle_inputs: tuple[str, ...] = ()
+    omits_input_states: bool = False
 
 
 LivenessResult = RecoversResult | LeadsToResult | BoundedResponseResult | StaysResult

@@ -17,7 +17,7 @@ from oneleader.modelcheck.render.columns import (
     list_explorations,
     merge_sizes,
 )
-from oneleader.modelcheck.render.conditions import describe_risk
+from oneleader.modelcheck.render.conditions import NO_EARLIER_INPUT, describe_idle_inputs, describe_risk
 from oneleader.modelcheck.render.environment import state_faults, state_timing
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.labels import list_property_names, summarize_properties
@@ -25,7 +25,7 @@ from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.render.property_table import NOT_CHECKED
 from oneleader.modelcheck.render.report import describe_network, time_to_json, warn_of_small_sizes
 from oneleader.modelcheck.search.models import describe_fixed_constants
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict, collect_needs
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict, collect_needs, list_partial_stays
 from oneleader.spec.analysis.constants import describe_assumptions
 from oneleader.spec.protocol import Protocol
 
@@ -76,6 +76,8 @@ def _list_own_assumptions(
         has_quorum = result.claim.quorum_of is not None and not result.claim.one_is_enough
         short = f"one process reaches a quorum within {result.claim.within} ms" if has_quorum else assumption
         yield Fact(f"with {sizes}, {assumption}", short, scope)
+    if isinstance(result, StaysResult) and result.idle_inputs:
+        yield Fact(describe_idle_inputs(result.idle_inputs), "no input from a steady state on", scope)
 
 
 def list_conditions(explorations: Sequence[Exploration]) -> Iterator[Fact]:
@@ -94,6 +96,9 @@ def list_conditions(explorations: Sequence[Exploration]) -> Iterator[Fact]:
                 without = "such a call" if need.inputs and not need.has_old_messages else "them"
                 long = f"{name} {verb} if {need.describe_aids()}. Whether it {verb} without {without} is unknown."
                 yield Fact(long, short)
+    for name in list_partial_stays(explorations):
+        short = f"{name} holds {NO_EARLIER_INPUT}"
+        yield Fact(f"{short}. The steady states that inputs lead to were checked only in part.", short)
 
 
 def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -> Iterator[Fact]:

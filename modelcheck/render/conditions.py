@@ -6,14 +6,17 @@ from collections.abc import Sequence
 
 from oneleader.modelcheck.liveness.models.needs import Need, describe_needs
 from oneleader.modelcheck.render.layout import join_words
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict, collect_needs
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict, collect_needs, list_partial_stays
+
+NO_EARLIER_INPUT = "assuming that the application has called no input"
 
 
 def describe_conditions(explorations: Sequence[Exploration]) -> str:
-    """Return which `recovers` properties are only tested or have conditions, or an empty string if none do."""
+    """Return which liveness properties are only tested or have conditions, or an empty string if none do."""
     conditions = {name: ["only tested"] for exploration in explorations for name in exploration.tested}
     for name, needs in collect_needs(explorations).items():
         conditions.setdefault(name, []).append(describe_needs(needs))
+    conditions |= {name: [NO_EARLIER_INPUT] for name in list_partial_stays(explorations)}
     names_by_condition: dict[str, list[str]] = {}
     for name, parts in conditions.items():
         names_by_condition.setdefault(", and ".join(parts), []).append(name)
@@ -31,3 +34,7 @@ def describe_risk(need: Need, *, has_deadline: bool) -> str:
     if not need.inputs:
         return "losing them can leave a dead end"
     return f"otherwise a run can {'miss the deadline' if has_deadline else 'reach a dead end'}"
+
+
+def describe_idle_inputs(inputs: Sequence[str]) -> str:
+    return f"from a steady state on, the application does not call {' or '.join(f'`{name}`' for name in inputs)}"

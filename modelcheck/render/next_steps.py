@@ -8,7 +8,7 @@ from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.liveness.results import LeadsToResult, LivenessResult, RecoversResult
 from oneleader.modelcheck.render.blocked_run import suggest_for_bound
 from oneleader.modelcheck.render.columns import find_properties
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict, collect_needs
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict, collect_needs, list_partial_stays
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.time_assumptions import suggest_smaller_tick
 
@@ -88,6 +88,10 @@ def suggest_for_conditions(explorations: Sequence[Exploration]) -> Iterator[str]
     sampled = (r for e in explorations for r in e.liveness if isinstance(r, RecoversResult) and r.is_sampled)
     for name in dict.fromkeys(result.claim.name for result in sampled if result.holds is None and not result.stopped):
         yield f"To check {name} in every state, which may take long, pass -p {name}."
+    unselected = [search for search in explorations if search.model.only is None]
+    fixed = {result.claim.name for search in unselected for result in search.liveness if not result.claim.quorum_is_own}
+    for name in (name for name in list_partial_stays(unselected) if name in fixed):
+        yield f"To check {name} from more of the states that inputs lead to, pass -p {name}."
     needs = [need for own in collect_needs(explorations).values() for need in own]
     if any(need.run for need in needs):
         yield "To see a run to the dead end that the caveat excludes, pass --verbose."

@@ -15,7 +15,7 @@ from oneleader.modelcheck.liveness.results import (
     RecoversResult,
     StaysResult,
 )
-from oneleader.modelcheck.render.conditions import describe_conditions, describe_risk, qualify
+from oneleader.modelcheck.render.conditions import describe_conditions, describe_idle_inputs, describe_risk, qualify
 from oneleader.modelcheck.render.labels import quote_description
 from oneleader.modelcheck.render.layout import count
 from oneleader.modelcheck.search.models import describe_sizes
@@ -263,6 +263,10 @@ def _format_stays(result: StaysResult, duration: str) -> Iterator[str]:
             else ""
         )
         yield f"      {others}{result.states:,} states without symmetry"
+    if result.idle_inputs:
+        yield f"      {describe_idle_inputs(result.idle_inputs)}"
+    if result.omits_input_states:
+        yield "      the steady states that inputs lead to were checked only in part"
     for line in result.timing:
         yield f"      {line}"
     for bound in result.bounds:

@@ -170,6 +170,8 @@ def _convert_liveness(result: LivenessResult) -> Recovers | LeadsTo | Stays:
             within_ms=result.claim.within,
             times=list(result.timing),
             states=result.states,
+            idle_inputs=list(result.idle_inputs) or UNSET,
+            omits_input_states=result.omits_input_states or UNSET,
         )
     if isinstance(result, LeadsToResult):
         return LeadsTo(

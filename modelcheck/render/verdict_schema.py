@@ -164,6 +164,14 @@ class Stays(Part):
             "The number of states reachable from the steady state, without symmetry reduction; 0 for the Python engine."
         ),
     ]
+    idle_inputs: Annotated[
+        list[str] | UnsetType,
+        with_description("The inputs that are assumed not to be called from a steady state on; absent if none."),
+    ] = UNSET
+    omits_input_states: Annotated[
+        bool | UnsetType,
+        with_description("Present if the steady states that inputs lead to were checked only in part."),
+    ] = UNSET
 
 
 EITHER = msgspec.Meta(

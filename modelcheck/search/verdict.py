@@ -10,7 +10,7 @@ from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
-from oneleader.modelcheck.liveness.results import GoalResult, LivenessResult
+from oneleader.modelcheck.liveness.results import GoalResult, LivenessResult, StaysResult
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.traces.trace import Trace
@@ -153,6 +153,14 @@ def collect_needs(explorations: Sequence[Exploration]) -> dict[str, tuple[Need, 
         if isinstance(result, GoalResult) and result.needs and result.claim.name not in violated:
             needs[result.claim.name] = merge_needs((*needs.get(result.claim.name, ()), *result.needs))
     return needs
+
+
+def list_partial_stays(explorations: Sequence[Exploration]) -> list[str]:
+    """Return the `stays` properties that hold, but were not checked from every steady state that inputs lead to."""
+    results = [result for search in explorations for result in search.liveness if isinstance(result, StaysResult)]
+    violated = {result.claim.name for result in results if result.is_violated}
+    names = (result.claim.name for result in results if result.holds and result.omits_input_states)
+    return [name for name in dict.fromkeys(names) if name not in violated]
 
 
 @immutable

@@ -41,13 +41,14 @@ from oneleader.modelcheck.liveness.models.recovers_model import (
     build_recovers_model,
     list_bound_increments,
 )
+from oneleader.modelcheck.liveness.models.stays_model import has_protected_quorum
 from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
 from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.liveness.reference import recovers as reference
 from oneleader.modelcheck.liveness.reference.stays import is_steady, is_true, iter_timely_steps
 from oneleader.modelcheck.liveness.results import NO_FAIRNESS
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
-from oneleader.modelcheck.semantics.model import Model, Name, State
+from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
 from oneleader.modelcheck.semantics.reference import list_successors
 from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.formatting.quote import quote
@@ -183,6 +184,11 @@ def _replay_stays(trace: Trace, claim: Property) -> Violation:
     for number, (state, taken) in enumerate(zip(trace.states, trace.steps[: trace.settled], strict=False), 1):
         if taken.step not in {successor.step for successor in iter_timely_steps(model, state)}:
             raise InvalidCounterexampleError(f"step {number} is a fault or a delay, but comes before the steady state")
+    if any(taken.step.kind is StepKind.INPUT for taken in trace.steps[trace.settled :]):
+        raise InvalidCounterexampleError("an input is called after the steady state")
+    has_inputs = any(taken.step.kind is StepKind.INPUT for taken in trace.steps)
+    if has_inputs and not has_protected_quorum(model, claim, trace.states[trace.settled]):
+        raise InvalidCounterexampleError("the processes that the trace protects are not a quorum in the steady state")
     alone = replace(model, protocol=replace(model.protocol, leader=None))
     rest = trace.states[trace.settled]._replace(led=frozenset())
     if not is_steady(alone, claim, subject, rest, reference.limit_visits(MAX_STATES, "without faults"))[0]:

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from oneleader.modelcheck.liveness.graphs.fair_scc import WAITS, Edges, find_reachable
 from oneleader.modelcheck.liveness.graphs.packed_graph import Graph
+from oneleader.modelcheck.liveness.models.needs import list_inputs
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.native.bindings.components import find_strong_components
 from oneleader.modelcheck.native.states.labels import SHIFT_BITS, SORT_BITS
@@ -93,3 +94,10 @@ def copy_edges(graph: Graph) -> Edges:
     shifts = labels[taken] >> np.uint32(SHIFT_BITS)
     waiting = origins[waits], actions[waits]
     return Edges(len(graph), origins[taken], targets[taken], actions[taken], shifts, waiting)
+
+
+def copy_edges_without_inputs(graph: Graph) -> Edges:
+    """Return the edges of the steps that the protocol takes on its own. Raises like `copy_edges`."""
+    edges, compiled = copy_edges(graph), graph.compiled
+    keep = ~np.isin(edges.action, compiled.list_input_actions(list_inputs(compiled.model.protocol)))
+    return Edges(edges.count, edges.origin[keep], edges.target[keep], edges.action[keep], edges.shifts[keep])

@@ -112,6 +112,19 @@ class CompiledModel:
         """The actions, in the order of the indices that label edges."""
         return list_actions(self.explorer.emitted.layout)
 
+    def list_input_actions(self, names: Aids) -> list[int]:
+        """Return the indices of the actions that call these inputs."""
+        inputs = {
+            (handler.kind, handler.event.name)
+            for handler in self.model.protocol.handlers
+            if isinstance(handler.event, OnInput) and handler.event.name in names
+        }
+        return [
+            number
+            for number, action in enumerate(self.actions if inputs else ())
+            if action.sort is ActionKind.REQUEST and action.process and (action.process.kind, action.name) in inputs
+        ]
+
     @property
     def channel_bounds(self) -> int:
         """The bit mask of the bounds on channels."""
@@ -309,15 +322,8 @@ class Graph:
         core = self.compiled.core
         if OLD_MESSAGES in aids:
             core.graph_lose_messages(self.handle)
-        inputs = {
-            (handler.kind, handler.event.name)
-            for handler in self.compiled.model.protocol.handlers
-            if isinstance(handler.event, OnInput) and handler.event.name in aids
-        }
-        for number, action in enumerate(self.compiled.actions if inputs else ()):
-            kind = "" if action.process is None else action.process.kind
-            is_withheld = action.sort is ActionKind.REQUEST and (kind, action.name) in inputs
-            if is_withheld and not core.graph_withhold(self.handle, number):
+        for number in self.compiled.list_input_actions(aids):
+            if not core.graph_withhold(self.handle, number):
                 raise MemoryError
 
     def ignore_links(self) -> None:

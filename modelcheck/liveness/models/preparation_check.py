@@ -9,12 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import combinations
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.properties import is_quorum
 from oneleader.modelcheck.source_check.result import report_mismatch
 from oneleader.spec.analysis.founders import founders_among
-from oneleader.spec.protocol import Bound, FaultKind, LeaderQuantification, OnInput, Property, PropertyKind
+from oneleader.spec.protocol import FaultKind, LeaderQuantification, Property, PropertyKind
 from oneleader.spec.traversal import walk_with_callees
 
 NOT_IN_STAYS = (FaultKind.PAUSE, FaultKind.PARTITION, FaultKind.CUT)
@@ -70,19 +69,13 @@ def _iter_requirements(model: Model, prepared: Model, claim: Property | None) ->
     for fault in model.faults:
         yield f"the fault {fault.kind.value}", fault in prepared.faults or (is_stays and fault.kind in NOT_IN_STAYS)
     limits = {place: model.caps.variables[place] for place in model.caps.declared_variables}
-    if any(prepared.faulty_caps.variables[place] < limit for place, limit in limits.items()):
-        # Without inputs, a number may be unable to reach its bound.
-        bounds = tuple(Bound(*place, limit) for place, limit in model.caps.attainable.items())
-        attainable = compute_caps(protocol, model.sizes, bounds)
-        limits = {place: attainable.variables[place] for place in limits}
     for place, limit in limits.items():
         yield f"states with {place[1]} = {limit}", prepared.faulty_caps.variables[place] >= limit
-    for place, limit in () if is_stays else model.caps.inputs.items():
+    for place, limit in model.caps.inputs.items():
         yield f"calls with {place[1]} = {limit}", prepared.faulty_caps.inputs.get(place, -1) >= limit
     points = {handler.point for handler in protocol.handlers}
     for handler in (model.protocol.written or model.protocol).handlers:
-        is_optional = is_stays and isinstance(handler.event, OnInput)
-        yield f"the handler on line {handler.span.line}", handler.point in points or is_optional
+        yield f"the handler on line {handler.span.line}", handler.point in points
     if claim is None or any(isinstance(p, LeaderQuantification) for p in walk_with_callees(model.protocol, claim)):
         yield "the history of leaders", protocol.leader is not None
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, raise_caps
 from oneleader.modelcheck.liveness.models.survivors import find_minimal_quorums, list_quorum_complements
-from oneleader.modelcheck.semantics.model import Model, Name
+from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.renaming import begin_alike
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.spec.diagnostics import Diagnostic, SpecError
@@ -16,7 +16,7 @@ from oneleader.spec.environment import (
     StateLoss,
     list_faults_losing,
 )
-from oneleader.spec.protocol import ElapsedTicks, Network, OnInput, Property, Protocol, Timing
+from oneleader.spec.protocol import ElapsedTicks, Network, Property, Protocol, Timing
 from oneleader.spec.traversal import walk_with_callees
 
 IN_ORDER = Network(loss=True, duplication=False, reordering=False)
@@ -50,6 +50,13 @@ def iter_protected_quorums(model: Model, claim: Property) -> Iterator[tuple[Name
             return
 
 
+def has_protected_quorum(prepared: Model, claim: Property, state: State) -> bool:
+    """Return whether the spared processes include a quorum in a state. An input may have changed the membership."""
+    if not claim.quorum_is_own:
+        return True
+    return any(quorum <= set(prepared.spared) for quorum in find_minimal_quorums(prepared, state, prepared.spared[0]))
+
+
 def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *, history: bool = False) -> Model:
     """Return the timed model in which a `stays` is checked. It keeps the leader history if `history` is true.
 
@@ -71,7 +78,6 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
         timing=timing,
         properties=(claim,),
         leader=written.leader if history else None,
-        handlers=tuple(handler for handler in written.handlers if not isinstance(handler.event, OnInput)),
     )
     timed = with_time(protocol, IN_ORDER, faults)
     return Model(

@@ -2,19 +2,21 @@
 
 A state is *steady* if it lies in a bottom SCC of the fault-free graph, so that every step that is still possible
 recurs. With a quorum, the condition is checked from the steady states that a fault-free run reaches if messages arrive
-before a timer fires or time passes.
+before a timer fires or time passes. That run may call inputs, but none is called in a steady state or after it.
 
 Without a quorum, it is checked in all steady states that any run can reach after faults stop.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from functools import partial
 from typing import NamedTuple
 
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, is_channel_bound, list_subjects
+from oneleader.modelcheck.liveness.models.needs import list_inputs
 from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.models.stays_model import has_protected_quorum
 from oneleader.modelcheck.liveness.reference.recovers import (
     VisitCallback,
     explore_from,
@@ -39,6 +41,15 @@ def is_true(model: Model, claim: Property, subject: Name, state: State) -> bool:
     return bool(evaluate(claim.expression, build_property_scope(model, state, subject)))
 
 
+def _drop_inputs(successors: Iterable[Successor]) -> Iterator[Successor]:
+    return (successor for successor in successors if successor.step.kind is not StepKind.INPUT)
+
+
+def _iter_own_steps(model: Model, state: State) -> Iterator[Successor]:
+    """Yield the fault-free steps that need no input."""
+    return _drop_inputs(iter_stable_steps(model, state, Phase.CALM))
+
+
 def iter_timely_steps(model: Model, state: State) -> Iterator[Successor]:
     """Yield the fault-free steps, with timeouts and ticks waiting for the messages in flight."""
     successors = [successor for successor in iter_stable_steps(model, state, Phase.CALM) if successor.state != state]
@@ -58,7 +69,7 @@ def is_steady(
     def list_steps(item: State) -> Iterator[Successor]:
         if not is_true(model, claim, subject, item):
             raise _ConditionFalseError
-        return iter_stable_steps(model, item, Phase.CALM)
+        return _iter_own_steps(model, item)
 
     try:
         successors, cut = explore_from([state], list_steps, on_visit)
@@ -82,18 +93,19 @@ def find_steady_states(
         rests, beyond = is_steady(model, claim, subject, state, on_visit)
         bounds |= beyond
         if rests:
-            steady |= explore_from([state], lambda item: iter_stable_steps(model, item, Phase.CALM), on_visit)[0].keys()
+            steady |= explore_from([state], partial(_iter_own_steps, model), on_visit)[0].keys()
     return steady, bounds
 
 
 def has_flapping_steady_state(model: Model, claim: Property, on_visit: VisitCallback = ignore_progress) -> bool:
     """Return whether timely steps lead to a steady state in which the condition keeps changing for some process."""
-    reached, cut = explore_from([get_initial_state(model)], partial(iter_timely_steps, model), on_visit)
+    starts, _ = explore_from([get_initial_state(model)], partial(iter_timely_steps, model), on_visit)
+    reached, cut = explore_from(list(starts), lambda item: _drop_inputs(iter_timely_steps(model, item)), on_visit)
     for part in iter_bottom_components(reached):
         if part & cut:
             continue
         state = next(iter(part))
-        following, blocked = explore_from([state], partial(iter_stable_steps, model, phase=Phase.CALM), on_visit)
+        following, blocked = explore_from([state], partial(_iter_own_steps, model), on_visit)
         if not blocked and len(find_ancestors(following, {state})) == len(following):
             for subject in filter(None, list_subjects(model, claim)):
                 if len({is_true(model, claim, subject, item) for item in following}) > 1:
@@ -108,6 +120,7 @@ class StaysOutcome(NamedTuple):
     can_end: bool
     blocking_bounds: set[str]
     can_flap: bool
+    has_other_quorums: bool
 
 
 def check_stays_with_quorum(model: Model, claim: Property, on_visit: VisitCallback = ignore_progress) -> StaysOutcome:
@@ -115,19 +128,22 @@ def check_stays_with_quorum(model: Model, claim: Property, on_visit: VisitCallba
 
     Returns:
         Whether the condition holds in some steady state, whether faults of the other processes can then make it false,
-            the bounds that blocked steps, and whether it would hold except that it flaps in another steady state.
+            the bounds that blocked steps, whether it would hold except that it flaps in another steady state, and
+            whether a steady state was left out because the spared processes are no quorum in it.
     """
     subject = model.spared[0]
-    seeds, bounds = find_steady_states(model, claim, subject, on_visit)
+    steady, bounds = find_steady_states(model, claim, subject, on_visit)
+    has_inputs = bool(list_inputs(model.protocol))
+    seeds = {state for state in steady if not has_inputs or has_protected_quorum(model, claim, state)}
 
     def list_steps(state: State) -> Iterator[Successor]:
-        return (item for item in list_successors(model, state) if item.failure is None)
+        return _drop_inputs(item for item in list_successors(model, state) if item.failure is None)
 
     successors, cut = explore_from(list(seeds), list_steps, on_visit)
     bounds |= find_blocking_bounds(cut, list_steps)
     can_end = any(not is_true(model, claim, subject, item) for item in successors)
     can_flap = bool(seeds) and not can_end and has_flapping_steady_state(model, claim, on_visit)
-    return StaysOutcome(bool(seeds), can_end, bounds, can_flap)
+    return StaysOutcome(bool(seeds), can_end, bounds, can_flap, seeds != steady)
 
 
 # Without a quorum ----------------------------------------------------------------------------------------------------

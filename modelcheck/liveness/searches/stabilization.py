@@ -27,7 +27,7 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.counterexamples.lassos import Lasso, RunBuilder
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_flapping
-from oneleader.modelcheck.liveness.graphs.arrays import copy_edges, evaluate_goal
+from oneleader.modelcheck.liveness.graphs.arrays import copy_edges_without_inputs, evaluate_goal
 from oneleader.modelcheck.liveness.graphs.fair_scc import BEYOND, Edges, Flags, build_subgraph, compute_components
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
@@ -40,6 +40,7 @@ from oneleader.modelcheck.liveness.models.bounded_response_model import (
     describe_omitted_runs,
 )
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound, list_subjects, prepare_model
+from oneleader.modelcheck.liveness.models.needs import list_inputs
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.recovers_model import list_bound_increments
 from oneleader.modelcheck.liveness.reference import stays as reference
@@ -50,7 +51,7 @@ from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask, search
 from oneleader.modelcheck.native.states.labels import TICK, Action, ActionKind
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.protocol import OnInput, Property
+from oneleader.spec.protocol import Property
 
 
 def check_stabilization(
@@ -61,9 +62,9 @@ def check_stabilization(
     prepare = build_bounded_response_model if model.protocol.timed else prepare_model
 
     def search(raised_by: int) -> StaysResult:
-        return task.search(
-            prepare(model, claim, raised_by), _check_natively, _check_with_reference, raised_by=raised_by
-        )
+        prepared = prepare(model, claim, raised_by)
+        idle = tuple(sorted(list_inputs(prepared.protocol)))
+        return task.search(prepared, _check_natively, _check_with_reference, raised_by=raised_by, idle_inputs=idle)
 
     increments = BOUND_INCREMENTS[:2] if model.protocol.timed and model.caps.declared else list_bound_increments(model)
     found = search_with_rising_bounds(increments, search, lambda last: last.reason is Reason.STEADY_STATE_BEYOND_BOUNDS)
@@ -85,7 +86,7 @@ def _check_natively(task: LivenessTask[StaysResult], compiled: CompiledModel, li
         builder = RunBuilder(task.model, compiled, reached, states, seeds=len(states))
         states.explore(Phase.CALM)
         result = replace(task.blank, states=len(states), bounds=tuple(sorted(states.bounds)))
-        edges = _remove_inputs(compiled, copy_edges(states), states.bounds)
+        edges = _remove_waiting_steps(copy_edges_without_inputs(states), states.bounds)
         component, is_steady, is_blocked, time_passes = _classify_components(compiled, edges)
         reason = Reason.NO_STEADY_STATE
         for subject in range(len(list_subjects(compiled.model, task.claim))):
@@ -105,24 +106,11 @@ def _check_natively(task: LivenessTask[StaysResult], compiled: CompiledModel, li
         return replace(result, reason=reason, steady_states=int(is_steady.sum()))
 
 
-def _remove_inputs(compiled: CompiledModel, edges: Edges, bounds: frozenset[str]) -> Edges:
-    """Return the edges other than inputs. A step that a full link blocks just waits, so it is dropped too."""
-    inputs = {
-        (kind, event.name)
-        for kind, events in compiled.model.spontaneous.items()
-        for event in events
-        if isinstance(event, OnInput)
-    }
-    asked = [
-        number
-        for number, action in enumerate(compiled.actions)
-        if action.sort is ActionKind.REQUEST
-        and action.process is not None
-        and (action.process.kind, action.name) in inputs
-    ]
-    keep = ~np.isin(edges.action, np.array(asked, np.uint32))
-    if all(map(is_channel_bound, bounds)):
-        keep &= edges.target != BEYOND
+def _remove_waiting_steps(edges: Edges, bounds: frozenset[str]) -> Edges:
+    """Return the edges without the steps that a full link blocks, because those just wait."""
+    if not all(map(is_channel_bound, bounds)):
+        return edges
+    keep = edges.target != BEYOND
     return Edges(edges.count, edges.origin[keep], edges.target[keep], edges.action[keep], edges.shifts[keep])
 
 

@@ -7,8 +7,11 @@ single link that is broken in one or both directions, and a node that rejoins. T
 flaps in another steady state, but rounding to ticks can cause that, so the result is then unknown.
 
 The model is timed, since a timer could otherwise fire while its process is still receiving messages. One tick is the
-maximum message delay. Links are FIFO, like connections, regardless of the spec's network. No inputs occur, because the
-application may legitimately ask for another leader.
+maximum message delay. Links are FIFO, like connections, regardless of the spec's network.
+
+Inputs may be called on the way to a steady state, but not from then on, because the application may legitimately ask
+for another leader. The steady states that need no input are checked first, and the others within a budget. The result
+says if any were left out.
 
 The *spared* processes are the process that the property is about, followed by the rest of its quorum. A *seed* is the
 steady state that represents one bottom SCC.
@@ -19,28 +22,34 @@ states themselves, and everything after them, are explored in full.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
+from itertools import count
 
 import numpy as np
 
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_lost_condition
-from oneleader.modelcheck.liveness.graphs.arrays import copy_edges, evaluate_goal
+from oneleader.modelcheck.liveness.graphs.arrays import copy_edges, copy_edges_without_inputs, evaluate_goal
 from oneleader.modelcheck.liveness.graphs.fair_scc import compute_components
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
     Graph,
+    SearchStoppedError,
     open_graph,
 )
-from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, list_subjects
+from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, list_subjects, remove_inputs
+from oneleader.modelcheck.liveness.models.needs import list_inputs
 from oneleader.modelcheck.liveness.models.phases import FAULT_STEPS, Phase
 from oneleader.modelcheck.liveness.models.preparation_check import check_protected_quorums
 from oneleader.modelcheck.liveness.models.stays_model import (
     build_stays_model,
     describe_free_timers,
+    has_protected_quorum,
     iter_protected_quorums,
 )
 from oneleader.modelcheck.liveness.reference import stays as reference
@@ -48,7 +57,7 @@ from oneleader.modelcheck.liveness.reference.recovers import VisitCallback
 from oneleader.modelcheck.liveness.results import Reason, StaysResult
 from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask
 from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
-from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
+from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import iter_candidate_steps, take_initial_step
 from oneleader.modelcheck.semantics.renaming import (
     Renaming,
@@ -58,7 +67,6 @@ from oneleader.modelcheck.semantics.renaming import (
     permute_successor,
 )
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 
 FIRST_VIOLATION_SEARCH_STATES = 50_000
@@ -67,6 +75,17 @@ FIRST_VIOLATION_SEARCH_STATES = 50_000
 MANY_PROCESSES = 4
 """With this many processes, the graph usually has hundreds of thousands of states."""
 
+INPUT_BUDGET_STATES = 300_000
+"""The number of states that inputs may add to each graph."""
+SELECTED_BUDGET_FACTOR = 10
+"""The factor by which that budget grows if the user has selected the property."""
+REFERENCE_BUDGET_DIVISOR = 30
+"""The reference semantics is slower, so it gets only a part of the budget."""
+STATES_PER_SEED = 3_000
+"""Examining a steady state takes about as long as exploring this many states."""
+UNLIMITED = 2**62
+
+OPTIONAL_STEPS = FAULT_STEPS | {StepKind.INPUT}
 NOTHING_TO_CHECK = (Reason.NO_QUORUM, Reason.NO_STEADY_STATE)
 
 # The search ----------------------------------------------------------------------------------------------------------
@@ -76,9 +95,8 @@ def check_stays(
     model: Model, claim: Property, limits: Limits, reductions: frozenset[str] = ALL, *, native: bool = True
 ) -> StaysResult:
     """Check a `stays` with a quorum. See `LivenessTask` for the arguments."""
-    task = LivenessTask(
-        model, StaysResult(claim), limits, reductions, native, is_long=sum(model.sizes) >= MANY_PROCESSES
-    )
+    blank = StaysResult(claim, idle_inputs=tuple(sorted(list_inputs(model.protocol))))
+    task = LivenessTask(model, blank, limits, reductions, native, is_long=sum(model.sizes) >= MANY_PROCESSES)
     combined = StaysResult(claim, Reason.NO_QUORUM)
     choices = list(iter_protected_quorums(model, claim))
     check_protected_quorums(model, claim, choices)
@@ -112,14 +130,43 @@ def _combine(first: StaysResult, second: StaysResult) -> StaysResult:
         steady_states=first.steady_states + second.steady_states,
         states=first.states + second.states,
         bounds=bounds,
+        omits_input_states=first.omits_input_states or second.omits_input_states,
     )
+
+
+def _get_input_budget(model: Model) -> int:
+    return INPUT_BUDGET_STATES * (1 if model.only is None else SELECTED_BUDGET_FACTOR)
+
+
+def _extend_to_inputs(result: StaysResult, search: Callable[[], StaysResult]) -> StaysResult:
+    """Follow a search without inputs by one with them. If that reaches a limit, return the first with a caveat."""
+    if result.is_violated or not result.idle_inputs:
+        return result
+    try:
+        return search()
+    except (SearchStoppedError, MemoryError) as stop:
+        if isinstance(stop, SearchStoppedError) and stop.status in (Status.CANCELLED, Status.TIME):
+            raise
+        return replace(result, omits_input_states=True)
 
 
 def _check_with_reference(task: LivenessTask[StaysResult], prepared: Model, on_visit: VisitCallback) -> StaysResult:
     (timed_claim,) = prepared.protocol.properties
-    outcome = reference.check_stays_with_quorum(prepared, timed_claim, on_visit)
-    reason = Reason.BECOMES_FALSE if outcome.can_end else _classify(outcome.is_established, outcome.can_flap)
-    return replace(task.blank, reason=reason, bounds=tuple(sorted(outcome.blocking_bounds)))
+    visits = count()
+
+    def visit_within_budget() -> None:
+        on_visit()
+        if next(visits) > _get_input_budget(task.model) // REFERENCE_BUDGET_DIVISOR:
+            raise SearchStoppedError(Status.DEPTH)
+
+    def search(model: Model, visit: VisitCallback) -> StaysResult:
+        outcome = reference.check_stays_with_quorum(model, timed_claim, visit)
+        reason = Reason.BECOMES_FALSE if outcome.can_end else _classify(outcome.is_established, outcome.can_flap)
+        bounds = tuple(sorted(outcome.blocking_bounds))
+        return replace(task.blank, reason=reason, bounds=bounds, omits_input_states=outcome.has_other_quorums)
+
+    first = search(remove_inputs(prepared, task.blank.idle_inputs), on_visit)
+    return _extend_to_inputs(first, partial(search, prepared, visit_within_budget))
 
 
 def _classify(has_seeds: bool, can_flap: bool) -> Reason:
@@ -130,62 +177,96 @@ def _classify(has_seeds: bool, can_flap: bool) -> Reason:
 
 
 def _check_natively(task: LivenessTask[StaysResult], compiled: CompiledModel, limits: Limits) -> StaysResult:
-    (timed_claim,) = compiled.model.protocol.properties
     with open_graph(compiled, limits, symmetric=False, rebasing=False) as graph:
-        seed_paths, seed_bounds, can_flap = _SeedFinder(compiled, timed_claim, limits).add_seeds(graph)
-        result = replace(task.blank, steady_states=len(graph))
-        pause, is_complete = FIRST_VIOLATION_SEARCH_STATES, not result.steady_states
-        while not is_complete:
-            is_complete, pause = graph.add_reachable_states(pause), pause * 4
+        search = _NativeSearch(task, graph, limits)
+        return _extend_to_inputs(search.run_without_inputs(), search.run_with_inputs)
+
+
+class _NativeSearch:
+    """Adds one seed for each suitable bottom SCC to the graph with faults, and explores what follows from them."""
+
+    def __init__(self, task: LivenessTask[StaysResult], faulty_graph: Graph, limits: Limits) -> None:
+        self.task, self.faulty_graph, self.limits = task, faulty_graph, limits
+        self.compiled = faulty_graph.compiled
+        (self.claim,) = self.compiled.model.protocol.properties
+        self.inputs = list_inputs(self.compiled.model.protocol)
+        self.runs: dict[int, tuple[list[Successor], Renaming]] = {}
+        self.bounds = frozenset[str]()
+        self.can_flap = self.is_incomplete = False
+        faulty_graph.withhold(self.inputs)
+
+    def run_without_inputs(self) -> StaysResult:
+        with self._open_calm_graph() as calm:
+            calm.withhold(self.inputs)
+            calm.explore(Phase.CALM, prompt=True)
+            self._add_seeds(calm, has_inputs=False)
+        return self._explore_faults(UNLIMITED)
+
+    def run_with_inputs(self) -> StaysResult:
+        budget = _get_input_budget(self.task.model)
+        with self._open_calm_graph() as calm:
+            if not calm.explore(Phase.CALM, prompt=True, pause=budget):
+                # The runs so far can still end in steady states that show a violation.
+                self.is_incomplete = True
+                calm.withhold(self.inputs)
+                if not calm.explore(Phase.CALM, prompt=True, pause=3 * budget):
+                    raise SearchStoppedError(Status.DEPTH)
+            self._add_seeds(calm, has_inputs=True)
+        return self._explore_faults(len(self.faulty_graph) + budget)
+
+    def _explore_faults(self, max_states: int) -> StaysResult:
+        graph = self.faulty_graph
+        result = replace(self.task.blank, steady_states=len(self.runs))
+        known, added, is_complete = len(graph), FIRST_VIOLATION_SEARCH_STATES, not self.runs
+        pause = 0
+        while not is_complete and pause < max_states:
+            pause, added = min(known + added, max_states), added * 4
+            is_complete = graph.add_reachable_states(pause)
             violating = np.flatnonzero(~evaluate_goal(graph, 0, result.spared[0].number))
             if len(violating):
-                trace = _build_trace(task.model, compiled, seed_paths, graph, int(violating[0]))
+                path = graph.path(int(violating[0]))
+                trace = _build_trace(self.task.model, graph, *self.runs[path[0]], path)
                 return replace(result, reason=Reason.BECOMES_FALSE, states=len(graph), trace=trace)
-        reason = _classify(result.steady_states > 0, can_flap)
-        return replace(result, reason=reason, states=len(graph), bounds=tuple(sorted(graph.bounds | seed_bounds)))
+        return replace(
+            result,
+            reason=_classify(bool(self.runs), self.can_flap),
+            states=len(graph),
+            bounds=tuple(sorted(graph.bounds | self.bounds)),
+            omits_input_states=self.is_incomplete or not is_complete,
+        )
 
-
-@immutable
-class _SeedFinder:
-    """Finds one steady state for each bottom SCC in which the condition is true of the first spared process."""
-
-    compiled: CompiledModel
-    claim: Property
-    limits: Limits
-
-    def add_seeds(self, faulty_graph: Graph) -> tuple[list[list[Successor]], frozenset[str], bool]:
-        """Add the seeds to an empty graph.
-
-        Returns:
-            The path to each seed, the bounds that blocked steps, and whether the condition flaps in a steady state.
-        """
-        paths: list[list[Successor]] = []
-        can_flap = False
-        explorer, prepared = self.compiled.explorer, self.compiled.model
-        start = get_initial_state(prepared)
+    @contextmanager
+    def _open_calm_graph(self) -> Iterator[Graph]:
+        prepared = self.compiled.model
         # Symmetry needs every process to be an initial member. A state need not record who those were, so its
         # permutation could be reachable only from other initial members.
         symmetric = all(are_all_founders(prepared, kind) for kind in prepared.kinds)
         with open_graph(self.compiled, self.limits, symmetric=symmetric, rebasing=False) as calm:
-            calm.add(explorer.encode(start))
-            calm.explore(Phase.CALM, prompt=True)
-            bounds = calm.bounds
-            for number in _find_bottom_states(calm):
-                path = [calm.words(index) for index in calm.path(number)]
-                taken = _follow_path(prepared, start, path[1:], calm)
-                state = taken[-1].state if taken else start
-                assert state is not None
-                can_flap = can_flap or self._is_flapping(explorer.encode(state))
-                for permutation in self._list_permutations(state):
-                    candidate = explorer.encode(permute_state(prepared, state, permutation))
-                    if faulty_graph.find(faulty_graph.canonicalise(candidate)) is not None:
-                        continue
-                    is_steady, blocking_bounds = self._check_steady(candidate)
-                    bounds |= blocking_bounds
-                    if is_steady:
-                        faulty_graph.add(candidate)
-                        paths.append([permute_successor(prepared, step, permutation) for step in taken])
-            return paths, bounds, can_flap
+            calm.add(self.compiled.explorer.encode(get_initial_state(prepared)))
+            yield calm
+
+    def _add_seeds(self, calm: Graph, *, has_inputs: bool) -> None:
+        """Add the steady states of a complete fault-free graph in which the condition is true of the subject."""
+        explorer, prepared, graph = self.compiled.explorer, self.compiled.model, self.faulty_graph
+        self.bounds |= calm.bounds
+        numbers = _find_bottom_states(calm)
+        if has_inputs and len(numbers) > (limit := _get_input_budget(self.task.model) // STATES_PER_SEED):
+            numbers, self.is_incomplete = numbers[:limit], True
+        for taken, state in _follow_paths(calm, numbers):
+            self.can_flap = self.can_flap or self._is_flapping(explorer.encode(state))
+            for permutation in self._list_permutations(state):
+                seed = permute_state(prepared, state, permutation)
+                candidate = explorer.encode(seed)
+                if graph.find(graph.canonicalise(candidate)) is not None:
+                    continue
+                if has_inputs and not has_protected_quorum(prepared, self.claim, seed):
+                    self.is_incomplete = True
+                    continue
+                is_steady, blocking_bounds = self._check_steady(candidate)
+                self.bounds |= blocking_bounds
+                if is_steady:
+                    self.runs[len(graph)] = taken, permutation
+                    graph.add(candidate)
 
     def _list_permutations(self, state: State) -> Iterator[dict[str, tuple[int, ...]]]:
         """Yield the permutations that make the condition true of the first spared process.
@@ -208,6 +289,7 @@ class _SeedFinder:
     def _check_steady(self, words: tuple[int, ...]) -> tuple[bool, frozenset[str]]:
         """Return whether a state is steady with the condition always true, and the bounds that leave this open."""
         with open_graph(self.compiled, self.limits, symmetric=False, rebasing=False) as graph:
+            graph.withhold(self.inputs)
             graph.add(words)
             graph.explore(Phase.CALM)
             if not evaluate_goal(graph, 0, self.compiled.model.spared[0].number).all():
@@ -217,6 +299,7 @@ class _SeedFinder:
     def _is_flapping(self, words: tuple[int, ...]) -> bool:
         """Return whether a state is steady, and the condition keeps changing for some process."""
         with open_graph(self.compiled, self.limits, symmetric=False, rebasing=False) as graph:
+            graph.withhold(self.inputs)
             graph.add(words)
             graph.explore(Phase.CALM)
             subjects = range(len(list_subjects(self.compiled.model, self.claim)))
@@ -225,13 +308,13 @@ class _SeedFinder:
 
 
 def _is_one_closed_component(graph: Graph) -> bool:
-    component_count, _, _ = compute_components(copy_edges(graph), np.ones(len(graph), np.bool_))
-    return component_count == 1 and not graph.bounds
+    component_count, _, is_internal_edge = compute_components(copy_edges(graph), np.ones(len(graph), np.bool_))
+    return component_count == 1 and bool(is_internal_edge.all())
 
 
 def _find_bottom_states(calm: Graph) -> list[int]:
-    """Return the first state of each bottom SCC."""
-    edges = copy_edges(calm)
+    """Return the first state of each bottom SCC of the steps other than inputs."""
+    edges = copy_edges_without_inputs(calm)
     component_count, component, is_internal_edge = compute_components(edges, np.ones(len(calm), np.bool_))
     has_exit = np.zeros(component_count, np.bool_)
     has_exit[component[edges.origin[~is_internal_edge]]] = True
@@ -242,23 +325,33 @@ def _find_bottom_states(calm: Graph) -> list[int]:
 # The trace -----------------------------------------------------------------------------------------------------------
 
 
+def _follow_paths(calm: Graph, numbers: Sequence[int]) -> Iterator[tuple[list[Successor], State]]:
+    """Yield the steps of the reference semantics to each state, and their end. Common prefixes are followed once."""
+    model = calm.compiled.model
+    steps: dict[int, Successor] = {}
+    for number in numbers:
+        state, path = get_initial_state(model), calm.path(number)[1:]
+        for index in path:
+            if index not in steps:
+                (steps[index],) = _follow_path(model, state, [calm.words(index)], calm)
+            state = steps[index].state or state
+        yield [steps[index] for index in path], state
+
+
 def _follow_path(
     model: Model, state: State, path: Sequence[tuple[int, ...]], states: Graph, *, fault_free: bool = True
 ) -> list[Successor]:
     """Return the steps of the reference semantics from `state` along a path of packed states.
 
-    If both a fault and an ordinary step lead to the next state, the ordinary step is chosen.
+    If both a fault and an ordinary step lead to the next state, the ordinary step is chosen. A path has either no
+    faults or no inputs.
     """
+    excluded = FAULT_STEPS if fault_free else {StepKind.INPUT}
     taken = []
     for words in path:
-        offers = sorted(iter_candidate_steps(model, state), key=lambda offer: offer.step.kind in FAULT_STEPS)
-        for successor in (offer.taken() for offer in offers):
-            if (
-                successor.state is None
-                or successor.state == state
-                or successor.beyond is not None
-                or (fault_free and successor.step.kind in FAULT_STEPS)
-            ):
+        offers = sorted(iter_candidate_steps(model, state), key=lambda offer: offer.step.kind in OPTIONAL_STEPS)
+        for successor in (offer.taken() for offer in offers if offer.step.kind not in excluded):
+            if successor.state is None or successor.state == state or successor.beyond is not None:
                 continue
             if states.matcher(words)(successor.state):
                 taken.append(successor)
@@ -270,12 +363,11 @@ def _follow_path(
 
 
 def _build_trace(
-    model: Model, compiled: CompiledModel, seeds: list[list[Successor]], faulty_graph: Graph, number: int
+    model: Model, faulty_graph: Graph, to_seed: list[Successor], renaming: Renaming, path: Sequence[int]
 ) -> Trace:
-    """Return the trace that reaches a steady state and then state `number`, which falsifies the condition."""
-    prepared = compiled.model
-    path = faulty_graph.path(number)
-    before = seeds[path[0]]
+    """Return the trace that reaches a steady state and then follows `path`, whose end falsifies the condition."""
+    prepared = faulty_graph.compiled.model
+    before = [permute_successor(prepared, step, renaming) for step in to_seed]
     start = take_initial_step(prepared).state
     state = before[-1].state if before else start
     assert state is not None

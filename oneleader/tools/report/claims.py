@@ -11,7 +11,7 @@ from itertools import groupby
 
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
-from oneleader.modelcheck.liveness.results import BoundedResponseResult
+from oneleader.modelcheck.liveness.results import BoundedResponseResult, StaysResult
 from oneleader.modelcheck.proof.trusted.recovery.claims import ELECTION_CLAIMS
 from oneleader.modelcheck.proof.trusted.recovery.schedule import (
     ELECTION_GOALS,
@@ -19,7 +19,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import (
 )
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.render.labels import name_property
-from oneleader.modelcheck.search.verdict import Exploration, Result, collect_needs
+from oneleader.modelcheck.search.verdict import Exploration, Result, collect_needs, list_partial_stays
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,
     LEADER_HOLDS_QUORUM,
@@ -267,6 +267,7 @@ def list_exclusions(evidence: Evidence) -> tuple[Statement, ...]:
         kind = "not_claimed.after_violation" if evidence.refuted else "not_claimed.unfinished"
         return (
             *_disclaim_proofs(evidence),
+            *_disclaim_idle_inputs(evidence),
             *_disclaim_full_links(evidence),
             state(kind, protocol=evidence.protocol.name),
         )
@@ -338,7 +339,18 @@ def _disclaim_liveness(evidence: Evidence) -> Iterator[Statement]:
     timed = quote_names(claim.name for claim in evidence.protocol.properties if has_stricter_timing(claim))
     if timed and (causes := list_omitted_causes(evidence.protocol)):
         yield state("not_claimed.untimely", names=timed, causes=causes)
+    yield from _disclaim_idle_inputs(evidence)
     yield from _disclaim_full_links(evidence)
+
+
+def _disclaim_idle_inputs(evidence: Evidence) -> Iterator[Statement]:
+    """Yield what each `stays` property that holds assumes about the application."""
+    searches = list(evidence.explorations)
+    results = (result for search in searches for result in search.liveness if isinstance(result, StaysResult))
+    for name, inputs in {result.claim.name: result.idle_inputs for result in results if result.holds}.items():
+        if inputs:
+            kind = "not_claimed.after_inputs" if name in list_partial_stays(searches) else "not_claimed.during_inputs"
+            yield state(kind, name=name, inputs=quote_names(inputs))
 
 
 def _disclaim_full_links(evidence: Evidence) -> Iterator[Statement]:
