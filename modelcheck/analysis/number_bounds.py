@@ -19,7 +19,7 @@ from dataclasses import dataclass, field, replace
 from typing import TypeVar, assert_never
 
 from oneleader.spec import protocol as ir
-from oneleader.spec.analysis.input_flow import Uses, find_nat_parameters, find_uses
+from oneleader.spec.analysis.input_flow import Uses, expand_parameter, find_nat_parameters, find_uses
 from oneleader.spec.analysis.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.immutable import immutable
@@ -87,9 +87,28 @@ def compute_caps(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bo
     )
 
 
+def list_inferred_bounds(protocol: Protocol, row: ir.Row) -> tuple[ir.Bound, ...]:
+    """Return the bounds that the models of a row put on arguments beyond those that it states. Raises `SpecError`.
+
+    If a bound depends on the size, this is the lowest.
+    """
+    stated = {(bound.kind, bound.variable) for bound in row.bounds}
+    places = [place for place in find_nat_parameters(protocol) if place not in stated]
+    caps = [compute_caps(protocol, sizes, row.bounds) for sizes in row.sizes if places]
+    return tuple(ir.Bound(*place, min(own.inputs[place] for own in caps)) for place in places)
+
+
 def list_restrictive_input_bounds(
     protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...], claim: ir.Property | ir.Leader
 ) -> tuple[str, ...]:
+    """Return `find_restrictive_input_caps` as text."""
+    caps = find_restrictive_input_caps(protocol, sizes, bounds, claim)
+    return tuple(f"{name} <= {cap}" for (_, name), cap in caps.items())
+
+
+def find_restrictive_input_caps(
+    protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...], claim: ir.Property | ir.Leader
+) -> dict[tuple[str, str], int]:
     """Return the bounds of the arguments for which a larger value may do something that no smaller one does.
 
     The largest argument stands for all larger ones if it is only copied, if it exceeds every number that it meets and
@@ -99,15 +118,16 @@ def list_restrictive_input_bounds(
     parts = list(walk_with_callees(protocol, claim))
     read = {part.variable for part in parts if isinstance(part, ir.Read)}
     reads_more = any(isinstance(part, ir.MessageQuantification | ir.LeaderQuantification) for part in parts)
-    restrictive = []
+    restrictive = {}
     for (kind, name), parameter in find_nat_parameters(protocol).items():
         uses, cap = find_uses(protocol, parameter, ranges.limits), ranges.locals[parameter.identity][1]
-        met = [_interval_in(other, kind, ranges)[1] for other in uses.compared]
+        compared = (value for other in uses.compared for value in expand_parameter(protocol, other))
+        met = [_interval_in(other, kind, ranges)[1] for other in compared]
         met += [ranges.limits[place] for place in uses.variables if place in ranges.limits]
         is_read = reads_more or any(place[1] in read for place in uses.variables if place not in ranges.limits)
         if not uses.is_only_copied or is_read or cap <= max(met, default=-1):
-            restrictive.append(f"{name} <= {cap}")
-    return tuple(restrictive)
+            restrictive[kind, name] = cap
+    return restrictive
 
 
 def _infer_ranges(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...]) -> _Ranges:

@@ -18,6 +18,7 @@ from oneleader.api.errors import InputError, public, require_child_processes, re
 from oneleader.api.generating import build_package
 from oneleader.api.results import Progress, Result, ignore
 from oneleader.codegen.python.template_values import UNCHECKED
+from oneleader.modelcheck.analysis.number_bounds import list_inferred_bounds
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.search.engines import EngineUnavailableError
@@ -194,7 +195,7 @@ def compare(
     )
     world = replace(world, given=convert_for_nodes(values))
     assumptions = Assumptions(
-        _within(protocol, row), availability, world, durations, Plan(trials, seed), samples, values
+        _within(protocol, row, nodes), availability, world, durations, Plan(trials, seed), samples, values
     )
     request = Request(
         protocol,
@@ -362,7 +363,9 @@ def _build_world(
         raise InputError(message, argument) from None
 
 
-def _within(protocol: Protocol, row: Row) -> str:
-    """Format everything that restricts the model check of a size."""
+def _within(protocol: Protocol, row: Row, nodes: Sequence[int]) -> str:
+    """Format everything that restricts the model check of a size, including the bounds that it infers."""
+    inferred = list_inferred_bounds(protocol, replace(row, sizes=tuple(sizes_of(protocol, count) for count in nodes)))
+    row = replace(row, bounds=(*row.bounds, *inferred))
     has_links = not row.network_of(protocol.network).is_growing_set
     return ", ".join(format_restrictions(protocol, row if has_links else replace(row, channel=None)))

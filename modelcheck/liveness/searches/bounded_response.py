@@ -9,6 +9,9 @@ Symmetry and the other reductions merge only bisimilar states and preserve ticks
 worst-case time. A run that exceeds a bound counts up to that point. The time beyond the bound of a variable could be
 longer, so it is unknown. A full link makes its messages arrive earlier than they must, which can shorten the worst case
 too. An action that sends can fill any link, so the result is not unknown then. If it is positive, it names that bound.
+
+The application may call any input at any rate, or never, unless a fairness assumption forces a call. The result names
+each forced input that the deadline needs. A run that uses up the arguments within a bound counts as exceeding it.
 """
 
 from __future__ import annotations
@@ -19,7 +22,7 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from ctypes import byref, c_uint32, c_uint64, c_void_p
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 
 import numpy as np
 from numpy.typing import NDArray
@@ -51,6 +54,7 @@ from oneleader.modelcheck.liveness.reference.recovers import (
     iter_stable_steps,
 )
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, Reason
+from oneleader.modelcheck.liveness.searches.larger_arguments import count_untried_calls
 from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask, search_with_rising_bounds
 from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.native.source import declare_functions
@@ -90,12 +94,14 @@ def check_bounded_response(
 
     written = model.protocol.written or model.protocol
 
+    def search_once(raised_by: int, assumed: Model) -> BoundedResponseResult:
+        prepared = build_bounded_response_model(assumed, claim, raised_by)
+        own = replace(task, model=assumed)
+        return own.search(prepared, _check_natively, _check_with_reference, raised_by=raised_by)
+
     def measure(assumed: Model) -> BoundedResponseResult:
         def search(raised_by: int) -> BoundedResponseResult:
-            prepared = build_bounded_response_model(assumed, claim, raised_by)
-            return replace(task, model=assumed).search(
-                prepared, _check_natively, _check_with_reference, raised_by=raised_by
-            )
+            return count_untried_calls(assumed, search_once(raised_by, assumed), partial(search_once, raised_by))
 
         increments = BOUND_INCREMENTS if model.caps.declared else (0,)
         return search_with_rising_bounds(

@@ -1,14 +1,34 @@
-"""Withdraw a liveness violation that may exist only because the search tried no larger arguments for an input."""
+"""Withdraw a liveness verdict that may be given only because the search tried no larger arguments for an input."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
+from typing import TypeVar
 
 from oneleader.modelcheck.analysis.number_bounds import list_restrictive_input_bounds
-from oneleader.modelcheck.liveness.results import LivenessResult, Reason, RecoversResult
+from oneleader.modelcheck.liveness.models.untried_calls import add_untried_calls, find_cutting_caps
+from oneleader.modelcheck.liveness.results import BaseResult, LivenessResult, Reason, RecoversResult
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import ActionClass
 from oneleader.spec.protocol import Bound
+
+ResultT = TypeVar("ResultT", bound=BaseResult)
+CUT_SHORT = (Reason.TIME_BEYOND_BOUNDS, Reason.BOUND_BEFORE_GOAL)
+
+
+def count_untried_calls(model: Model, result: ResultT, search: Callable[[Model], ResultT]) -> ResultT:
+    """Return a result about every run, or an unknown one if a run can use up its arguments before the goal.
+
+    `search` repeats the search that gave the result, in another model.
+    """
+    if not result.holds or not (caps := find_cutting_caps(model, result.claim, result.raised_by)):
+        return result
+    repeated = search(add_untried_calls(model, caps))
+    if repeated.reason not in CUT_SHORT:
+        return result if repeated.stopped is None else repeated
+    bounds = tuple(f"{name} <= {cap}" for (_, name), cap in caps.items())
+    return replace(repeated, bounds=bounds, trace=result.trace, blocked_run=None)
 
 
 def allow_for_larger_arguments(model: Model, result: LivenessResult) -> LivenessResult:

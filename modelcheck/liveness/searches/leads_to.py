@@ -19,6 +19,9 @@ number of terms.
 In a timed model, a tick is an ordinary step except that every run takes it infinitely often, so a due timer fires
 without a fairness assumption. Anything without a deadline, such as a `free` timer, a message without a `delay` or a
 pause, may be postponed forever unless it is assumed to be fair.
+
+The application may call any input at any rate, or never, unless a fairness assumption says otherwise. The verdict
+quotes those assumptions. A run that uses up the arguments within a bound counts as exceeding it.
 """
 
 from __future__ import annotations
@@ -68,6 +71,7 @@ from oneleader.modelcheck.liveness.models.model_preparation import (
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.reference.recovers import VisitCallback, with_faulty_phase_bounds
 from oneleader.modelcheck.liveness.results import NO_FAIRNESS, BlockedRun, LeadsToResult, Reason
+from oneleader.modelcheck.liveness.searches.larger_arguments import count_untried_calls
 from oneleader.modelcheck.liveness.searches.lasso_search import GraphSearchResult, find_fair_lasso, find_stem
 from oneleader.modelcheck.liveness.searches.permanent_crash import (
     count_down_processes,
@@ -115,7 +119,12 @@ def check_leads_to(
     fairness = model.protocol.fairness or NO_FAIRNESS
     blank = LeadsToResult(claim, fairness=fairness, raised_by=get_leads_to_increment(model))
     task = LivenessTask(model, blank, limits, reductions & LEADS_TO_REDUCTIONS, native, shares_library=True)
-    prepared = prepare_model(model, claim, blank.raised_by)
+    return task.finish(count_untried_calls(model, _search_model(task, model), partial(_search_model, task)))
+
+
+def _search_model(task: LivenessTask[LeadsToResult], model: Model) -> LeadsToResult:
+    task, fairness = replace(task, model=model), task.blank.fairness
+    prepared = prepare_model(model, task.claim, task.blank.raised_by)
     result = task.search(prepared, _check_natively, _check_with_reference)
     can_fill_links = may_be_down(model.faults) and not model.network.is_growing_set and may_stay_down(fairness)
     if result.reason is Reason.BOUND_BEFORE_GOAL and result.engine == "native" and can_fill_links:
@@ -124,7 +133,7 @@ def check_leads_to(
         retry = task.search(prepared, partial(_check_natively, leaving=True), _check_with_reference)
         if retry.holds is not None or retry.stopped is not None:
             result = retry
-    return task.finish(result)
+    return result
 
 
 def _check_with_reference(task: LivenessTask[LeadsToResult], prepared: Model, on_visit: VisitCallback) -> LeadsToResult:

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
+from oneleader.modelcheck.analysis.number_bounds import list_inferred_bounds
 from oneleader.modelcheck.proof.explain.caveats import list_assumptions, list_gaps
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.explain.findings import Announcement, list_proved_names
@@ -308,7 +309,7 @@ def _list_open_obligations(part: Proof, settled: Collection[str]) -> Iterator[st
 
 def _describe_row(protocol: Protocol, row: Row) -> str:
     parts = [count(size, kind.name) for size, kind in zip(row.sizes[0], protocol.kinds, strict=True)]
-    parts += [f"{bound.variable} <= {bound.limit}" for bound in row.bounds]
+    parts += [f"{bound.variable} <= {bound.limit}" for bound in (*row.bounds, *list_inferred_bounds(protocol, row))]
     parts += [f"channel <= {row.channel}"] if row.channel else []
     if isinstance(row.founders, int):
         parts.append(count(row.founders, "founder"))

@@ -9,6 +9,7 @@ from itertools import product
 from typing import NamedTuple
 
 from oneleader.modelcheck.source_check.text.declarations import Declarations
+from oneleader.modelcheck.source_check.text.process_types import find_fitting_kinds
 from oneleader.spec import syntax
 
 NETWORK_FAULTS = frozenset({"loss", "duplication", "reordering"})
@@ -138,9 +139,10 @@ def _list_bounded(spec: Declarations, bound: syntax.BoundPart) -> list[tuple[str
 def _list_bounded_parameters(spec: Declarations, bound: syntax.BoundPart) -> list[tuple[str, str]]:
     """Return the `nat` parameters and their parts that a bound such as `flushed.position` names."""
     return [
-        (str(spec.resolve_kind(item.kind)), f"{item.name}.{parameter.name}{suffix}")
+        (kind, f"{item.name}.{parameter.name}{suffix}")
         for item in spec.select(syntax.HandlerItem)
         if item.event == "input" and str(item.name) == str(bound.kind)
+        for kind in find_fitting_kinds(spec)[id(item)]
         for parameter in item.parameters
         if isinstance(parameter, syntax.Parameter)
         for suffix, type_ in spec.list_parts(parameter.type)

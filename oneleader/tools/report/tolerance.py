@@ -11,6 +11,7 @@ from itertools import combinations
 
 from msgspec.structs import replace
 
+from oneleader.modelcheck.analysis.number_bounds import list_inferred_bounds
 from oneleader.modelcheck.liveness.models.needs import merge_needs
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
@@ -77,6 +78,10 @@ def build_tolerance_section(
         bounds = ", ".join(format_restrictions(evidence.protocol, subject.row))
         rows += _describe_crashes([tolerances.get(cluster) for cluster in clusters], bounds)
         remarks.append(state("tolerance.from_compare"))
+        is_searched = any(tolerance.evidence != "proved" for tolerance in tolerances.values())
+        if is_searched and (inferred := list_inferred_bounds(evidence.protocol, subject.row)):
+            limits = quote_names(f"{bound.variable} <= {bound.limit}" for bound in inferred)
+            remarks.append(state("tolerance.arguments", bounds=limits))
         if needs := merge_needs(need for tolerance in tolerances.values() for need in tolerance.needs):
             remarks.append(state("tolerance.needs", conditions=describe_conditions(needs)))
     if subject.actions:

@@ -1,0 +1,133 @@
+"""Model the calls that a bound on an argument leaves out as steps that exceed a bound.
+
+A search offers no argument above its bound, so an application that has used the largest one seems to fall silent. A
+property of every run must not hold for that reason. The model built here has one more step wherever a larger argument
+may have an effect. That step exceeds the bound of an added variable, so a search treats it as any run that is cut short.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from functools import partial, reduce
+
+from oneleader.modelcheck.analysis.number_bounds import compute_caps, find_restrictive_input_caps
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.timed import with_time
+from oneleader.spec import protocol as ir
+from oneleader.spec.traversal import find_reads, inline_definitions, list_free_locals, walk_with_callees
+from oneleader.spec.types import BOOL, NAT, NUMBER, is_number
+
+TRUE, FALSE = ir.Constant(True, BOOL), ir.Constant(False, BOOL)
+OUT_OF_BOUNDS = ir.Constant(1_000, NAT)
+"""No search raises a bound by this much."""
+LESS = (ir.Comparison.LESS, ir.Comparison.LESS_EQUAL)
+GREATER = (ir.Comparison.GREATER, ir.Comparison.GREATER_EQUAL)
+
+ArgumentCaps = Mapping[tuple[str, str], int]
+
+
+def find_cutting_caps(model: Model, claim: ir.Property, raised_by: int) -> ArgumentCaps:
+    """Return the caps of the arguments for which a larger value may keep a run from the goal."""
+    if not model.caps.inputs:
+        return {}
+    protocol = model.protocol.written or model.protocol
+    limits = tuple(ir.Bound(*place, limit + raised_by) for place, limit in model.caps.attainable.items())
+    caps = find_restrictive_input_caps(model.protocol, model.sizes, limits, claim)
+    read = find_reads(model.protocol, claim)
+    return {place: cap for place, cap in caps.items() if _has_influence(protocol, place, read)}
+
+
+def add_untried_calls(model: Model, caps: ArgumentCaps) -> Model:
+    """Return the model with a step that exceeds a bound wherever an argument above its cap may have an effect."""
+    written = model.protocol.written or model.protocol
+    name = "untried"
+    while name in written.source.text:
+        name += "_call"
+    guards: dict[str, list[ir.Expression]] = {}
+    for place, cap in caps.items():
+        for handler, parameter in _list_handlers(written, place):
+            guards.setdefault(handler.kind, []).append(_Weakening(written, parameter, cap).may_run(handler))
+    # With a parameter, no fairness assumption turns the input into a timer.
+    event = ir.OnInput(name, (ir.Local(0, name, BOOL),))
+    body = (ir.Assign(name, None, OUT_OF_BOUNDS),)
+    added = (ir.Handler(kind, event, _disjoin(own), body, len(written.points)) for kind, own in guards.items())
+    variable = ir.Variable(name, NAT, 0, durable=False)
+    protocol = replace(
+        written,
+        kinds=tuple(
+            replace(kind, variables=(*kind.variables, variable)) if kind.name in guards else kind
+            for kind in written.kinds
+        ),
+        handlers=(*written.handlers, *added),
+        points=(*written.points, ir.CoveragePoint("an argument exceeds its bound", True)),
+    )
+    limits = {**model.caps.declared, **{(kind, name): 0 for kind in guards}}
+    extended = compute_caps(protocol, model.sizes, tuple(ir.Bound(*place, limit) for place, limit in limits.items()))
+    return replace(model, protocol=with_time(protocol, model.network, model.faults), caps=extended)
+
+
+def _list_handlers(protocol: ir.Protocol, place: tuple[str, str]) -> list[tuple[ir.Handler, ir.Local]]:
+    return [
+        (handler, parameter)
+        for handler in protocol.handlers
+        if isinstance(handler.event, ir.OnInput)
+        for parameter in handler.event.parameters
+        if (handler.kind, handler.event.qualify(parameter)) == place
+    ]
+
+
+def _has_influence(protocol: ir.Protocol, place: tuple[str, str], observed: set[tuple[str, str]]) -> bool:
+    """Return whether an input does more than assign variables that neither the goal nor another handler reads."""
+    own = tuple(handler for handler, _ in _list_handlers(protocol, place))
+    read = observed | find_reads(protocol, tuple(handler for handler in protocol.handlers if handler not in own))
+    read |= find_reads(protocol, tuple(item for item in protocol.definitions if item.name == "quorum"))
+    return any(
+        isinstance(node, ir.Send | ir.Broadcast | ir.Reset | ir.Stop)
+        or (isinstance(node, ir.Assign) and (place[0], node.variable) in read)
+        for node in walk_with_callees(protocol, own)
+    )
+
+
+def _disjoin(conditions: Iterable[ir.Expression]) -> ir.Expression:
+    start: ir.Expression = FALSE
+    return reduce(partial(ir.Logical, ir.Connective.OR), conditions, start)
+
+
+class _Weakening:
+    """Derives necessary conditions that mention no argument, given that one parameter exceeds its cap."""
+
+    def __init__(self, protocol: ir.Protocol, parameter: ir.Local, cap: int) -> None:
+        self._protocol, self._parameter, self._cap = protocol, parameter, cap
+
+    def may_run(self, handler: ir.Handler) -> ir.Expression:
+        return self._may_enter(handler.guard, handler.body)
+
+    def _may_enter(self, condition: ir.Expression | None, body: tuple[ir.Statement, ...]) -> ir.Expression:
+        """Return when a block may have its first effect. Until then, its conditions see the state before the call."""
+        effects = (
+            _disjoin(self._may_enter(arm.condition, arm.body) for arm in item.arms) if isinstance(item, ir.If) else TRUE
+            for item in body
+            if not isinstance(item, ir.Pass | ir.Let)
+        )
+        entered = self._may_be(True, inline_definitions(condition or TRUE, self._protocol, keep=("quorum",)))
+        return ir.Logical(ir.Connective.AND, entered, _disjoin(effects))
+
+    def _may_be(self, value: bool, condition: ir.Expression) -> ir.Expression:
+        if not list_free_locals(condition):
+            return condition if value else ir.Not(condition)
+        if isinstance(condition, ir.Not):
+            return self._may_be(not value, condition.operand)
+        if isinstance(condition, ir.Logical):
+            left = self._may_be(value != (condition.connective is ir.Connective.IMPLIES), condition.left)
+            needs_both = value == (condition.connective is ir.Connective.AND)
+            connective = ir.Connective.AND if needs_both else ir.Connective.OR
+            return ir.Logical(connective, left, self._may_be(value, condition.right))
+        if isinstance(condition, ir.Compare) and value:
+            sides = condition.left, condition.right
+            for (own, other), below in ((sides, LESS), (sides[::-1], GREATER)):
+                is_limit = own == self._parameter and condition.comparison in (*below, ir.Comparison.EQUAL)
+                if is_limit and is_number(other.type) and not list_free_locals(other):
+                    least = ir.Constant(self._cap + 1 + (condition.comparison is below[0]), NUMBER)
+                    return ir.Compare(ir.Comparison.GREATER_EQUAL, other, least)
+        return TRUE
