@@ -10,6 +10,7 @@ from oneleader.spec import types
 from oneleader.spec.analysis.constants import find_cluster_wide_construct
 from oneleader.spec.analysis.events import group_handlers
 from oneleader.spec.analysis.founders import FOUNDERS, find_founder_variables
+from oneleader.spec.analysis.large_numbers import find_large_number
 from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.control_characters import to_single_line
@@ -44,6 +45,12 @@ def refuse_what_no_export_has(protocol: Protocol) -> None:
                 "handlers in the exported model must be deterministic",
                 choice.span,
             )
+
+
+def refuse_large_numbers(protocol: Protocol) -> None:
+    """Raise `InexpressibleError` for a number whose successor does not fit the integers of TLC and Murphi."""
+    if (found := find_large_number(protocol, 2**31 - 1)) is not None:
+        raise InexpressibleError(protocol.source, f"the number {found[0]}", "its checker has 32-bit integers", found[1])
 
 
 def refuse_founders(protocol: Protocol) -> None:

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import field
 from functools import cached_property
+from math import prod
 
 from oneleader.spec.environment import NetworkStep, ProcessStep, steps_of_faults
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, Network, OnInput, Property, Protocol
-from oneleader.spec.types import Type, Value, is_nat, narrow_nat
+from oneleader.spec.types import OptionType, Type, Value, count_of, is_nat, narrow_nat
 
 
 @immutable
@@ -28,6 +29,8 @@ class Caps:
     declared: Mapping[tuple[str, str], int] = field(default_factory=dict)
     inputs: Mapping[tuple[str, str], int] = field(default_factory=dict)
     """The largest argument that is tried for each `nat` parameter of an input, by process type and qualified name."""
+    representatives: Mapping[tuple[str, str], tuple[int, ...]] = field(default_factory=dict)
+    """For some of these parameters, the few values that a search tries because they stand for all up to the cap."""
 
     @property
     def stated(self) -> dict[tuple[str, str], int]:
@@ -49,8 +52,21 @@ class Caps:
         """The bounds of the inputs' arguments, as text. No search covers larger arguments."""
         return tuple(dict.fromkeys(f"{name} <= {limit}" for (_, name), limit in self.inputs.items()))
 
+    def get_representatives(self, kind: str, event: OnInput) -> tuple[tuple[Value, ...], ...]:
+        """Return the values that a search tries for each parameter, or none where it tries its whole range."""
+        numbers = (self.representatives.get((kind, event.qualify(item)), ()) for item in event.parameters)
+        return tuple(
+            (None, *values) if values and isinstance(item.type, OptionType) else values
+            for item, values in zip(event.parameters, numbers, strict=True)
+        )
+
+    def count_calls(self, kind: str, event: OnInput, size: Callable[[str], int]) -> int:
+        """Return the number of argument lists that a search tries for an input."""
+        domains = zip(self.get_representatives(kind, event), self.narrow_parameters(kind, event), strict=True)
+        return prod(len(values) or count_of(type_, size) for values, type_ in domains)
+
     def narrow_parameters(self, kind: str, event: OnInput) -> tuple[Type, ...]:
-        """Return the finite types of the arguments that a search tries. A `nat` becomes the range up to its cap."""
+        """Return the finite types of the arguments that a search covers. A `nat` becomes the range up to its cap."""
         return tuple(
             narrow_nat(item.type, self.inputs[kind, event.qualify(item)]) if is_nat(item.type) else item.type
             for item in event.parameters
@@ -85,9 +101,18 @@ class Instance:
 
     @cached_property
     def argument_types(self) -> dict[OnInput, tuple[Type, ...]]:
-        """The finite types of the arguments that a search tries for each input."""
+        """The finite types of the arguments that a search covers for each input."""
         return {
             handler.event: self.caps.narrow_parameters(handler.kind, handler.event)
+            for handler in self.protocol.handlers
+            if isinstance(handler.event, OnInput)
+        }
+
+    @cached_property
+    def representatives(self) -> dict[OnInput, tuple[tuple[Value, ...], ...]]:
+        """The result of `Caps.get_representatives` for each input."""
+        return {
+            handler.event: self.caps.get_representatives(handler.kind, handler.event)
             for handler in self.protocol.handlers
             if isinstance(handler.event, OnInput)
         }

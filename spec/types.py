@@ -15,6 +15,9 @@ from oneleader.spec.immutable import immutable
 
 Value = Any
 
+MAX_NUMBER = 2**63 - 1
+"""The largest number that a spec can write, and that an input can carry."""
+
 
 @immutable
 class BoolType:

@@ -16,6 +16,7 @@ from oneleader.codegen.murphi.values import OptionCode, ValueCode
 from oneleader.spec.analysis.events import group_handlers
 from oneleader.spec.environment import ABLE, Flag, Flags
 from oneleader.spec.protocol import Handler, Message, OnAction, OnInput, OnMessage, ProcessKind
+from oneleader.spec.typechecking.size_limits import MAX_INPUT_COMBINATIONS
 from oneleader.spec.types import IntType, OptionType, SetType
 
 
@@ -201,6 +202,9 @@ def _quantify_input(
         if isinstance(type_, SetType):
             construct = f"the set `{parameter.name}` as a parameter of the input `{event.name}`"
             raise tables.refuse(construct, "a Murphi rule cannot range over sets", parameter.span)
+        if interval is not None and interval[1] - interval[0] >= MAX_INPUT_COMBINATIONS:
+            construct = f"the {interval[1] + 1:,} values of `{event.qualify(parameter)}`"
+            raise tables.refuse(construct, "a Murphi rule tries each, so bound them with --within", parameter.span)
         given = None
         if isinstance(parameter.type, OptionType):
             given = Code(body.names.allocate(f"{parameter.name}_given"))

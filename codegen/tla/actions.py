@@ -466,7 +466,9 @@ def _list_arguments(module: TlaModule, kind: str, event: ir.OnAction | ir.OnInpu
         return
     for parameter in event.parameters:
         place, naturals = (kind, event.qualify(parameter)), "Nat"
-        if (cap := module.instance.caps.inputs.get(place)) is not None:
+        if values := module.instance.caps.representatives.get(place):
+            naturals = f"{{{', '.join(map(str, values))}}}"
+        elif (cap := module.instance.caps.inputs.get(place)) is not None:
             naturals = f"(0 .. {module.tla_names.limit(place, f'{event.name}_{parameter.name}', cap).text})"
         yield parameter, set_of_values(parameter.type, module.tla_names, naturals)
 

@@ -31,7 +31,7 @@ from oneleader.modelcheck.analysis.dead_variables import clock_variables, find_a
 from oneleader.modelcheck.analysis.memoize import LazyMapping, Look, MemoizedFunction, Placeholder
 from oneleader.modelcheck.analysis.partial_eval import SELF, UNKNOWN, KnownScope, UnknownAbove, evaluate_partially
 from oneleader.modelcheck.semantics.model import Model, Name, Packet
-from oneleader.modelcheck.semantics.reference import enumerate_values
+from oneleader.modelcheck.semantics.reference import enumerate_arguments, enumerate_values
 from oneleader.modelcheck.semantics.renaming import begin_alike, rename_packet, rename_values
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
@@ -356,11 +356,11 @@ class _ReceiverAnalysis:
 
         Raises BudgetExceededError.
         """
-        parameters = handler.event.parameters if isinstance(handler.event, ir.OnInput) else ()
-        tried = self.model.argument_types[handler.event] if isinstance(handler.event, ir.OnInput) else ()
-        self.effort.spend(prod(count_of(type_, self.model.size) for type_ in tried))
-        all_arguments = list(product(*(enumerate_values(self.model, type_) for type_ in tried)))
-        return self._memoize_handlers([(handler, parameters)]), all_arguments
+        if not isinstance(event := handler.event, ir.OnInput):
+            self.effort.spend(1)
+            return self._memoize_handlers([(handler, ())]), [()]
+        self.effort.spend(self.model.caps.count_calls(handler.kind, event, self.model.size))
+        return self._memoize_handlers([(handler, event.parameters)]), list(enumerate_arguments(self.model, event))
 
     def _iter_local_successors(self, local: Local, me: Name) -> Iterator[Local]:
         for handling, all_arguments in self.own:

@@ -10,6 +10,7 @@ that is too low would drop a step that the check's own bounds allow.
 
 Unless the check bounds it, a `nat` argument of an input goes up to one more than the variables that store it, or else
 than the numbers that it is compared with. The extra value lets it exceed them in every state, as it can on a real node.
+If it is only compared with constants, a search tries only the values around them. See `argument_thresholds`.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from typing import TypeVar, assert_never
 
+from oneleader.modelcheck.analysis.argument_thresholds import Thresholds, find_argument_thresholds, list_values_around
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.input_flow import Uses, expand_parameter, find_nat_parameters, find_uses
 from oneleader.spec.analysis.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
@@ -60,6 +62,8 @@ class _Ranges:
     locals: dict[int, Interval] = field(default_factory=dict)
     computed: dict[int, Interval] = field(default_factory=dict)
     """The intervals of `let` bindings. They are not range-checked, so they can exceed their types."""
+    thresholds: dict[tuple[str, str], Thresholds] = field(default_factory=dict)
+    """The constants of each argument that is compared with nothing else, if any of them is large."""
     grown: set[object] = field(default_factory=set)
 
     @property
@@ -78,13 +82,26 @@ def compute_caps(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bo
     token = 0
     if protocol.leader is not None:
         token = _interval_in(protocol.leader.token, protocol.leader.kind, ranges)[1]
+    inputs = {place: ranges.locals[item.identity][1] for place, item in find_nat_parameters(protocol).items()}
     return Caps(
         {place: high for place, (_, high) in ranges.variables.items() if is_nat(_variable_type(protocol, place))},
         {place: high for place, (_, high) in _all_arguments(ranges) if is_nat(_argument_type(protocol, place))},
         token,
         {(b.kind, b.variable): b.limit for b in bounds},
-        {place: ranges.locals[parameter.identity][1] for place, parameter in find_nat_parameters(protocol).items()},
+        inputs,
+        {place: values for place, cap in inputs.items() if (values := _choose_arguments(place, cap, ranges))},
     )
+
+
+def _choose_arguments(place: tuple[str, str], cap: int, ranges: _Ranges) -> tuple[int, ...]:
+    """Return a few values that stand for all arguments up to a cap, or none if each must be tried."""
+    if (thresholds := ranges.thresholds.get(place)) is None:
+        return ()
+    uses = find_uses(ranges.protocol, find_nat_parameters(ranges.protocol)[place], ranges.limits)
+    # Otherwise a threshold lies beyond a bound, and only the largest argument shows that a run is cut short there.
+    covered = thresholds.in_handlers if ranges.limits.keys().isdisjoint(uses.variables) else thresholds.everywhere
+    is_worthwhile = cap > MAX_TRIED_THRESHOLD + 1 and cap > max(covered, default=0)
+    return list_values_around(thresholds.everywhere, cap) if is_worthwhile else ()
 
 
 def list_inferred_bounds(protocol: Protocol, row: ir.Row) -> tuple[ir.Bound, ...]:
@@ -144,6 +161,10 @@ def _infer_ranges(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.B
     traces = [(handler.kind, _trace_handler(handler, ranges)) for handler in protocol.handlers]
     parameters = find_nat_parameters(protocol)
     uses = {place: find_uses(protocol, parameter, ranges.limits) for place, parameter in parameters.items()}
+    for place, parameter in parameters.items():
+        thresholds = find_argument_thresholds(protocol, parameter)
+        if thresholds is not None and max(thresholds.everywhere, default=0) > MAX_TRIED_THRESHOLD:
+            ranges.thresholds[place] = thresholds
     while rounds_left:
         ranges.grown.clear()
         for place, parameter in parameters.items():
@@ -170,6 +191,7 @@ def _infer_input_cap(place: tuple[str, str], parameter: ir.Local, uses: Uses, ra
     stored = (find_numeric_type(_variable_type(protocol, variable)) for variable in uses.variables)
     limits = [type_.high for type_ in stored if isinstance(type_, IntType)]
     limits += [_interval_in(other, place[0], ranges)[1] for other in uses.compared]
+    limits += ranges.thresholds[place].in_handlers if place in ranges.thresholds else ()
     if limits:
         return max(0, *limits) + 1
     code = tuple((handler.guard, handler.body) for handler in protocol.handlers)

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps
+from oneleader.modelcheck.analysis.argument_thresholds import find_argument_thresholds, list_values_around
+from oneleader.modelcheck.analysis.number_bounds import MAX_TRIED_THRESHOLD, compute_caps
 from oneleader.modelcheck.diff.dead_state import analyze_dead_state
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem, Variable
 from oneleader.modelcheck.search.checks import Options
@@ -15,9 +16,11 @@ from oneleader.modelcheck.semantics.initial_states import Beginning, enumerate_g
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.constants import find_cluster_wide_construct
 from oneleader.spec.analysis.founders import expand_founder_choices
-from oneleader.spec.analysis.input_flow import find_nat_parameters
+from oneleader.spec.analysis.input_flow import find_nat_parameters, find_uses
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.instance import Caps
-from oneleader.spec.protocol import Bound, GivenConstraint, OnInput, Protocol, Row
+from oneleader.spec.protocol import Bound, GivenConstraint, Local, OnInput, Protocol, Row
+from oneleader.spec.typechecking.size_limits import check_argument_counts
 from oneleader.spec.types import Type
 
 
@@ -85,16 +88,30 @@ def _build_model(protocol: Protocol, row: Row, sizes: tuple[int, ...], environme
 
 def _share_input_caps(model: Model, models: list[Model]) -> Caps:
     """Return the caps with which a model gets every argument that either one tries. Parameters match by position."""
-    limits = model.caps.stated
-    for other, kind in product(models, model.kinds):
+    limits, values = model.caps.stated, dict(model.caps.representatives)
+    for other, kind in product((other for other in models if other is not model), model.kinds):
         for own, twin in product(model.spontaneous[kind], other.spontaneous[kind]):
             if isinstance(own, OnInput) and isinstance(twin, OnInput) and own.name == twin.name:
                 for first, second in zip(own.parameters, twin.parameters, strict=True):
                     if (place := (kind, own.qualify(first))) in limits:
                         limits[place] = max(limits[place], other.caps.inputs[kind, twin.qualify(second)])
-    if limits == model.caps.stated:
-        return model.caps
-    return compute_caps(model.protocol, model.sizes, tuple(Bound(*place, limit) for place, limit in limits.items()))
+                        pairs = (model.protocol, first), (other.protocol, second)
+                        values[place] = _choose_representatives(limits[place], *pairs)
+    caps = model.caps
+    if limits != caps.stated:
+        caps = compute_caps(model.protocol, model.sizes, tuple(Bound(*place, limit) for place, limit in limits.items()))
+    caps = replace(caps, representatives={place: own for place, own in values.items() if own})
+    if problems := tuple(check_argument_counts(model.protocol, model.sizes, caps)):
+        raise SpecError(model.protocol.source, problems)
+    return caps
+
+
+def _choose_representatives(cap: int, *parameters: tuple[Protocol, Local]) -> tuple[int, ...]:
+    """Return values that stand for all arguments in both specs. A stored one has none, as it may be observed."""
+    thresholds = [find_argument_thresholds(*pair) for pair in parameters]
+    if cap <= MAX_TRIED_THRESHOLD + 1 or None in thresholds or any(find_uses(*p, ()).variables for p in parameters):
+        return ()
+    return list_values_around(frozenset(value for own in filter(None, thresholds) for value in own.everywhere), cap)
 
 
 def _both_declare_leader(old: Protocol, new: Protocol) -> bool:

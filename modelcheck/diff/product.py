@@ -226,7 +226,8 @@ def _merge_caps(problem: InclusionProblem, prefix: str, shared: frozenset[tuple[
     for (kind, name), cap in other.variables.items():
         variables[kind, name if (kind, name) in shared else prefix + name] = cap
     arguments = dict(_merge_by_max(other.arguments, subject.arguments))
-    return Caps(variables, arguments, 0, inputs={**other.inputs, **subject.inputs})
+    values = {**other.representatives, **subject.representatives}
+    return Caps(variables, arguments, 0, inputs={**other.inputs, **subject.inputs}, representatives=values)
 
 
 def _merge_by_max(

@@ -151,7 +151,7 @@ def _sample_steps(rng: Random, model: Model, state: State) -> Iterator[Candidate
     """Yield the candidate steps, with only some random arguments for an input that has many."""
 
     def draw_arguments(event: OnInput) -> Iterable[tuple[Value, ...]]:
-        domains = [reference.enumerate_values(model, type_) for type_ in model.argument_types[event]]
+        domains = reference.list_argument_domains(model, event)
         if prod(map(len, domains)) <= MAX_CALLS:
             return product(*domains)
         return [tuple(map(rng.choice, domains)) for _ in range(MAX_CALLS)]

@@ -118,6 +118,7 @@ def format_exploration(
     yield f"    {exploration.reason}"
     yield f"    network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
     yield from (f"    {line}" for line in describe_assumptions(model.protocol))
+    yield from (f"    {line}" for line in describe_representatives(model))
     if model.protocol.clocks is not None:
         yield from (f"    {line}" for line in describe_timing(model.protocol.clocks, drifts=model.drifts))
     if outcome is not None:
@@ -402,6 +403,12 @@ def describe_bounds(model: Model) -> str:
     if not model.network.is_growing_set:
         bounds.append(f"channel <= {model.channel}")
     return ", ".join(bounds) or "no bounds"
+
+
+def describe_representatives(model: Model) -> Iterator[str]:
+    """Yield the values that stand for all others, for each argument that is only compared with constants."""
+    for (_, name), values in model.caps.representatives.items():
+        yield f"{name} is only compared with constants, so it was tried with {', '.join(map(str, values))}"
 
 
 def _format_bytes(amount: int) -> str:

@@ -29,7 +29,7 @@ from oneleader.modelcheck.render.labels import describe_timers, name_property, s
 from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, join_words
 from oneleader.modelcheck.render.next_steps import list_next_steps, select_blocked_results, suggest_for_conditions
 from oneleader.modelcheck.render.property_table import format_property_table, list_common_limits
-from oneleader.modelcheck.render.report import describe_bounds, describe_coverage_gaps
+from oneleader.modelcheck.render.report import describe_bounds, describe_coverage_gaps, describe_representatives
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.models import describe_fixed_constants, describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
@@ -84,6 +84,7 @@ def describe_findings(findings: Findings, width: int = COLUMNS) -> list[str]:
         *format_property_table(protocol, columns, width),
         "",
         *format_section("Bounds", filter(None, [", ".join(list_common_limits(columns))]), width),
+        *format_section("Arguments", _list_arguments(findings), width),
         *format_in_full("Assumptions", list_assumptions(columns), width),
         *format_section("Tested", _list_walks(findings), width),
         *format_section("Timers", describe_timers(protocol), width),
@@ -126,6 +127,7 @@ def summarize_findings(findings: Findings, spec: str, width: int = COLUMNS) -> S
     context = (
         format_heading(findings.decisive.protocol),
         *claims,
+        *format_section("Arguments", _list_arguments(findings), width),
         *format_briefly("Not covered", list_gaps(findings.verdicts, columns, findings.unrun_count), width),
         *format_section("With --for", findings.beyond, width),
     )
@@ -179,6 +181,10 @@ def _list_measurements(columns: Columns) -> Iterator[str]:
                 bounds = sorted({bound for result in results for bound in result.bounds})
                 caveat = f"; runs beyond {join_words(bounds)} may take longer" if bounds else ""
                 yield f"{name}, {column.sizes}: {slowest.describe()}{caveat}"
+
+
+def _list_arguments(findings: Findings) -> Iterator[str]:
+    return (line for search in findings.explorations for line in describe_representatives(search.model))
 
 
 def _list_remarks(findings: Findings) -> Iterator[str]:

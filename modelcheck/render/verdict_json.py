@@ -214,6 +214,7 @@ def _convert_assumptions(model: Model) -> Assumptions:
         timed=UNSET if clocks is None else _convert_timing(clocks),
         assume=convert_assumed(model.protocol),
         given={f"{kind}.{name}": list(values) for (kind, name), values in model.given if name in model.fixed} or UNSET,
+        arguments={".".join(place): list(values) for place, values in model.caps.representatives.items()} or UNSET,
     )
 
 

@@ -228,6 +228,10 @@ class Assumptions(Part):
         ]
         | UnsetType
     ) = UNSET
+    arguments: Annotated[
+        dict[str, list[Count]] | UnsetType,
+        with_description("For a parameter in `bounds` that is only compared with constants, the values tried."),
+    ] = UNSET
 
 
 class SampledPart(Part):

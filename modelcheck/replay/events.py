@@ -16,7 +16,11 @@ from oneleader.modelcheck.replay.trace_format import File, StatePart, StepPart
 from oneleader.modelcheck.replay.trace_writer import TraceError, value_to_json
 from oneleader.modelcheck.semantics.evaluate import make_reader
 from oneleader.modelcheck.semantics.model import Model, Packet, State, Step, StepKind, Successor
-from oneleader.modelcheck.semantics.reference import enumerate_values, iter_candidate_steps, process_state
+from oneleader.modelcheck.semantics.reference import (
+    iter_candidate_steps,
+    list_argument_domains,
+    process_state,
+)
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import FaultKind, OnAction, OnInput
 from oneleader.spec.types import Value
@@ -184,7 +188,7 @@ def _list_arguments(model: Model, event: Event, declared: OnInput) -> Iterable[t
         orders = map(read, permutations(saved[: len(types)])) if len(types) <= MAX_REORDERED_ARGUMENTS else [kept]
         return dict.fromkeys(order for order in orders if len(order) == len(types))
     domains = (
-        dict.fromkeys((*read_values(model, saved, type_), *enumerate_values(model, bounded)))
-        for type_, bounded in zip(types, model.argument_types[declared], strict=True)
+        dict.fromkeys((*read_values(model, saved, type_), *tried))
+        for type_, tried in zip(types, list_argument_domains(model, declared), strict=True)
     )
     return product(*domains)

@@ -260,8 +260,14 @@ def attempt_step(model: Model, state: State, step: Step) -> list[Successor]:
 
 
 def enumerate_arguments(model: Model, event: ir.OnInput) -> Iterable[tuple[types.Value, ...]]:
-    """Return the argument lists of an input that lie within the model's bounds."""
-    return product(*(enumerate_values(model, type_) for type_ in model.argument_types[event]))
+    """Return the argument lists of an input that a search tries. They stand for all within the model's bounds."""
+    return product(*list_argument_domains(model, event))
+
+
+def list_argument_domains(model: Model, event: ir.OnInput) -> list[list[types.Value]]:
+    """Return the values that a search tries for each parameter of an input."""
+    domains = zip(model.representatives[event], model.argument_types[event], strict=True)
+    return [list(values) or enumerate_values(model, type_) for values, type_ in domains]
 
 
 def iter_environment_steps(

@@ -10,12 +10,16 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
+from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.source_check.result import report_mismatch
+from oneleader.modelcheck.source_check.text.arguments import derive_arguments, is_unambiguous
 from oneleader.modelcheck.source_check.text.declarations import Declarations
+from oneleader.modelcheck.source_check.text.settings import holds_nat
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.analysis.own_quorum import find_local_quorum
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
 from oneleader.spec.traversal import find_nodes, walk_nodes, walk_with_callees
 from oneleader.spec.types import kind_of
@@ -42,6 +46,30 @@ def iter_derived_facts(spec: Declarations, protocol: ir.Protocol) -> Iterator[De
     yield from _iter_quorum_facts(spec, protocol)
     yield from _iter_error_property_facts(protocol)
     yield from iter_coverage_facts(spec, protocol)
+    yield from _iter_argument_facts(spec, protocol)
+
+
+def _iter_argument_facts(spec: Declarations, protocol: ir.Protocol) -> Iterator[DerivedFact]:
+    """Require that each check tries the arguments which the text calls for, unless it bounds them itself."""
+    kinds = {handler.span: handler.kind for handler in protocol.handlers}
+    parameters = {
+        (kinds[item.head], f"{item.name}.{parameter.name}"): (item, parameter.name.text)
+        for item in spec.select(syntax.HandlerItem)
+        for parameter in item.parameters
+        if isinstance(parameter, syntax.Parameter) and holds_nat(parameter.type) and item.head in kinds
+    }
+    for row in (row for check in protocol.checks for row in check.rows if parameters):
+        try:
+            caps = compute_caps(protocol, row.sizes[0], row.bounds)
+        except SpecError:  # The check reports this when it runs.
+            continue
+        limits = {name: limit for (_, name), limit in caps.attainable.items() if is_unambiguous(spec, name)}
+        for place in sorted(parameters.keys() - caps.declared.keys()):
+            least, values = derive_arguments(spec, *parameters[place], limits)
+            tried = caps.representatives.get(place, values)
+            line, name = parameters[place][0].head.line, place[1]
+            yield DerivedFact(line, f"`{name}` goes up to at least", least, min(least, caps.inputs[place]))
+            yield DerivedFact(line, f"`{name}` is tried with", sorted(values), sorted(values.intersection(tried)))
 
 
 def _iter_locality_facts(protocol: ir.Protocol) -> Iterator[DerivedFact]:

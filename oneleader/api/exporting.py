@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any, Literal
 
 from oneleader.api.errors import InputError, public
-from oneleader.codegen.instance import describe_omission
+from oneleader.codegen.instance import describe_omission, refuse_large_numbers
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models, describe_sizes
 from oneleader.modelcheck.semantics.model import Model
@@ -77,6 +77,7 @@ def export(
         warnings.append(f"the export covers only {describe_sizes(model)}, and ignores the other sizes")
     exported = {declared.name for declared in model.protocol.properties}
     instance = replace(model, left_out=tuple(prop for prop in protocol.properties if prop.name not in exported))
+    refuse_large_numbers(protocol)
     if to == "tla":
         files = _export_tla(instance, symmetry=symmetry, with_inductive=inductive)
     elif to == "murphi":

@@ -40,14 +40,14 @@ def find_nat_parameters(protocol: ir.Protocol) -> dict[tuple[str, str], ir.Local
 
 def find_uses(protocol: ir.Protocol, parameter: ir.Local, ends: Collection[Place]) -> Uses:
     """Return the uses of an input's argument, without following it beyond the variables in `ends`."""
-    flows = list(_iter_flows(protocol))
+    flows = list(iter_flows(protocol))
     reached: list[Place] = [parameter.identity]
     for place in reached:
         if place not in ends:
             reached += dict.fromkeys(target for source, target in flows if source == place and target not in reached)
 
     def is_reached(expression: ir.Expression) -> bool:
-        return any(source in reached and source not in ends for source in _iter_sources(protocol, expression))
+        return any(source in reached and source not in ends for source in iter_sources(protocol, expression))
 
     code = (protocol.handlers, protocol.procedures, protocol.definitions)
     pairs = [(test.left, test.right) for test in find_nodes(code, ir.Compare)]
@@ -69,21 +69,22 @@ def expand_parameter(protocol: ir.Protocol, expression: ir.Expression) -> list[i
     """Return the arguments that a parameter of a definition stands for, or any other expression by itself."""
     if not isinstance(expression, ir.Local) or all(expression not in item.parameters for item in protocol.definitions):
         return [expression]
-    arguments = (value for target, value in _iter_bindings(protocol) if target == expression.identity)
+    arguments = (value for target, value in iter_bindings(protocol) if target == expression.identity)
     return [value for argument in arguments for value in expand_parameter(protocol, argument)]
 
 
-def _iter_flows(protocol: ir.Protocol) -> Iterator[tuple[Place, Place]]:
+def iter_flows(protocol: ir.Protocol) -> Iterator[tuple[Place, Place]]:
     """Yield each pair of places such that the second can receive a number that is computed from the first."""
     for handler in protocol.handlers:
         if isinstance(handler.event, ir.OnMessage):
             for position, parameter in enumerate(handler.event.parameters):
                 yield (handler.event.message, position), parameter.identity
-    for target, value in _iter_bindings(protocol):
-        yield from ((source, target) for source in _iter_sources(protocol, value))
+    for target, value in iter_bindings(protocol):
+        yield from ((source, target) for source in iter_sources(protocol, value))
 
 
-def _iter_bindings(protocol: ir.Protocol) -> Iterator[tuple[Place, ir.Expression]]:
+def iter_bindings(protocol: ir.Protocol) -> Iterator[tuple[Place, ir.Expression]]:
+    """Yield each place that the handlers and definitions assign or bind, with the value."""
     routines: tuple[ir.Handler | ir.Procedure, ...] = (*protocol.handlers, *protocol.procedures)
     for routine in routines:
         yield from (((routine.kind, item.variable), item.value) for item in find_nodes(routine.body, ir.Assign))
@@ -98,19 +99,21 @@ def _iter_bindings(protocol: ir.Protocol) -> Iterator[tuple[Place, ir.Expression
         yield from zip((parameter.identity for parameter in parameters), arguments, strict=True)
 
 
-def _iter_sources(protocol: ir.Protocol, expression: ir.Expression) -> Iterator[Place]:
+def iter_sources(protocol: ir.Protocol, expression: ir.Expression) -> Iterator[Place]:
     """Yield the places from which a number is computed. A condition only selects a number, so it does not count."""
     if isinstance(expression, ir.Local):
         yield expression.identity
     elif isinstance(expression, ir.Read):
         yield kind_of(expression.process.type), expression.variable
     elif isinstance(expression, ir.Entry):
-        yield from _iter_sources(protocol, expression.map)
+        yield from iter_sources(protocol, expression.map)
+    elif isinstance(expression, ir.Next):
+        yield from iter_sources(protocol, expression.operand)
     elif isinstance(expression, ir.Apply):
-        yield from _iter_sources(protocol, protocol.definition(expression.definition).body)
+        yield from iter_sources(protocol, protocol.definition(expression.definition).body)
     elif isinstance(expression, ir.Arithmetic):
-        yield from _iter_sources(protocol, expression.left)
-        yield from _iter_sources(protocol, expression.right)
+        yield from iter_sources(protocol, expression.left)
+        yield from iter_sources(protocol, expression.right)
     elif isinstance(expression, ir.Conditional):
-        yield from _iter_sources(protocol, expression.yes)
-        yield from _iter_sources(protocol, expression.no)
+        yield from iter_sources(protocol, expression.yes)
+        yield from iter_sources(protocol, expression.no)

@@ -13,13 +13,15 @@ from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.source import Source, Span
 from oneleader.spec.syntax import Expression, Word
 from oneleader.spec.traversal import field_names
+from oneleader.spec.types import MAX_NUMBER
 
 RESERVED = frozenset(
     ("if", "then", "else", "and", "or", "not", "implies", "in", "exists", "forall", "true", "false", "none", "self")
 )
 """Words that are keywords in every expression, so a name spelled like one could never be used."""
 
-MAXIMUM_DIGITS = 9
+MAX_SETTING = 999_999_999
+"""The largest number in a duration, a rate of drift or the limit of a fault."""
 
 NODE_RULES: dict[str, type] = {
     "parameter": syntax.Parameter,
@@ -114,8 +116,8 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         return Word(str(token), self._token_span(token))
 
     def NUMBER(self, token: Token) -> syntax.Number:
-        if len(token) > MAXIMUM_DIGITS:
-            label = f"expected at most {MAXIMUM_DIGITS} digits"
+        if len(token) > len(str(MAX_NUMBER)) or int(token) > MAX_NUMBER:
+            label = "expected less than 2^63"
             raise _make_spec_error(Diagnostic("E0109", "the number is too large", self._token_span(token), label))
         return syntax.Number(int(token), self._token_span(token))
 
@@ -187,7 +189,7 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         return syntax.TimerMember(children[0], children[1], high, self._span(meta))
 
     def duration(self, meta: Meta, children: list[Any]) -> syntax.Duration:
-        return syntax.Duration(children[0].value, children[1], self._span(meta))
+        return syntax.Duration(_read_setting(children[0]), children[1], self._span(meta))
 
     def message(self, meta: Meta, children: list[Any]) -> syntax.MessageItem:
         return syntax.MessageItem(
@@ -318,7 +320,7 @@ class Builder(Transformer_NonRecursive[Token, Any]):
 
     def fault(self, meta: Meta, children: list[Any]) -> syntax.FaultPart:
         words = tuple(child for child in children if isinstance(child, Word))
-        limits = [child.value for child in children if isinstance(child, syntax.Number)]
+        limits = [_read_setting(child) for child in children if isinstance(child, syntax.Number)]
         kind = _find_part(children, "fault_of", None)
         return syntax.FaultPart(words, limits[0] if limits else None, self._span(meta), kind)
 
@@ -360,7 +362,9 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         return syntax.ClockPart(children[0], children[1], self._span(meta), high)
 
     def clock_rate(self, meta: Meta, children: list[Any]) -> syntax.ClockPart:
-        return syntax.ClockPart(children[0], (children[1].value, children[-1].value), self._span(meta))
+        return syntax.ClockPart(
+            children[0], (_read_setting(children[1]), _read_setting(children[-1])), self._span(meta)
+        )
 
     # Types
 
@@ -475,6 +479,12 @@ class Builder(Transformer_NonRecursive[Token, Any]):
 
     def field(self, meta: Meta, children: list[Any]) -> syntax.FieldOf:
         return syntax.FieldOf(children[0], children[1], None, self._span(meta))
+
+
+def _read_setting(number: syntax.Number) -> int:
+    if number.value > MAX_SETTING:
+        raise _make_spec_error(Diagnostic("E0109", "the number is too large", number.span, "expected at most 9 digits"))
+    return number.value
 
 
 def _make_spec_error(problem: Diagnostic) -> SpecError:

@@ -131,14 +131,15 @@ def check_argument_counts(protocol: Protocol, sizes: tuple[int, ...], caps: Caps
     """Yield an error for each input that has too many combinations of arguments with these sizes and bounds."""
     counts = {kind.name: size for kind, size in zip(protocol.kinds, sizes, strict=True)}
     for handler in protocol.handlers:
-        if isinstance(event := handler.event, ir.OnInput):
-            tried = caps.narrow_parameters(handler.kind, event)
-            if (combinations := prod(count_of(type_, counts.__getitem__) for type_ in tried)) > MAX_INPUT_COMBINATIONS:
-                message = f"`{event.name}` has {combinations:,} possible combinations of arguments in this check"
-                bounds = ", ".join(f"{event.qualify(item)} <= 2" for item in event.parameters if is_nat(item.type))
-                fix = f"add `{bounds}` to the check" if bounds else "check fewer processes"
-                help = f"the checker tries every combination, so {fix}; `oneleader prove` covers all values"
-                yield Diagnostic("E0109", message, handler.span, f"expected at most {MAX_INPUT_COMBINATIONS:,}", help)
+        if not isinstance(event := handler.event, ir.OnInput):
+            continue
+        if (combinations := caps.count_calls(handler.kind, event, counts.__getitem__)) > MAX_INPUT_COMBINATIONS:
+            message = f"`{event.name}` has {combinations:,} possible combinations of arguments in this check"
+            bounds = ", ".join(f"{event.qualify(item)} <= 2" for item in event.parameters if is_nat(item.type))
+            fix = f"compare a `nat` only with constants, or add `{bounds}` to the check"
+            fix = fix if bounds else "check fewer processes"
+            help = f"the checker tries every combination, so {fix}; `oneleader prove` covers all values"
+            yield Diagnostic("E0109", message, handler.span, f"expected at most {MAX_INPUT_COMBINATIONS:,}", help)
 
 
 def _check_extent(size: Extent, span: Span) -> Iterator[Diagnostic]:

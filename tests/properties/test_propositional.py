@@ -63,7 +63,7 @@ def formulas(found: Encoded, dice: random.Random) -> Iterator[list[Term]]:
 def asked_of_z3(setting: Setting, parts: list[Term]) -> str:
     known = set(setting.symbols) | {f"quorum/{kind}" for kind in setting.processes}
     others = {p.name: p for term in parts for p in subterms(term) if p.operator == "apply" and p.name not in known}
-    lines = [render_preamble(setting, 0)]
+    lines = [render_preamble(setting)]
     lines += [
         render_function_declaration(setting, p.name, tuple(a.sort for a in p.arguments), p.sort)
         for p in others.values()

@@ -101,7 +101,8 @@ def reads_messages(protocol: Protocol, claim: Property) -> bool:
 def raise_caps(model: Model, amount: int, protocol: Protocol | None = None) -> Caps:
     """Return the model's caps with each declared bound raised by `amount`, for its own protocol or a derived one."""
     bounds = tuple(Bound(*place, limit + amount) for place, limit in model.caps.attainable.items())
-    return compute_caps(protocol or model.protocol, model.sizes, bounds)
+    caps = compute_caps(protocol or model.protocol, model.sizes, bounds)
+    return replace(caps, representatives=model.caps.representatives)  # Each step must exist in the checked model too.
 
 
 def allow_crashes(model: Model) -> tuple[Fault, ...]:

@@ -2,7 +2,7 @@
 
 A search offers no argument above its bound, so an application that has used the largest one seems to fall silent. A
 property of every run must not hold for that reason. The model built here has one more step wherever a larger argument
-may have an effect. That step exceeds the bound of an added variable, so a search treats it as any run that is cut short.
+may have an effect. That step exceeds the bound of an added variable, so a search sees that the run is cut short.
 """
 
 from __future__ import annotations

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import field, replace
 from typing import Any, Generic, TypeVar
 
@@ -23,6 +24,7 @@ from oneleader.modelcheck.liveness.models.preparation_check import check_prepara
 from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
 from oneleader.modelcheck.liveness.reference.recovers import VisitCallback
 from oneleader.modelcheck.liveness.results import BaseResult
+from oneleader.modelcheck.native.bindings.engine import NumberOverflowError
 from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.generation.emit_context import goals_of
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
@@ -84,7 +86,8 @@ class LivenessTask(Generic[ResultT]):
         blank = replace(self.blank, timing=timing, **known)
         try:
             if self.native and (compiled := self._compile(prepared, limits)) is not None:
-                return natively(replace(self, blank=blank), compiled, limits)
+                with suppress(NumberOverflowError):  # The reference semantics has unbounded integers.
+                    return natively(replace(self, blank=blank), compiled, limits)
             blank = replace(blank, engine="python")
             return by_reference(replace(self, blank=blank), prepared, make_time_check(limits))
         except SearchStoppedError as stop:

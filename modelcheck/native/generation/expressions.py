@@ -24,6 +24,8 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.lowering.pairs import expand_pair_quantifier
 from oneleader.spec.types import MapType, OptionType, kind_of
 
+SMALL_LITERAL = 10**9
+
 
 @immutable
 class Context:
@@ -251,7 +253,10 @@ def _emit_compare(part: ir.Compare, context: Context) -> str:
 def _emit_arithmetic(part: ir.Arithmetic, context: Context) -> str:
     left, right = emit_expression(part.left, context), emit_expression(part.right, context)
     operands = part.left, part.right
-    is_small = [isinstance(operand, ir.Constant | ir.Size) for operand in operands]
+    is_small = [
+        isinstance(operand, ir.Size) or (isinstance(operand, ir.Constant) and abs(operand.value) < SMALL_LITERAL)
+        for operand in operands
+    ]
     match part.operator:
         case ir.Operator.TIMES:
             has_size = any(isinstance(operand, ir.Size) for operand in operands)

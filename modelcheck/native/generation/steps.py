@@ -11,7 +11,7 @@ from oneleader.modelcheck.native.generation.flags import is_able
 from oneleader.modelcheck.native.generation.handler_calls import run
 from oneleader.modelcheck.native.generation.handlers import emit_limit
 from oneleader.modelcheck.native.generation.time import emit_tick_step, may_fire
-from oneleader.modelcheck.native.generation.values import c_type, from_code, kind_name
+from oneleader.modelcheck.native.generation.values import c_type, emit_constant, from_code, kind_name
 from oneleader.modelcheck.native.generation.world import emit_fault_steps
 from oneleader.spec.protocol import OnAction, OnInput, ProcessKind
 from oneleader.spec.types import count_of, is_nat
@@ -87,10 +87,14 @@ def _emit_requests(context: EmitContext, index: int, kind: ProcessKind) -> Itera
             step = f"{copy_row} {run(context, index, f'input_{event.name}', 'from', names)}"
             model = context.model
             tried = (caps.narrow_parameters(kind.name, event) for caps in (model.faulty_caps, model.caps))
-            for name, declared, lower, type_ in reversed(list(zip(names, function.parameters, *tried, strict=True))):
-                value_count = str(count_of(type_, model.size))
-                if is_nat(declared):
+            domains = zip(names, function.parameters, *tried, model.representatives[event], strict=True)
+            for name, declared, lower, type_, values in reversed(list(domains)):
+                value_count, value = str(len(values) or count_of(type_, model.size)), from_code(type_, f"{name}_code")
+                if values:
+                    table = ", ".join(emit_constant(item, declared) for item in values)
+                    value = f"((const int64_t[]){{{table}}})[{name}_code]"
+                elif is_nat(declared):
                     value_count = f"(uint64_t){emit_limit(count_of(type_, model.size), count_of(lower, model.size))}"
                 loop = f"for (uint64_t {name}_code = 0; {name}_code < {value_count}; {name}_code++)"
-                step = f"{loop} {{ const {c_type(type_)} {name} = {from_code(type_, f'{name}_code')}; {step} }}"
+                step = f"{loop} {{ const {c_type(type_)} {name} = {value}; {step} }}"
             yield f"    {step}"

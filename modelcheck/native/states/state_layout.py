@@ -15,6 +15,7 @@ from math import prod
 from typing import assert_never
 
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.analysis.large_numbers import find_large_number
 from oneleader.spec.environment import may_be_down, may_be_split
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Apply, Broadcast, Message, Send
@@ -37,6 +38,8 @@ from oneleader.spec.types import (
 
 WORD_BITS = 64
 OCCUPIED = 1 << 63
+MAX_MAGNITUDE = 1 << 56
+"""As in `check_magnitude` of `model.h`. The sum of two smaller numbers cannot wrap."""
 MAX_CELLS = 1 << 14
 """The maximum number of bits in one block of a row."""
 
@@ -296,6 +299,8 @@ class Layout:
     @cached_property
     def rows(self) -> tuple[Row, ...]:
         """The row layout of each process type, followed by that of the fault counters."""
+        if (large := find_large_number(self.model.protocol, MAX_MAGNITUDE)) is not None:
+            raise UnsupportedModelError(f"the number {large[0]} is too large for the native engine")
         kinds = tuple(_lay_out_row(self._blocks(index)) for index in range(len(self.model.protocol.kinds)))
         spent = _lay_out_row(
             Block(f"spent{i}", (), bits_for((fault.up_to or 0) + 1), PlainValue())

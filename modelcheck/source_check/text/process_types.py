@@ -74,7 +74,7 @@ def _iter_linked_places(item: Declaration, spec: Declarations, local_definitions
 def _list_owners(item: Declaration, spec: Declarations) -> list[set[str]]:
     """Return the process types that have it, for each variable and timer that a declaration uses as its own."""
     nodes = list(iter_nodes(item))
-    bound = {str(word) for node in nodes for word in _list_bound_words(node)}
+    bound = {str(word) for node in nodes for word in list_bound_words(node)}
     queries = (node for node in nodes if isinstance(node, syntax.FieldOf) and node.name.text in ("armed", "elapsed"))
     timers_of_others = {id(timer) for query in queries for timer in query.arguments or ()}
     used: set[str] = set()
@@ -90,7 +90,7 @@ def _list_owners(item: Declaration, spec: Declarations) -> list[set[str]]:
     return [kinds for kinds in owners if kinds]
 
 
-def _list_bound_words(node: object) -> tuple[object, ...]:
+def list_bound_words(node: object) -> tuple[object, ...]:
     """Return the local names that a node introduces. Another process type may have a variable of such a name."""
     match node:
         case syntax.Parameter(word) | syntax.LetStatement(word) | syntax.ChooseStatement(word):

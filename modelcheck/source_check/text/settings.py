@@ -132,7 +132,7 @@ def _list_bounded(spec: Declarations, bound: syntax.BoundPart) -> list[tuple[str
         for kind in ([str(bound.kind)] if bound.kind and is_kind else spec.kinds)
         for variable, member in spec.variables[kind].items()
         for suffix, type_ in spec.list_parts(member.type)
-        if name in (variable, variable + suffix) and _holds_nat(type_)
+        if name in (variable, variable + suffix) and holds_nat(type_)
     ]
 
 
@@ -146,11 +146,11 @@ def _list_bounded_parameters(spec: Declarations, bound: syntax.BoundPart) -> lis
         for parameter in item.parameters
         if isinstance(parameter, syntax.Parameter)
         for suffix, type_ in spec.list_parts(parameter.type)
-        if bound.variable.text in (parameter.name.text, parameter.name.text + suffix) and _holds_nat(type_)
+        if bound.variable.text in (parameter.name.text, parameter.name.text + suffix) and holds_nat(type_)
     ]
 
 
-def _holds_nat(type_: syntax.TypeExpression) -> bool:
+def holds_nat(type_: syntax.TypeExpression) -> bool:
     if isinstance(type_, syntax.OptionOf | syntax.MapFrom):
-        return _holds_nat(type_.of if isinstance(type_, syntax.OptionOf) else type_.value)
+        return holds_nat(type_.of if isinstance(type_, syntax.OptionOf) else type_.value)
     return isinstance(type_, syntax.NamedType) and type_.word.text == "nat"

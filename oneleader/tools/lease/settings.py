@@ -10,7 +10,7 @@ from oneleader.spec.immutable import immutable
 
 SECOND = 1000
 """In milliseconds, the unit of every duration in this package."""
-_MAX_MILLISECONDS = 10 * 24 * 3600 * SECOND  # a number in a spec has at most nine digits
+_MAX_MILLISECONDS = 10 * 24 * 3600 * SECOND  # a duration in a spec has at most nine digits
 
 
 class SettingsError(Exception):

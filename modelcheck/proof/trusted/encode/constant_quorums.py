@@ -101,6 +101,4 @@ def _render_query(setting: Setting, facts: list[tuple[str, logic.Term]], declara
     types = (claim for claim in list_constant_claims(setting) if not claim.name.startswith(ASSUMED_PREFIX))
     known = [(claim.text, claim.holds(view)) for claim in (*types, *list_assumption_claims(setting))]
     assertions = (format_comment(text) + printer.render_assertion(formula) for text, formula in (*known, *facts))
-    return "".join(
-        ("(set-logic ALL)\n", render_preamble(setting, 0, (), ()), *declarations, *assertions, "(check-sat)\n")
-    )
+    return "".join(("(set-logic ALL)\n", render_preamble(setting), *declarations, *assertions, "(check-sat)\n"))

@@ -36,6 +36,7 @@ from oneleader.modelcheck.proof.trusted.encode.claims import (
 )
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.instance_hints import apply_instance_hints
+from oneleader.modelcheck.proof.trusted.encode.literals import Literals, collect_literals, merge_literals
 from oneleader.modelcheck.proof.trusted.encode.logic import number as literal
 from oneleader.modelcheck.proof.trusted.encode.member_majorities import list_kinds_with_majorities
 from oneleader.modelcheck.proof.trusted.encode.numbers import list_number_symbols
@@ -47,7 +48,6 @@ from oneleader.modelcheck.proof.trusted.encode.smtlib import (
     format_sexpr,
     format_sort,
     iter_printed_terms,
-    largest_literal,
     render_number_symbols,
     render_preamble,
 )
@@ -484,8 +484,8 @@ def _summarize(formula: logic.Term) -> _Summary:
 
 
 @lru_cache(maxsize=CACHED_FORMULAS)
-def _find_largest_literal(formula: logic.Term) -> int:
-    return largest_literal(iter_printed_terms(logic.subterms(formula)))
+def _find_literals(formula: logic.Term) -> Literals:
+    return collect_literals(iter_printed_terms(logic.subterms(formula)))
 
 
 def render_declarations(setting: Setting, obligation: Obligation, cache: dict[object, str]) -> str:
@@ -494,7 +494,7 @@ def render_declarations(setting: Setting, obligation: Obligation, cache: dict[ob
     if unit is not None:
         terms += [unit.enabled, unit.fails, *(changed.body for changed in unit.changes.values())]
     summaries = [_summarize(term) for term in terms]
-    literals = max(map(_find_largest_literal, terms), default=0) if setting.any_number else 0
+    literals = merge_literals(map(_find_literals, terms if setting.any_number else ()))
     kinds = tuple(sorted({kind for summary in summaries for kind in summary.kinds_with_ballots}))
     electorates = tuple(sorted({kind for summary in summaries for kind in summary.kinds_with_majorities}))
     numbers = tuple(sorted({name for summary in summaries for name in summary.number_symbols}))

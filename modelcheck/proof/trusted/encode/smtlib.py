@@ -13,6 +13,7 @@ from contextlib import suppress
 
 from oneleader.modelcheck.proof.trusted.encode.ballots import BALLOT, FIRST, OWNER, iter_ballot_axioms
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.literals import NO_LITERALS, Literals, declare_literals
 from oneleader.modelcheck.proof.trusted.encode.logic import (
     BOOL,
     INTEGER,
@@ -46,8 +47,6 @@ from oneleader.spec.types import OptionType, ProcessType, SetType, kind_of
 LINE_WIDTH = 110
 MAX_UNSHARED_CHARS = 100_000
 """The length in characters above which a formula's repeated subexpressions are shared with `let`."""
-MAX_LITERAL = 100_000
-"""The largest literal of the total order, which needs a definition for each smaller number too."""
 
 Text = str | list["Text"]
 """An S-expression."""
@@ -245,11 +244,14 @@ def format_comment(text: str) -> str:
 
 
 def render_preamble(
-    setting: Setting, literals: int, with_ballots: tuple[str, ...] = (), with_majorities: tuple[str, ...] = ()
+    setting: Setting,
+    literals: Literals = NO_LITERALS,
+    with_ballots: tuple[str, ...] = (),
+    with_majorities: tuple[str, ...] = (),
 ) -> str:
     """Render the sorts, the state symbols and the axioms.
 
-    `literals` is the largest numeric literal in use, because a total order needs a definition for each one.
+    `literals` are the numbers in use, because a total order needs a declaration for each one.
     `with_ballots` and `with_majorities` list the process types whose ballots and majorities of a set are in use.
     """
     lines = [
@@ -297,11 +299,9 @@ def _declare_sorts(setting: Setting) -> Iterator[str]:
         yield format_sexpr(["declare-datatypes", [[sort, "0"]], [values]])
 
 
-def _declare_numbers(setting: Setting, literals: int) -> Iterator[str]:
+def _declare_numbers(setting: Setting, literals: Literals) -> Iterator[str]:
     if not setting.any_number:
         return
-    if literals > MAX_LITERAL:
-        raise UnprovableError(f"a number above {MAX_LITERAL:,}, for any number of processes")
     for sort in (NUMBER, POSITION) if setting.has_positions else (NUMBER,):
         order, successor = f"{sort}/at-most", f"{sort}/successor"
         yield f"\n; {sort}s: a total order with a least element and a successor"
@@ -313,8 +313,7 @@ def _declare_numbers(setting: Setting, literals: int) -> Iterator[str]:
         yield f"(assert (forall ((?a {sort}) (?b {sort})) (or ({order} ?b ?a) ({order} ({successor} ?a) ?b))))"
         yield f"(declare-fun {sort}/0 () {sort})"
         yield f"(assert (forall ((?a {sort})) ({order} {sort}/0 ?a)))"
-        for value in range(1, literals + 1):
-            yield f"(define-fun {sort}/{value} () {sort} ({successor} {sort}/{value - 1}))"
+        yield from declare_literals(sort, literals)
 
 
 def _axiomatize_total_order(sort: str, relation: str) -> Iterator[str]:
@@ -440,11 +439,6 @@ def quorum_kinds(setting: Setting) -> tuple[str, ...]:
             assert isinstance(set_type, SetType)
             kinds.append(kind_of(set_type))
     return tuple(kind for kind in dict.fromkeys(kinds) if not setting.has_constant_quorum(kind))
-
-
-def largest_literal(terms: Iterable[Term]) -> int:
-    """Return the largest numeric literal among `terms`, ignoring their subterms and the sort `INTEGER`."""
-    return max((term.value for term in terms if term.operator == "number" and term.sort != INTEGER), default=0)
 
 
 def iter_printed_terms(terms: Iterable[Term]) -> Iterator[Term]:

@@ -11,6 +11,7 @@ from oneleader.modelcheck.proof.trusted.encode import claims, logic, obligations
 from oneleader.modelcheck.proof.trusted.encode.ballots import kinds_with_ballots
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.expressions import Scope, encode_condition
+from oneleader.modelcheck.proof.trusted.encode.literals import Literals, collect_literals, merge_literals
 from oneleader.modelcheck.proof.trusted.encode.member_majorities import list_kinds_with_majorities
 from oneleader.modelcheck.proof.trusted.encode.numbers import list_number_symbols
 from oneleader.modelcheck.proof.trusted.encode.obligations import Invariant, Obligation
@@ -28,8 +29,8 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.traversal import walk_with_callees
 from oneleader.spec.types import BOOL, ProcessType, SetType, kind_of
 
-LITERALS = 20
-"""The number of literals of the total order whose definitions are compared. One loop prints all of them."""
+LITERALS = Literals(frozenset((20, 21, 24, 26, 1_000, 1_001, 2**40)))
+"""Literals of the total order at each kind of distance. Their declarations are compared, with those of the spec."""
 ARGUMENT = "the-set"
 """The membership function of the set that a definition such as `quorum` is applied to."""
 ASSUMED_PREFIXES = ("type_of_", "types_in_", "positions_", "times_of_", claims.LEADERS_ARE_RECORDED)
@@ -125,7 +126,8 @@ class Scripts:
         for unit in self.units:
             terms += [unit.enabled, unit.fails, *(change.body for change in unit.changes.values())]
         parts = list(logic.subterms(logic.apply("", logic.BOOL, *terms)))
-        text = render_preamble(self.setting, LITERALS, kinds_with_ballots(parts), list_kinds_with_majorities(parts))
+        numbers = merge_literals((LITERALS, collect_literals(parts)))
+        text = render_preamble(self.setting, numbers, kinds_with_ballots(parts), list_kinds_with_majorities(parts))
         _, definitions, axioms = read_script(text + render_number_symbols(list_number_symbols(parts)))
         # The evaluator knows the literals of the total order, so their definitions only have to be true.
         literals = [

@@ -57,7 +57,7 @@ class _Comparison:
         self._obligation, self._rounds = obligation, obligation.rounds
         setting = self._rounds.setting
         self.cluster = Interpretation(setting, (setting.sizes[0] or GENERAL_SIZE,), Random(obligation.goal))
-        self.cluster.define(read_script(render_preamble(setting, 0)))
+        self.cluster.define(read_script(render_preamble(setting)))
         self._formulas: dict[logic.Term, Formula] = {}
         self._encode_success = cache(obligation.succeeds)
 
