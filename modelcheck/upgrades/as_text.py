@@ -10,6 +10,7 @@ from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.render.environment import state_faults
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.labels import name_property
+from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.report import describe_bounds, describe_network
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, collect_needs
@@ -26,6 +27,7 @@ from oneleader.spec.analysis.upgrade import (
     find_constants,
     find_missing_confirmation,
     is_founded_anew,
+    list_discarded,
 )
 
 ROLLING, ROLLBACK, REPEATED, RESTART = (
@@ -71,7 +73,29 @@ def state_answer(upgrade: Upgrade, old: str, new: str) -> str:
     """Return the verdict line."""
     answer = RESTART_ANSWERS[upgrade.answer] if upgrade.is_restart_only else format_answer(upgrade, old, new)
     limit = "; this is about the specs only, because no package can be generated" if upgrade.obstacle else ""
-    return f"{old} -> {new}: {answer}{format_condition(upgrade.needs)}{limit}"
+    losses = describe_discarded(upgrade.rolling.mixed.succession, has_rollback=upgrade.back is not None)
+    return f"{old} -> {new}: {answer}{format_condition(upgrade.needs)}{limit}{losses and '; '}{losses}"
+
+
+def describe_discarded(change: SpecChange, *, has_rollback: bool) -> str:
+    """Name the durable variables whose stored values are lost, or return an empty string."""
+    derived = {value.name for value in change.values}
+    # A rollback is expected to drop what the new spec has added, but not what it has taken over.
+    returning = [name for name in list_discarded(change.begun, change.forgotten, change) if name in derived]
+    losses = {
+        "an upgraded node": list_discarded(change.forgotten, change.begun, change),
+        "a rollback": returning if has_rollback and change.forgotten else [],
+    }
+    parts = [
+        f"{who} discards the stored {join_words(f'`{n}`' for n in names)}" for who, names in losses.items() if names
+    ]
+    return f"{', and '.join(parts)} (to carry a value over, pass --begin)" if parts else ""
+
+
+def describe_safety(result: ScenarioResult) -> str:
+    """Name the safety properties that a scenario checks in every state."""
+    names = [item.name for item in result.mixed.shared if not item.is_partial]
+    return ", ".join([TOKEN_SAFETY, *([f"{len(names)} properties of both specs"] if len(names) > 2 else names)])
 
 
 def explain_answer(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
@@ -135,11 +159,22 @@ def list_gaps(upgrade: Upgrade) -> Iterator[Fact]:
     if upgrade.not_decided:
         declared = {claim.name for spec in (upgrade.old, upgrade.new) for claim in spec.properties}
         standard = [name_property(name) for name in upgrade.not_decided if name not in declared]
-        names = ", ".join([*standard, *(["the properties that the two specs declare"] if declared else [])])
+        others = f"the {'other ' if upgrade.rolling.mixed.shared else ''}properties that the two specs declare"
+        names = ", ".join([*standard, *([others] if declared.intersection(upgrade.not_decided) else [])])
         yield Fact(f"not checked during the upgrade: {names}", names)
+    if partial := [item.name for item in upgrade.rolling.mixed.shared if item.is_partial]:
+        short = f"{join_words(partial)} while both specs are running"
+        yield Fact(f"not checked, because the specs state it differently: {short}", short)
+
+
+def warn_about_left_out(upgrade: Upgrade) -> Iterator[str]:
+    for name, spec in upgrade.left_out:
+        which = "old" if spec is upgrade.old else "new"
+        yield f"{name} was not checked during the upgrade, because the {which} spec violates it on its own"
 
 
 def list_warnings(upgrade: Upgrade) -> Iterator[str]:
+    yield from warn_about_left_out(upgrade)
     if upgrade.violated_scenario is None:
         yield from warn_about_disjoint_quorums(upgrade.rolling.mixed)
 
@@ -287,7 +322,7 @@ def _describe_scenario(label: str, result: ScenarioResult) -> Iterator[str]:
         if search.outcome is not None:
             orbits = " up to symmetry" if search.symmetric else ""
             orbits += "" if search.outcome.reduced_after is None else " after partial-order reduction"
-            claims = ", ".join((TOKEN_SAFETY, *map(describe_election, search.liveness)))
+            claims = ", ".join((describe_safety(result), *map(describe_election, search.liveness)))
             yield f"  checked: {claims}; {search.outcome.states:,} states{orbits}; {search.outcome.seconds:.1f} s"
             for bound in sorted(search.outcome.reached):
                 yield f"  the bound {bound} was reached; runs that exceed it are not covered"

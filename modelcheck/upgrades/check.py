@@ -1,4 +1,8 @@
-"""Model-check a rolling upgrade and its rollback, and try a full-cluster restart if the upgrade is unsafe."""
+"""Model-check a rolling upgrade and its rollback, and try a full-cluster restart if the upgrade is unsafe.
+
+The application may call any input of the spec that a node runs, or none. In particular, it need not repeat a report
+after a restart. If the election of a leader needs an input, the result names it.
+"""
 
 from __future__ import annotations
 
@@ -20,6 +24,7 @@ from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, MixedCluster, World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
+from oneleader.modelcheck.upgrades.shared_properties import list_shared_names
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.analysis.upgrade import IncompatibleSpecsError
 from oneleader.spec.diagnostics import SpecError
@@ -78,12 +83,15 @@ class Upgrade:
     """The attempt to prove token safety for any number of processes that switch any number of times."""
     obstacle: str = ""
     """Why no package can be generated for this upgrade, if that is so."""
+    left_out: tuple[tuple[str, Protocol], ...] = ()
+    """The properties of both specs that were not checked, each with a spec that violates it without an upgrade."""
 
     @property
     def not_decided(self) -> list[str]:
         """The properties of the two specs that were not decided for every mixed cluster."""
         names = dict.fromkeys(name for spec in (self.old, self.new) for name in property_names(spec))
         declared = {claim.name for spec in (self.old, self.new) for claim in spec.properties}
+        declared -= set.intersection(*({p.name for p in s.mixed.shared if not p.is_partial} for s in self.scenarios))
         decided = [
             set(property_names(result.verdict.protocol)) - set(result.verdict.not_decided) for result in self.scenarios
         ]
@@ -182,11 +190,34 @@ def check_upgrade(
         IncompatibleSpecsError: The specs cannot be combined.
         SpecError: A variable has no bound.
     """
+    world = replace(world, claims=list_shared_names(old, new) - {SOMEBODY_CAN_LEAD})
+    left_out: list[tuple[str, Protocol]] = []
+    while True:
+        upgrade = _check_scenarios(old, new, world, options, on_scenario, back=back, freely=freely, stop=stop)
+        name = "" if upgrade.violated_scenario is None else get_violated_property(upgrade.violated_scenario)
+        if upgrade.violated_alone is None or name not in world.claims:
+            return replace(upgrade, left_out=tuple(left_out))
+        # The upgrade is not the cause, and may well be meant to fix this.
+        left_out.append((name, upgrade.violated_alone))
+        world = replace(world, claims=world.claims - {name})
+
+
+def _check_scenarios(
+    old: Protocol,
+    new: Protocol,
+    world: World,
+    options: Options,
+    on_scenario: ScenarioCallback,
+    *,
+    back: bool,
+    freely: bool,
+    stop: bool,
+) -> Upgrade:
     # The specs may not understand each other's messages, so a node may have to catch up one term at a time.
     assumes_bounds = REBASED not in options.choice.reductions
 
-    def plan(first: Protocol, second: Protocol, mode: UpgradeMode) -> _Scenario:
-        cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new), mode)
+    def plan(first: Protocol, second: Protocol, mode: UpgradeMode, claims: frozenset[str] = world.claims) -> _Scenario:
+        cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new, claims=claims), mode)
         prover = ScheduleProver(assumes_bounds=assumes_bounds, lemmas=cluster.lemmas)
         return _Scenario(cluster, replace(options, recovery_prover=prover))
 
@@ -194,13 +225,22 @@ def check_upgrade(
         on_scenario(label)
         return plan(first, second, mode).check()
 
+    def find_violating_spec(name: str) -> Protocol | None:
+        for spec in (old, new):
+            on_scenario(f"{spec.name} alone")
+            if get_violated_property(plan(spec, spec, UpgradeMode.NEVER, world.claims & {name}).check()) == name:
+                return spec
+        return None
+
     if stop:
         if len(new.kinds) > 1:
             raise IncompatibleSpecsError(
                 ("a full-cluster restart can be checked only for specs with one process type",)
             )
         stopped = check_scenario(old, new, UpgradeMode.STOPPED, "full-cluster restart")
-        return Upgrade(old, new, stopped, stopped=stopped)
+        name = get_violated_property(stopped)
+        alone = find_violating_spec(name) if name in world.claims else None
+        return Upgrade(old, new, stopped, stopped=stopped, violated_alone=alone)
     plan_rollback = cache(partial(plan, new, old, UpgradeMode.ONCE))
     plan_repeated = cache(partial(plan, old, new, UpgradeMode.FREELY))
     on_scenario("rolling upgrade")
@@ -216,10 +256,8 @@ def check_upgrade(
             upgrade = replace(upgrade, freely=plan_repeated().check(background))
     if upgrade.violated_scenario is None:
         return upgrade
-    name = get_violated_property(upgrade.violated_scenario)
-    for spec in (old, new):
-        if get_violated_property(check_scenario(spec, spec, UpgradeMode.NEVER, f"{spec.name} alone")) == name:
-            return replace(upgrade, violated_alone=spec)
+    if (alone := find_violating_spec(get_violated_property(upgrade.violated_scenario))) is not None:
+        return replace(upgrade, violated_alone=alone)
     if upgrade.rolling is upgrade.violated_scenario and len(new.kinds) == 1:
         upgrade = replace(upgrade, stopped=check_scenario(old, new, UpgradeMode.STOPPED, "full-cluster restart"))
     return upgrade

@@ -9,10 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import astuple, replace
+from itertools import islice
 
 from oneleader.modelcheck.upgrades.merge_specs import QUORUM, Sides, conjoin, rename_apart
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
 from oneleader.modelcheck.upgrades.shapes import collect_spellings
+from oneleader.modelcheck.upgrades.shared_properties import SharedProperty, iter_forms
 from oneleader.modelcheck.upgrades.transitions import (
     ExclusiveVariables,
     Names,
@@ -72,6 +74,8 @@ class World:
     """Whether to use the bounds of the old spec's first check, so that a rollback has the same bounds as the
     upgrade.
     """
+    claims: frozenset[str] = frozenset()
+    """The properties of both specs to state for the mixed cluster."""
 
 
 @immutable
@@ -88,6 +92,8 @@ class MixedCluster:
     """The renaming that was applied to the new spec, which affects only locals."""
     lemmas: Protocol | None = None
     """`protocol` with the invariants of both specs, if they have any. These need not hold in a mixed cluster."""
+    shared: tuple[SharedProperty, ...] = ()
+    """The properties of both specs that `protocol` states."""
 
     @property
     def check(self) -> Check:
@@ -113,9 +119,31 @@ def build_mixed_cluster(old: Protocol, new: Protocol, world: World, mode: Upgrad
             raise IncompatibleSpecsError(("all existing nodes become the founders; remove `founders` from --within",))
     row = world.within or _merge_bounds(sides, cluster.succession, by_old=world.by_old)
     body = row if isinstance(row, str) else "".join(f"\n    {line}" for line in row)
-    text = format_source(replace(source, text=f"{source.text}\n\ncheck {CHECK}: {body}\n"))
+    shared = _state_shared_properties(cluster, sides, world.claims)
+    parts = source.text, *(item.text for item in shared), f"check {CHECK}: {body}\n"
+    text = format_source(replace(source, text="\n\n".join(parts)))
     source = replace(source, text=text)
-    return replace(cluster, protocol=_compile(source), lemmas=_add_invariants(source, sides))
+    return replace(cluster, protocol=_compile(source), lemmas=_add_invariants(source, sides), shared=shared)
+
+
+def _state_shared_properties(cluster: MixedCluster, sides: Sides, claims: frozenset[str]) -> tuple[SharedProperty, ...]:
+    """Return the strongest form of each property that is well-typed in the mixed cluster."""
+    source, names = cluster.protocol.source, cluster.names
+
+    def is_valid(*items: SharedProperty) -> bool:
+        try:
+            check(replace(source, text="\n\n".join([source.text, *(item.text for item in items), ""])))
+        except SpecError:
+            return False
+        return True
+
+    switching = [kind.name for kind in cluster.protocol.kinds if any(v.name == names.runs for v in kind.variables)]
+    ordered = (claim.name for claim in cluster.succession.new.properties if claim.name in claims)
+    choices = [forms for name in ordered if (forms := list(iter_forms(name, sides, names, cluster.mode, switching)))]
+    strongest = tuple(forms[0] for forms in choices)
+    if not strongest or is_valid(*strongest):
+        return strongest
+    return tuple(form for forms in choices for form in islice(filter(is_valid, forms), 1))
 
 
 def _add_invariants(source: Source, sides: Sides) -> Protocol | None:

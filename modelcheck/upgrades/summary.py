@@ -11,9 +11,9 @@ from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
 from oneleader.modelcheck.upgrades.as_text import (
-    TOKEN_SAFETY,
     describe_election,
     describe_proof_attempt,
+    describe_safety,
     explain_answer,
     format_condition,
     list_assumptions,
@@ -64,7 +64,7 @@ def _list_claims(upgrade: Upgrade) -> Iterator[str]:
                 condition = format_condition(result.needs) if collect_needs([search]) else ""
                 elections = (describe_election(liveness) + condition for liveness in search.liveness)
                 column = Column(describe_sizes(search.model), describe_bounds(search.model))
-                for claim in (TOKEN_SAFETY, *elections):
+                for claim in (describe_safety(result), *elections):
                     columns.setdefault((claim, scenario), []).append(column)
     scenarios: dict[tuple[str, str], list[str]] = {}
     for (claim, scenario), own in columns.items():

@@ -131,6 +131,13 @@ def parse_initializers(texts: Iterable[str], old: Protocol, new: Protocol) -> tu
     return tuple(initializers)
 
 
+def list_discarded(removed: tuple[Place, ...], added: tuple[Place, ...], change: SpecChange) -> list[str]:
+    """Return the `removed` variables from which no initializer of the `added` ones reads."""
+    values = {item.name: item.value for item in change.values}
+    read = {(kind, part.word.text) for kind, name in added for part in find_nodes(values.get(name, ()), syntax.NameOf)}
+    return list(dict.fromkeys(name for kind, name in removed if (kind, name) not in read))
+
+
 def find_constants(protocol: Protocol) -> set[Place]:
     """Return the `given` constants of a spec."""
     return {(kind.name, variable.name) for kind in protocol.kinds for variable in kind.variables if variable.given}

@@ -14,7 +14,7 @@ from oneleader.cli.nodes import generate_tests
 from oneleader.cli.nodes.deployment import plan_deployment, write_new
 from oneleader.cli.nodes.preflight import list_warnings, print_warnings, shrink_check
 from oneleader.cli.nodes.unattended import warn_about_requests
-from oneleader.cli.nodes.upgrade_options import VerifiedUpgrade, print_upgrade_advice, verify_upgrade
+from oneleader.cli.nodes.upgrade_options import VerifiedUpgrade, print_discarded, print_upgrade_advice, verify_upgrade
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.output.console import exit_on_error, fail, print_prose, read
 from oneleader.cli.output.progress import progress_line
@@ -65,6 +65,7 @@ def run(request: GenerateOptions) -> None:
     with announce(request, PROVING_GUARANTEES):
         unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None)
     print_warnings([*unmet, *warnings])
+    print_discarded(predecessor, is_quiet=request.quiet)
 
 
 @contextmanager

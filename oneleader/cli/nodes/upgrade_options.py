@@ -20,7 +20,7 @@ from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.render.labels import label_property
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.modelcheck.upgrades.as_text import describe_constants
+from oneleader.modelcheck.upgrades.as_text import describe_constants, describe_discarded, warn_about_left_out
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, World
 from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
@@ -85,6 +85,7 @@ def _require_safe_upgrade(
     if any(item.is_interrupted for verdict in verdicts for item in verdict.explorations):
         print_prose("oneleader: nothing was written: the upgrade check was interrupted", file=sys.stderr)
         raise Exit(EXIT_STATUS[result.answer])
+    print_warnings(warn_about_left_out(result))
     if result.rolling.answer is Answer.HOLDS and not result.is_restart_only:
         _warn_of_limits(result.rolling)
         return VerifiedUpgrade((succession, True), result.answer is Answer.HOLDS)
@@ -93,10 +94,12 @@ def _require_safe_upgrade(
         return VerifiedUpgrade((succession, False), False)
     assert request.upgrades is not None
     names = choose_display_names(request.upgrades, request.spec)
+    losses = describe_discarded(succession, has_rollback=False)
     with redirect_stdout(sys.stderr):
         show_summary(result, names)
         print_prose(
-            f"oneleader: nothing was written: {_describe_failure(result, *names)}; for more options, run: oneleader "
+            f"oneleader: nothing was written: {_describe_failure(result, *names)}; {losses}{losses and '; '}"
+            "for more options, run: oneleader "
             f"upgrade {request.upgrades} {request.spec}{' --stop' if result.is_restart_only else ''}"
         )
     raise Exit(EXIT_STATUS[result.answer])
@@ -142,10 +145,17 @@ def print_upgrade_advice(found: VerifiedUpgrade | None) -> None:
     method = "only by a full-cluster restart: stop all old nodes first"
     if is_rolling:
         method = "by a rolling upgrade" + ("; rollback is safe" if found.back else "; do not roll back")
-    print_prose(f"  replaces {succession.old.title} and keeps its state, {method}")
+    kept = "a part of its state" if describe_discarded(succession, has_rollback=False) else "its state"
+    print_prose(f"  replaces {succession.old.title} and keeps {kept}, {method}")
     for line in describe_timing(succession, "the old spec", "the new spec", checks_rollback=False):
         print_prose(line)
     for line in describe_constants(succession):
         print_prose(f"  {line}")
     if is_founded_anew(succession):
         print_prose("  list all existing nodes as `founders` in every configuration")
+
+
+def print_discarded(found: VerifiedUpgrade | None, *, is_quiet: bool) -> None:
+    """Name the durable variables that the upgrade loses. This comes last, so that it is not overlooked."""
+    if found is not None and (losses := describe_discarded(found.follows[0], has_rollback=found.back)):
+        print_prose(f"oneleader: warning: {losses}", file=sys.stderr if is_quiet else sys.stdout)
