@@ -815,6 +815,8 @@ class Property:
     """Whether a `recovers` must hold with a single surviving process of `quorum_of` instead of a quorum."""
     quorum_is_own: bool = False
     """Whether each process of `quorum_of` defines a quorum in terms of its own variables."""
+    without_inputs: frozenset[str] = field(default=frozenset(), repr=False)
+    """The inputs that may not help a `recovers`. The application can still call them until faults stop."""
 
 
 @immutable

@@ -590,6 +590,7 @@ class PropertyItem:
     without: tuple[Word, ...] = ()
     """The excluded faults. Each is a single `Word`, even `disk loss`."""
     within: Duration | None = None
+    without_inputs: tuple[Word, ...] = ()
 
 
 @immutable

@@ -216,10 +216,13 @@ def _check_property(
     if claim.kind is PropertyKind.RECOVERS:
         search = partial(check_recovers, model, claim, reductions=reductions, native=native, may_reduce=may_reduce)
         result = search(replace(limits, max_graph_states=budget))
-        if result.stopped is not Status.DEPTH:
+        lacks_run = result.ignores_messages and any(need.is_certain and not need.run for need in result.needs)
+        if result.stopped is not Status.DEPTH and not lacks_run:
             return result
-        from oneleader.modelcheck.liveness.searches.sampled_recovers import sample_recovers
+        from oneleader.modelcheck.liveness.searches.sampled_recovers import add_sampled_runs, sample_recovers
 
+        if lacks_run:
+            return add_sampled_runs(model, result, limits.run)
         return sample_recovers(model, claim, limits.run) or search(limits)
     from oneleader.modelcheck.liveness.searches.leads_to import check_leads_to
 

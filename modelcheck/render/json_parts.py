@@ -121,12 +121,19 @@ class NeedPart(Part):
     certain: Annotated[
         bool, with_description("False if a bound or a limit left open whether the condition is necessary.")
     ]
+    calls: Annotated[
+        list[str] | msgspec.UnsetType,
+        with_description("The calls with which one run escapes from a dead end, if they are known and have arguments."),
+    ] = msgspec.UNSET
 
 
 def convert_needs(needs: Iterable[Need]) -> list[NeedPart]:
-    return [NeedPart(need.inputs, need.has_old_messages, need.is_certain) for need in needs]
+    return [
+        NeedPart(need.inputs, need.has_old_messages, need.is_certain, list(need.calls) or msgspec.UNSET)
+        for need in needs
+    ]
 
 
 def read_need(part: NeedPart) -> Need:
     needed = (*part.inputs, OLD_MESSAGES) if part.old_messages else part.inputs
-    return Need(frozenset(needed), part.certain)
+    return Need(frozenset(needed), part.certain, calls=tuple(part.calls or ()))

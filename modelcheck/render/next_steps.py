@@ -93,6 +93,9 @@ def suggest_for_conditions(explorations: Sequence[Exploration]) -> Iterator[str]
     for name in (name for name in list_partial_stays(unselected) if name in fixed):
         yield f"To check {name} from more of the states that inputs lead to, pass -p {name}."
     needs = [need for own in collect_needs(explorations).values() for need in own]
+    for name, own in collect_needs(explorations).items():
+        if reports := [need.inputs[0] for need in own if need.calls and len(need.aids) == 1]:
+            yield f"If `{reports[0]}` only reports a fact, add `without input {reports[0]}` to {name}."
     if any(need.run for need in needs):
         yield "To see a run to the dead end that the caveat excludes, pass --verbose."
     elif any(not need.inputs for need in needs):

@@ -189,6 +189,9 @@ class Model(Instance):
     Messages between the first of them and the others are neither lost nor duplicated.
     """
 
+    withheld: frozenset[str] = frozenset()
+    """The inputs that are not called after faults stop."""
+
     def is_spared(self, sender: Name, receiver: Name) -> bool:
         """Return whether a link is exempt from loss and duplication."""
         ends = {sender, receiver}

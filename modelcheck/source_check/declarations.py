@@ -176,7 +176,8 @@ def _describe_property(item: syntax.PropertyItem, spec: Declarations, protocol: 
     leading = protocol.leader.kind if protocol.leader else None
     quorum_of = None if quorum is None else spec.resolve_kind(quorum.kind) or leading
     within = None if item.within is None else settings.to_milliseconds(item.within)
-    return item.keyword, sorted(set(map(str, item.without))), within, quorum_of, quorum is not None and quorum.one
+    without = sorted({*map(str, item.without), *(f"input {name}" for name in item.without_inputs)})
+    return item.keyword, without, within, quorum_of, quorum is not None and quorum.one
 
 
 def _list_assumptions(spec: Declarations) -> Iterator[Fact]:
@@ -230,7 +231,7 @@ def _list_typed_facts(protocol: ir.Protocol) -> Iterator[Fact]:
         yield "leader", (leader.kind, leader.elected_by is not None, confirmed, leader.until)
     for claim in protocol.properties:
         if not claim.name.endswith(ir.NO_ERRORS_SUFFIX):
-            without = sorted(fault.value for fault in claim.without)
+            without = sorted([*(f.value for f in claim.without), *(f"input {name}" for name in claim.without_inputs)])
             yield (
                 f"property {claim.name}",
                 (claim.kind.value, without, claim.within, claim.quorum_of, claim.one_is_enough),

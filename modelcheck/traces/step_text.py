@@ -63,7 +63,7 @@ def _describe_action(model: Model, step: Step) -> str:
             packet = step.packet
             return f"{describe_packet(model, packet)} from {packet.sender} to {packet.receiver} is lost"
         case StepKind.INPUT if process is not None:
-            return f"{process}: input {step.name}({_format_input_arguments(model, step)})"
+            return f"{process}: input {describe_call(model, step)}"
         case StepKind.TIMEOUT | StepKind.ACTION:
             return f"{process}: {step.kind.value} {step.name}"
         case StepKind.PARTITION:
@@ -89,6 +89,11 @@ def describe_sides(model: Model, sides: tuple[tuple[bool, ...], ...]) -> tuple[s
     if max(map(len, parts.values())) > MAX_NAMED_PROCESSES:
         return (first, "the others") if len(parts[True]) >= len(parts[False]) else ("the others", second)
     return first, second
+
+
+def describe_call(model: Model, step: Step) -> str:
+    """Return the input of a step with its arguments, as in `drain(false)`."""
+    return f"{step.name}({_format_input_arguments(model, step)})"
 
 
 def _format_input_arguments(model: Model, step: Step) -> str:

@@ -59,7 +59,7 @@ RULES = (
     Rule(rf"\b(send|broadcast)\s+({NAME})", ("keyword.control", "entity.name.function")),
     Rule(rf"^\s+(reset|stop)\s+({NAME})\s*(?=#|$|since\b)", ("keyword.control", "entity.name.type")),
     Rule(rf"\b(since|until)\s+({NAME})\s*(?=#|$|,)", ("keyword.other", "entity.name.type")),
-    Rule(r"\b(without)\s+(?=pause|drift|restart|crash|disk|partition)", ("keyword.other",)),
+    Rule(r"\b(without)\s+(?=pause|drift|restart|crash|disk|partition|input)", ("keyword.other",)),
     Rule(rf"\b(to|from|at)\s+(?={NAME}|self)", ("keyword.other",)),
     Rule(r"\b(with)\s+(token)\b", ("keyword.other", "keyword.other")),
     Rule(rf"\b(exists|forall)\s+({NAME})\s*(?=\()", ("keyword.control", "entity.name.function")),

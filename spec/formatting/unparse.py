@@ -290,7 +290,7 @@ def unparse_header(tree: syntax.Item, described: bool) -> Document:
         case syntax.AssumeItem(name, text, body, _):
             description = f' "{text}"' if described else ""
             return Group((f"assume {name}{description}:", Indent((Break(), unparse_expression(body)))))
-        case syntax.PropertyItem(keyword, name, text, kind, body, then, _, quorum, without, within):
+        case syntax.PropertyItem(keyword, name, text, kind, body, then, _, quorum, without, within, inputs):
             description = f' "{text}"' if described else ""
             formula = unparse_expression(body)
             if then is not None:
@@ -301,7 +301,7 @@ def unparse_header(tree: syntax.Item, described: bool) -> Document:
                     _format_at(kind),
                     _format_quorum(quorum),
                     f" within {_format_duration(within)}" if within is not None else "",
-                    _format_without(without),
+                    _format_without(without, inputs),
                     ":",
                     Indent((Break(), formula)),
                 )
@@ -328,8 +328,9 @@ def unparse_header(tree: syntax.Item, described: bool) -> Document:
             assert_never(tree)
 
 
-def _format_without(faults: tuple[Word, ...]) -> str:
-    return f" without {', '.join(word.text for word in faults)}" if faults else ""
+def _format_without(faults: tuple[Word, ...], inputs: tuple[Word, ...]) -> str:
+    excluded = [*map(str, faults), *(f"input {name}" for name in inputs)]
+    return f" without {', '.join(excluded)}" if excluded else ""
 
 
 def _format_clock_setting(part: syntax.ClockPart) -> str:

@@ -274,16 +274,20 @@ class Builder(Transformer_NonRecursive[Token, Any]):
     def refines(self, meta: Meta, children: list[Any]) -> syntax.RefinesItem:
         return syntax.RefinesItem(children[0], tuple(children[1:]), self._span(meta))
 
+    def excluded_input(self, _: Meta, children: list[Any]) -> Part:
+        return Part("input", children[0])
+
     def without(self, _: Meta, children: list[Any]) -> Part:
-        """Collect the excluded faults, joining `disk loss` into a single word."""
+        """Collect the excluded faults and inputs, joining `disk loss` into a single word."""
         words: list[Word] = []
-        for child in children:
+        inputs = tuple(_find_part([child], "input", None) for child in children if isinstance(child, Part))
+        for child in (child for child in children if isinstance(child, Word)):
             last = words[-1] if words else None
             if last is not None and last.span.end_line == child.span.line and last.text == "disk":
                 words[-1] = Word(f"{last} {child}", last.span.to(child.span))
             else:
                 words.append(child)
-        return Part("without", tuple(words))
+        return Part("without", (tuple(words), inputs))
 
     def assume(self, meta: Meta, children: list[Any]) -> syntax.AssumeItem:
         description, body = _find_part(children, "description", ""), _find_part(children, "body", None)
@@ -302,9 +306,9 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         description, kind = _find_part(children, "description", ""), _find_part(children, "at", None)
         body, quorum = _find_part(children, "body", None), _find_part(children, "with_quorum", None)
         within = _find_part(children, "within", None)
-        without = _find_part(children, "without", ())
+        without, inputs = _find_part(children, "without", ((), ()))
         return syntax.PropertyItem(
-            keyword, children[0], description, kind, body, None, self._span(meta), quorum, without, within
+            keyword, children[0], description, kind, body, None, self._span(meta), quorum, without, within, inputs
         )
 
     def leads_to(self, meta: Meta, children: list[Any]) -> syntax.PropertyItem:

@@ -198,6 +198,7 @@ def check_property(item: syntax.PropertyItem, names: Names) -> tuple[ir.Property
     )
     about = kind if uses_self else None
     quorum_of = _resolve_quorum_kind(item.quorum, names) if item.quorum is not None else None
+    inputs = _resolve_excluded_inputs(item, names)
     without = frozenset(resolve_fault(word, names) for word in item.without)
     span = item.name.span
     bound_ms = _check_time_bound(item, about, names)
@@ -209,10 +210,25 @@ def check_property(item: syntax.PropertyItem, names: Names) -> tuple[ir.Property
         raise names.report(
             "E0313", problem, span, "the quorum is ambiguous", f"state the property about a `{quorum_of}`"
         )
-    claim = ir.Property(*common_fields, quorum_of, without, bound_ms, one_is_enough, is_own)
+    claim = ir.Property(*common_fields, quorum_of, without, bound_ms, one_is_enough, is_own, inputs)
     if keyword in (*ir.IN_EVERY_STATE, ir.PropertyKind.STEP):
         return (claim,)
     return claim, *_claim_requirement(requirement, claim.name, kind, span, without)
+
+
+def _resolve_excluded_inputs(item: syntax.PropertyItem, names: Names) -> frozenset[str]:
+    known = [event.name for _, event in names.inputs]
+    is_recovers = item.keyword == ir.PropertyKind.RECOVERS.value
+    for word in item.without:
+        if is_recovers and word.text in known and word.text not in {fault.value for fault in ir.FaultKind}:
+            raise names.report("E0504", f"`{word}` is not a fault", word.span, "an input", f"write `input {word}`")
+    for word in item.without_inputs:
+        if not is_recovers:
+            problem, fix = "only a `recovers` property can exclude an input", f"remove `input {word}`"
+            raise names.report("E0504", problem, word.span, f"not allowed in `{item.keyword}`", fix)
+        if word.text not in known:
+            raise names.report_undeclared("E0201", "input", word, known)
+    return frozenset(word.text for word in item.without_inputs)
 
 
 def check_assumption(item: syntax.AssumeItem, names: Names) -> ir.Assumption:

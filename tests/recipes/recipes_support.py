@@ -10,7 +10,7 @@ from tests.paths import ROOT
 
 BLOCKS = [block for block in blocks(ROOT / "docs/how-to/change-the-default-election.md") if block.option("recipe")]
 RECIPES = [str(block.option("recipe")) for block in BLOCKS if block.language == "diff"]
-CONFLICTS = [{"weights", "zones"}, {"zones", "up_to_date"}, {"rejections", "up_to_date"}]
+CONFLICTS = [{"weights", "zones"}, {"zones", "up_to_date"}, {"rejections", "up_to_date"}, {"witness", "full_disk"}]
 """The recipes that change the same line or message, and have to be merged by hand."""
 
 

@@ -86,11 +86,11 @@ class TraceBuilder:
         for number in sorted({*sample, *likely}):  # shorter counterexamples first
             if limits.seconds and time.monotonic() > until:
                 return None
-            if goal.is_unreachable(*self._read_seed(number)):
+            if goal.is_unreachable(*self.read_seed(number)):
                 return number
         return None
 
-    def _read_seed(self, number: int) -> tuple[State, Collection[Name]]:
+    def read_seed(self, number: int) -> tuple[State, Collection[Name]]:
         """Return a seed and the processes that are permanently down in it."""
         if self.has_runs:
             return self.follow_to_seed(number)[1:]

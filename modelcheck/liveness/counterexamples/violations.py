@@ -137,15 +137,16 @@ def describe_dead_end(
     return Violation(
         claim.name,
         quote(model.protocol, claim.expression),
-        tuple(_describe_dead_end(gone, state_count, is_dead_end, bounds)),
+        tuple(_describe_dead_end(claim, gone, state_count, is_dead_end, bounds)),
     )
 
 
 def _describe_dead_end(
-    gone: Sequence[Name], state_count: int, is_dead_end: bool, bounds: Sequence[str]
+    claim: Property, gone: Sequence[Name], state_count: int, is_dead_end: bool, bounds: Sequence[str]
 ) -> Iterator[str]:
     who = " and ".join(map(str, gone))
-    without = f" and with {who} permanently down and disconnected" if gone else ""
+    without = "".join(f" or calls of `{name}`" for name in sorted(claim.without_inputs))
+    without += f" and with {who} permanently down and disconnected" if gone else ""
     if not state_count:
         yield f"with no further faults{without}, the goal is false in every state that can follow, so it is unreachable"
         return

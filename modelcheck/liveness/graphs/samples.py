@@ -144,7 +144,7 @@ class Samples:
         """Compute the start state, and return the graph that remembers which states lead to the goal."""
         if withheld not in self._graphs:
             self._graphs[withheld] = self._open_graph()
-            self._graphs[withheld].withhold(withheld)
+            self._graphs[withheld].withhold(withheld | self.model.withheld)
         graph, mask = self._graphs[withheld], self._get_mask(gone)
         is_covered = self._core.graph_seed_of(graph.handle, self.walks.handle, number, mask, self._phase, self._start)
         return graph if is_covered else None

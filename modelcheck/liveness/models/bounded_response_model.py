@@ -10,7 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.liveness.models.fair_actions import is_promised, replace_fair_actions_with_timers
+from oneleader.modelcheck.liveness.models.fair_actions import (
+    is_promised,
+    replace_fair_actions_with_timers,
+    withdraw_promises,
+)
 from oneleader.modelcheck.liveness.models.model_preparation import allow_crashes, raise_caps, reads_leader_history
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.timed import with_time
@@ -92,7 +96,7 @@ def build_timed_protocol(
     written_claim = next(item for item in written.properties if item.name == claim.name)
     leader = written.leader if history or reads_leader_history(written, written_claim) else None
     assumed = replace(
-        replace_fair_actions_with_timers(written),
+        replace_fair_actions_with_timers(withdraw_promises(written, claim.without_inputs)),
         timing=adapt_timing(written.timing),
         properties=(written_claim,),
         leader=leader,

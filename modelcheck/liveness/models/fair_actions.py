@@ -42,7 +42,8 @@ def list_promised_inputs(protocol: Protocol) -> frozenset[str]:
 
 def withdraw_promises(protocol: Protocol, inputs: frozenset[str]) -> Protocol:
     """Return the protocol without the assumption that these inputs are called."""
-    assert protocol.fairness is not None
+    if protocol.fairness is None or not inputs:
+        return protocol
     others = (item for item in protocol.fairness.promises if item.what is not ActionClass.INPUT)
     kept = sorted(list_promised_inputs(protocol) - inputs)
     promises = (*others, *(FairnessAssumption(Strength.WEAK, ActionClass.INPUT, name) for name in kept))

@@ -21,6 +21,7 @@ from oneleader.spec.protocol import OnInput, Protocol
 
 Aids = frozenset[str]
 """Names of inputs, and possibly `OLD_MESSAGES`."""
+Explanation = tuple[tuple[str, ...], tuple[str, ...]]
 NO_AIDS: Aids = frozenset()
 OLD_MESSAGES = "old messages"
 """The aid that messages sent before stabilization can still arrive. No input can have this name."""
@@ -33,11 +34,14 @@ class Need:
     Attributes:
         is_certain: Whether the goal is known to be missed without them. Otherwise a bound or a limit left that open.
         run: The steps that lead to a dead end without them, if the engine provides any.
+        calls: The calls with which one run escapes from that dead end, such as `drain(false)`. They are
+            omitted if none has arguments.
     """
 
     aids: Aids
     is_certain: bool = True
     run: tuple[str, ...] = ()
+    calls: tuple[str, ...] = ()
 
     @property
     def inputs(self) -> list[str]:
@@ -49,7 +53,9 @@ class Need:
 
     def describe(self) -> str:
         """Return the condition as a clause, such as "only if old messages can still arrive"."""
-        return f"{'only if' if self.is_certain else 'assuming that'} {self.describe_aids()}"
+        calls = " and ".join(f"`{call}`" for call in self.calls)
+        example = f", as in {calls}" if calls else ""
+        return f"{'only if' if self.is_certain else 'assuming that'} {self.describe_aids()}{example}"
 
     def describe_aids(self) -> str:
         options = ["old messages can still arrive"] if self.has_old_messages else []
@@ -59,10 +65,13 @@ class Need:
 
 
 class Attempt(NamedTuple):
-    """Whether the goal is reached without some aids, or None if that is unknown, and a run that misses it."""
+    """Whether the goal is reached without some aids, or None if that is unknown.
+
+    `explain` returns `Need.run` and `Need.calls`. That takes further searches, so it is called only for a need.
+    """
 
     holds: bool | None
-    run: tuple[str, ...] = ()
+    explain: Callable[[], Explanation] = lambda: ((), ())
 
 
 def list_inputs(protocol: Protocol) -> Aids:
@@ -92,7 +101,7 @@ def find_needs(aids: Aids, try_without: Callable[[Aids], Attempt]) -> tuple[Need
         for aid in sorted(withheld):
             if not can_withhold(withheld - {aid}):
                 withheld -= {aid}
-        needs.append(Need(withheld, attempt(withheld).holds is False, attempt(withheld).run))
+        needs.append(Need(withheld, attempt(withheld).holds is False, *attempt(withheld).explain()))
         extended = {some if some & withheld else some | {aid} for some in candidates for aid in withheld}
         candidates = sorted((some for some in extended if not any(other < some for other in extended)), key=sorted)
     return merge_needs(needs)
@@ -109,7 +118,14 @@ def merge_needs(needs: Iterable[Need]) -> tuple[Need, ...]:
 
 def rename_inputs(needs: Iterable[Need], names: Mapping[str, str]) -> tuple[Need, ...]:
     """Return the needs with other names for some inputs."""
-    return merge_needs(replace(need, aids=frozenset(names.get(aid, aid) for aid in need.aids)) for need in needs)
+
+    def rename(text: str) -> str:
+        name, bracket, arguments = text.partition("(")
+        return names.get(name, name) + bracket + arguments
+
+    return merge_needs(
+        replace(need, aids=frozenset(map(rename, need.aids)), calls=tuple(map(rename, need.calls))) for need in needs
+    )
 
 
 def describe_needs(needs: Iterable[Need]) -> str:

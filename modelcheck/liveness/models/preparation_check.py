@@ -73,6 +73,8 @@ def _iter_requirements(model: Model, prepared: Model, claim: Property | None) ->
         yield f"states with {place[1]} = {limit}", prepared.faulty_caps.variables[place] >= limit
     for place, limit in model.caps.inputs.items():
         yield f"calls with {place[1]} = {limit}", prepared.faulty_caps.inputs.get(place, -1) >= limit
+    if claim is not None and claim.within is None:
+        yield "the inputs that may not help", prepared.withheld == claim.without_inputs
     points = {handler.point for handler in protocol.handlers}
     for handler in (model.protocol.written or model.protocol).handlers:
         yield f"the handler on line {handler.span.line}", handler.point in points

@@ -23,6 +23,7 @@ def build_recovers_model(model: Model, claim: Property, raised_by: int, extra_ca
     """Return the model in which a `recovers` is checked. After stabilization, the bounds on numbers are raised by
     `raised_by`, and those on channels by `extra_capacity`."""
     prepared = prepare_model(model, claim, raised_by, may_be_down=claim.quorum_of is not None)
+    prepared = replace(prepared, withheld=claim.without_inputs)
     if not extra_capacity:
         return prepared
     return replace(prepared, channel=model.channel + extra_capacity, lower_channel=model.channel)

@@ -35,11 +35,11 @@ MAX_COMBINATIONS = 4_000
 class UnreachabilityAnalysis:
     """Tries to show that a goal is unreachable after faults stop, in a model that is prepared for the property.
 
-    The inputs in `withheld` are not called after faults stop.
+    The inputs in `withheld` and those that the property excludes are not called after faults stop.
     """
 
     def __init__(self, model: Model, claim: ir.Property, withheld: Collection[str] = ()) -> None:
-        self.model = remove_inputs(model, withheld)
+        self.model = remove_inputs(model, claim.without_inputs.union(withheld))
         self.claim = claim
         self.live = LiveMessages(model)  # The withheld inputs may have been called earlier.
         parts = list(walk_with_callees(model.protocol, claim))

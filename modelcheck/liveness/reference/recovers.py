@@ -72,6 +72,8 @@ def iter_stable_steps(model: Model, state: State, phase: Phase) -> Iterator[Succ
         step = successor.step
         if successor.failure is not None or step.kind in FAULT_STEPS:
             continue
+        if step.kind is StepKind.INPUT and step.name in model.withheld:
+            continue
         if step.kind is StepKind.RECOVER and phase is not Phase.CALM:
             continue
         packet = step.packet

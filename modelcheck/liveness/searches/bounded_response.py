@@ -118,7 +118,9 @@ def check_bounded_response(
     if result.holds:
         # Every run must meet the deadline, so only an input that a fairness assumption forces can help.
         try:
-            result = replace(result, needs=find_needs(list_promised_inputs(written), try_without))
+            result = replace(
+                result, needs=find_needs(list_promised_inputs(written) - claim.without_inputs, try_without)
+            )
         except SearchStoppedError as stop:
             result = replace(task.blank, stopped=stop.status)
     if model.protocol.timing is not None and model.protocol.timing.delay is None:

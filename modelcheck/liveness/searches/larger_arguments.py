@@ -42,6 +42,7 @@ def allow_for_larger_arguments(model: Model, result: LivenessResult) -> Liveness
         return result
     limits = tuple(Bound(*place, limit + result.raised_by) for place, limit in model.caps.attainable.items())
     bounds = list_restrictive_input_bounds(model.protocol, model.sizes, limits, result.claim)
+    bounds = tuple(bound for bound in bounds if bound.partition(".")[0] not in result.claim.without_inputs)
     if bounds and relies_on_absence:
         return replace(result, reason=Reason.LARGER_ARGUMENTS, bounds=bounds)
     if bounds and isinstance(result, RecoversResult):

@@ -11,7 +11,9 @@ block steps, the goal is reported as unreachable only if that can be shown regar
 A message in a monotonic set disables no step. If the goal can be reached from every reachable combination of local
 states without any message, it can therefore be reached from every state. A large model tries that first.
 
-If the property holds, further searches withhold inputs and old messages. See `modelcheck.liveness.models.needs`.
+The application may call any input until faults stop, and afterwards those that the property does not exclude. If the
+property holds, further searches withhold inputs and old messages, and the result names what it needs.
+See `modelcheck.liveness.models.needs`.
 """
 
 from __future__ import annotations
@@ -19,6 +21,7 @@ from __future__ import annotations
 import time
 import typing
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from operator import eq
@@ -37,6 +40,7 @@ from oneleader.modelcheck.liveness.counterexamples.dead_ends import (
     replay_in_checked_model,
     sample_evenly,
 )
+from oneleader.modelcheck.liveness.counterexamples.escapes import find_escape
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_dead_end
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
@@ -51,6 +55,7 @@ from oneleader.modelcheck.liveness.models.needs import (
     OLD_MESSAGES,
     Aids,
     Attempt,
+    Explanation,
     Need,
     find_needs,
     list_inputs,
@@ -76,6 +81,8 @@ from oneleader.spec.protocol import Property
 
 FIRST_STAGE_STATES, STAGE_GROWTH = 25_000, 4
 """The number of expanded states at which a dead end is first looked for, and the factor between the stages."""
+RUN_SEARCH_STAGES = (1_000, 4_000, 16_000, 64_000)
+"""The same for a run that only illustrates a condition."""
 
 
 class RecoveryProver(typing.Protocol):
@@ -193,8 +200,9 @@ def may_lose_old_messages(model: Model) -> bool:
     return model.network.is_growing_set and is_lossy
 
 
-def list_aids(model: Model) -> Aids:
-    return list_inputs(model.protocol) | ({OLD_MESSAGES} if may_lose_old_messages(model) else NO_AIDS)
+def list_aids(model: Model, claim: Property) -> Aids:
+    inputs = list_inputs(model.protocol) - claim.without_inputs
+    return inputs | ({OLD_MESSAGES} if may_lose_old_messages(model) else NO_AIDS)
 
 
 def _is_last_search(model: Model, raised_by: int, bounds: Sequence[str]) -> bool:
@@ -225,6 +233,7 @@ def _check_local_states(task: LivenessTask[RecoversResult], compiled: CompiledMo
     with open_graph(compiled, limits) as reached:
         reached.add(words)
         with open_graph(compiled, limits) as stable:
+            stable.withhold(compiled.model.withheld)
             stable.seed(reached, groups, phase)
             start_states = len(stable)
             recovery = stable.recover(phase)
@@ -238,7 +247,7 @@ def _check_local_states(task: LivenessTask[RecoversResult], compiled: CompiledMo
             )
         if not result.holds:
             return result
-        needs = _find_needs_natively(task, reached, list_inputs(task.model.protocol), has_runs=False)
+        needs = _find_needs_natively(task, reached, list_aids(task.model, task.claim) - {OLD_MESSAGES}, has_runs=False)
     # Unless the network can lose them, the messages that were left out might replace an input.
     return task.blank if needs and not may_lose_old_messages(task.model) else replace(result, needs=needs)
 
@@ -265,6 +274,7 @@ def _check_reached(
     compiled = reached.compiled
     groups, phase = list_crash_groups(task.model, task.claim)
     with open_graph(compiled, limits) as stable:
+        stable.withhold(compiled.model.withheld)
         stable.seed(reached, groups, phase)
         start_states = len(stable)
         recovery = stable.recover(phase)
@@ -300,7 +310,7 @@ def _check_reached(
         )
     if not result.holds:
         return result
-    return replace(result, needs=_find_needs_natively(task, reached, list_aids(task.model), has_runs=True))
+    return replace(result, needs=_find_needs_natively(task, reached, list_aids(task.model, task.claim), has_runs=True))
 
 
 def _find_needs_natively(
@@ -310,27 +320,12 @@ def _find_needs_natively(
 
     Losing all old messages is the worst case, since a message in a monotonic set disables no step. The seeds then
     differ only in the states of the processes, so there are far fewer of them."""
-    groups, phase = list_crash_groups(task.model, task.claim)
     is_out_of_time = False
-
-    def search(withheld: Aids, limits: Limits) -> Attempt:
-        with open_graph(reached.compiled, limits) as stable:
-            stable.withhold(withheld)
-            stable.seed(reached, groups, phase)
-            seeds = len(stable)
-            recovery = stable.recover(phase, one_is_enough=True)
-            if not recovery.dead_ends and not recovery.blocked:
-                return Attempt(True)
-            builder = TraceBuilder(task.model, reached.compiled, reached, stable, phase, groups, withheld, has_runs)
-            dead_end = recovery.first_dead_end if recovery.dead_ends else builder.find_proved_dead_end(seeds, limits)
-            if dead_end is None:
-                return Attempt(None)
-            return Attempt(False, builder.describe_run(dead_end) if has_runs else ())
 
     def try_without(withheld: Aids) -> Attempt:
         nonlocal is_out_of_time
         try:
-            return Attempt(None) if is_out_of_time else search(withheld, task.remaining_limits())
+            return Attempt(None) if is_out_of_time else _search_without(task, reached, withheld, has_runs=has_runs)
         except SearchStoppedError as stop:
             if stop.status in (Status.CANCELLED, Status.DEPTH):  # Beyond the budget, a test can still name the needs.
                 raise
@@ -342,6 +337,44 @@ def _find_needs_natively(
     return find_needs(aids, try_without)
 
 
+def _search_without(task: LivenessTask[RecoversResult], reached: Graph, withheld: Aids, *, has_runs: bool) -> Attempt:
+    groups, phase = list_crash_groups(task.model, task.claim)
+    compiled, limits = reached.compiled, task.remaining_limits()
+    with open_graph(compiled, limits) as stable:
+        stable.withhold(withheld | compiled.model.withheld)
+        stable.seed(reached, groups, phase)
+        seeds = len(stable)
+        recovery = stable.recover(phase, one_is_enough=True)
+        if not recovery.dead_ends and not recovery.blocked:
+            return Attempt(True)
+        builder = TraceBuilder(task.model, compiled, reached, stable, phase, groups, withheld, has_runs)
+        dead_end = recovery.first_dead_end if recovery.dead_ends else builder.find_proved_dead_end(seeds, limits)
+        if dead_end is None:
+            return Attempt(None)
+        run, (seed, _) = builder.describe_run(dead_end) if has_runs else (), builder.read_seed(dead_end)
+
+    def explain() -> Explanation:
+        if not has_runs and (shallow := _find_shallow_dead_end(task, compiled, withheld)) is not None:
+            return shallow.explain()
+        return run, find_escape(compiled.model, seed, phase, withheld - {OLD_MESSAGES}, (compiled, limits.run))
+
+    return Attempt(False, explain)
+
+
+def _find_shallow_dead_end(task: LivenessTask[RecoversResult], compiled: CompiledModel, inputs: Aids) -> Attempt | None:
+    """Look for a run to a dead end that is known only as a combination of local states."""
+    with suppress(MemoryError), open_graph(compiled, task.remaining_limits()) as reached:
+        try:
+            for pause in RUN_SEARCH_STAGES if may_lose_old_messages(task.model) else ():
+                reached.add_reachable_states(pause)
+                if (attempt := _search_without(task, reached, inputs | {OLD_MESSAGES}, has_runs=True)).holds is False:
+                    return attempt
+        except SearchStoppedError as stop:
+            if stop.status is Status.CANCELLED:
+                raise
+    return None
+
+
 def _check_with_reference(
     task: LivenessTask[RecoversResult], prepared: Model, on_visit: reference.VisitCallback
 ) -> RecoversResult:
@@ -351,7 +384,9 @@ def _check_with_reference(
     count = len(recoverable) + len(failing) + len(blocked)
     result = replace(task.blank, start_states=count, states=count)
     if not failing and not blocked:
-        needs = find_needs(list_aids(prepared), partial(_try_with_reference, prepared, recoverable, phase, on_visit))
+        needs = find_needs(
+            list_aids(prepared, claim), partial(_try_with_reference, prepared, recoverable, phase, on_visit)
+        )
         return replace(result, reason=Reason.RECOVERABLE, needs=needs)
     parents = reference.find_reachable_states(prepared)
     seeds = [
@@ -414,11 +449,17 @@ def _try_with_reference(
         return Attempt(None)
     goals = {state for state in successors if reference.holds(prepared, claim, claim.expression, state)}
     stuck = seeds - reference.find_ancestors(successors, goals)
-    if not stuck or stuck - reference.find_ancestors(successors, cut):
-        return Attempt(not stuck)
+    if not stuck:
+        return Attempt(True)
+
+    def explain(dead_end: State) -> Explanation:
+        return (), find_escape(prepared, dead_end, phase, withheld - {OLD_MESSAGES})
+
+    if dead_ends := stuck - reference.find_ancestors(successors, cut):
+        return Attempt(False, partial(explain, min(dead_ends, key=repr)))
     goal = UnreachabilityAnalysis(prepared, claim, withheld)
     for state in sample_evenly(sorted(stuck, key=repr)):
         gone = () if phase is Phase.CALM else tuple(find_always_down(prepared, [state]))
         if goal.is_unreachable(state, gone):
-            return Attempt(False)
+            return Attempt(False, partial(explain, state))
     return Attempt(None)

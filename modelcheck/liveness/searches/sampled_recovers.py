@@ -1,6 +1,7 @@
 """Test a `recovers` on random states within the bounds, if its state graph is too large to search.
 
-A property that passes is *tested*, and is not known to hold. A dead end is a violation like any other.
+A property that passes is *tested*, and is not known to hold. A dead end is a violation like any other. Inputs
+are treated as in `recovers`.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from functools import cache, partial
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import describe_unaided_run, replay_in_checked_model
+from oneleader.modelcheck.liveness.counterexamples.escapes import find_escape
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_dead_end
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.graphs.samples import (
@@ -23,7 +25,7 @@ from oneleader.modelcheck.liveness.graphs.samples import (
     choose_headroom,
     open_samples,
 )
-from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids, Attempt, find_needs
+from oneleader.modelcheck.liveness.models.needs import NO_AIDS, OLD_MESSAGES, Aids, Attempt, Explanation, find_needs
 from oneleader.modelcheck.liveness.models.preparation_check import check_preparation, check_survivors
 from oneleader.modelcheck.liveness.models.recovers_model import MAX_EXTRA_CAPACITY, build_recovers_model
 from oneleader.modelcheck.liveness.models.survivors import count_max_down, list_crash_groups
@@ -69,6 +71,16 @@ def sample_recovers(model: Model, claim: Property, run: RunContext) -> RecoversR
     return replace(result, seconds=time.monotonic() - start_time)
 
 
+def add_sampled_runs(model: Model, result: RecoversResult, run: RunContext) -> RecoversResult:
+    """Illustrate with random runs the conditions for which a search without messages has found no short run."""
+    tested = sample_recovers(model, result.claim, run)
+    if tested is None or tested.stopped is Status.CANCELLED:
+        return tested or result
+    examples = {tuple(need.inputs): need for need in tested.needs if need.run}
+    pairs = ((need, need if need.run else examples.get(tuple(need.inputs), need)) for need in result.needs)
+    return replace(result, needs=tuple(replace(n, run=shown.run, calls=shown.calls or n.calls) for n, shown in pairs))
+
+
 def try_proof_with_inputs(
     model: Model, claim: Property, prover: RecoveryProver, run: RunContext
 ) -> RecoversResult | None:
@@ -88,7 +100,7 @@ class _RecoveryTest:
 
     def __init__(self, model: Model, claim: Property, samples: Samples) -> None:
         self._model, self._claim, self._samples = model, claim, samples
-        self._aids = list_aids(model)
+        self._aids = list_aids(model, claim)
         self._cases = list(self._choose_cases())
         self._is_easy = cache(partial(samples.try_runs, withheld=self._aids))
         self._get_analysis = cache(partial(UnreachabilityAnalysis, samples.model, claim))
@@ -135,6 +147,14 @@ class _RecoveryTest:
             case None:
                 return Attempt(True)
             case Reach.DEAD_END, (number, gone):
-                taken = self._samples.walks.reconstruct_run(number)[0]
-                return Attempt(False, describe_unaided_run(self._samples.model, taken, gone, withheld))
+                return Attempt(False, partial(self._explain, number, gone, withheld))
         return Attempt(None)
+
+    def _explain(self, number: int, gone: Gone, withheld: Aids) -> Explanation:
+        prepared, walks = self._samples.model, self._samples.walks
+        start, (_, phase) = (
+            self._samples.read_start(number, gone, withheld),
+            list_crash_groups(self._model, self._claim),
+        )
+        calls = find_escape(prepared, start, phase, withheld - {OLD_MESSAGES}, (walks.compiled, walks.context))
+        return describe_unaided_run(prepared, walks.reconstruct_run(number)[0], gone, withheld), calls

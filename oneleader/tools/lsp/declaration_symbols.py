@@ -94,6 +94,7 @@ def iter_declaration_names(item: syntax.Item, names: Names) -> Iterator[NameUse]
             yield mark_declaration(name, SymbolKind.PROPERTY, span)
             yield from _kinds(kind, quorum.kind if quorum is not None else None)
             yield from (mark_reference(word, words=FAULT_WORDS) for word in without)
+            yield from (mark_reference(word, SymbolKind.INPUT) for word in item.without_inputs)
             for expression in (body, then):
                 if expression is not None:
                     yield from iter_expression_names(

@@ -109,7 +109,7 @@ WORDS: Mapping[str, str] = {
     "durable": "This variable is stored on disk and survives a restart.",
     "timer": "Declares a one-shot timer, which `reset` arms. Without `timed`, an armed timer may fire at any time.",
     "up": "In a property, `up(n)` is true if the process is running. After a fault, `up to 2` limits its count.",
-    "without": "Excludes these faults.",
+    "without": "Excludes these faults. In `recovers`, `without input NAME` forbids help from an input.",
     "channel": "The maximum number of messages in flight on one link.",
     # Networks, faults, fairness, time
     "loss": "Messages may be lost.",

@@ -89,7 +89,8 @@ def format_formula(declared: Property) -> str:
         case PropertyKind.REACHABLE:
             return f"reachable: {formula}"
         case PropertyKind.RECOVERS:
-            return f"recovers{quorum}{within}: {formula}"
+            inputs = ", ".join(f"input {name}" for name in sorted(declared.without_inputs))
+            return f"recovers{quorum}{within}{inputs and ' without '}{inputs}: {formula}"
         case PropertyKind.LEADS_TO:
             return formula if declared.then is None else f"{formula} ~> {show(declared.then)}"
         case PropertyKind.STAYS:

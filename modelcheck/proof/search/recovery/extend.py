@@ -78,7 +78,8 @@ def add_recovery(
 
 def _list_aided_goals(proof: Proof, goal: str) -> list[str]:
     """Return the variants of a goal that may call one input, and then the one that may call all of them."""
-    inputs = list_callable_inputs(proof.original)
+    excluded = {name for claim in proof.original.properties if claim.name == goal for name in claim.without_inputs}
+    inputs = [name for name in list_callable_inputs(proof.original) if name not in excluded]
     choices = [[name] for name in inputs] + ([inputs] if len(inputs) > 1 else [])
     goals = ELECTION_GOALS if goal == CAN_ELECT else (goal,)
     return [name_goal(variant, choice) for choice in choices for variant in goals]

@@ -26,7 +26,8 @@ def find_recovery_gaps(
         yield f"`{name}` with the spec's process types, time and order of messages"
     if claim is not None and (claim.kind is not ir.PropertyKind.RECOVERS or claim.within is not None):
         yield f"all that `{name}` states"
-    yield from (f"`{name}` without `{call}`" for call in calls if call.partition("(")[0] not in inputs.split("-"))
+    allowed = set(inputs.split("-")).difference(() if claim is None else claim.without_inputs)
+    yield from (f"`{name}` without `{call}`" for call in calls if call.partition("(")[0] not in allowed)
     if size is None:
         if None not in groups or any(quorum.span.line for quorum in list_quorums(spec)):
             yield f"`{name}` for the quorums of any number of nodes"
