@@ -90,6 +90,8 @@ FLOODED_STATES = 4_000_000
 """The search with the chosen types, after which the exact one starts."""
 BLOCKING_BOUNDS_SECONDS = 5.0
 """The search for the bounds that make a check vacuous."""
+PREMISE_SECONDS = 15.0
+"""The searches for the premises of safety properties that short random walks do not meet, except with `--strict`."""
 STANDARD_VIOLATION_SECONDS = 5.0
 """The search for a violation of a standard property after one of the spec's own."""
 PROOF_INVARIANT_SECONDS = 5.0

@@ -590,6 +590,6 @@ def _needs_more_checks(task: ProofTask, proof: Proof) -> bool:
     """Return whether the later checks could still reveal a violation, or run code that the first one did not."""
     claims = [claim for claim in proof.original.properties if claim.kind in LIVENESS_KINDS]
     goals = list_recovers(proof.original) if task.is_built_in else claims
-    if not task.finished_checks or any(verdict.coverage.missing for verdict in task.verdicts):
+    if not task.finished_checks or any(item.coverage.missing or item.coverage.unwitnessed for item in task.verdicts):
         return True
     return not proof.proved or any(claim.name in proof.not_decided for claim in goals)

@@ -204,8 +204,12 @@ def _explain_answer(findings: Findings, advice: Iterable[str], width: int) -> It
     blocked = select_blocked_results(findings.explorations)
     unreached = (line for verdict in findings.verdicts for line in describe_coverage_gaps(verdict))
     yield from format_section("Not reached", unreached, width)
+    unmet = [item for verdict in findings.verdicts for item in verdict.unmet_premises]
+    yield from format_section("Warning", (item.describe() for item in unmet), width)
     yield from (line for model, result in blocked for line in format_blocked_run(model, result, width))
     steps = [] if findings.answer is Answer.HOLDS else list(list_next_steps(findings.verdicts, blocked))
+    if any(item.clusters for item in unmet):
+        steps.append("Such a property is never put to the test. Look for what blocks its premise, or raise the bounds.")
     if findings.standard is not None:
         steps.append(f"To see the run that violates {findings.standard}, pass -p {findings.standard}.")
     if (walked := findings.walked) is not None:
@@ -252,6 +256,9 @@ def _state_bounded_answer(findings: Findings) -> str:
         if clusters := dict.fromkeys(describe_cluster(model.protocol, model.sizes) for model in models):
             conditions.append(f"safety by {method} for {join_words(merge_sizes(clusters))}")
     caveat = f" ({'; '.join(filter(None, conditions))})" if any(conditions) else ""
+    if names := [item.premise.name for verdict in findings.verdicts for item in verdict.unmet_premises]:
+        holds = Answer.HOLDS.value if findings.answer is Answer.HOLDS else "the properties hold within bounds"
+        return f"{holds}{caveat}, but {join_words(names)} may be vacuous"
     if findings.answer is Answer.HOLDS:
         return f"{Answer.HOLDS.value}{caveat}"
     return f"the properties hold within bounds{caveat}, but {_describe_unreached(findings.decisive)}"

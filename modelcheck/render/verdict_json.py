@@ -39,6 +39,7 @@ from oneleader.modelcheck.render.verdict_schema import (
     StoppedBy,
     TimeAssumed,
     TimerTimes,
+    UnmetPremisePart,
     VerdictFile,
     ViolationBeyondBounds,
 )
@@ -62,6 +63,10 @@ def verdict_to_json(
 ) -> dict[str, Any]:
     """Convert a verdict, and optionally the results of `--for` and the walks, to values that `json.dumps` accepts."""
     protocol, coverage = verdict.protocol, verdict.coverage
+    premises = [
+        UnmetPremisePart(item.premise.name, item.premise.text, item.premise.line, item.is_certain)
+        for item in verdict.unmet_premises
+    ]
     return to_builtins(
         VerdictFile(
             format="oneleader-verdict",
@@ -83,6 +88,7 @@ def verdict_to_json(
                 unwitnessed=list(coverage.unwitnessed),
                 stopped_by=[StoppedBy(what, bound) for (what, _), bound in coverage.stopped_by],
                 not_yet=[NeverTaken(label, line) for label, line in coverage.not_yet] or UNSET,
+                unmet_premises=premises or UNSET,
             ),
             needs={name: convert_needs(needs) for name, needs in collect_needs(verdict.explorations).items()} or UNSET,
             tested=verdict.tested or UNSET,

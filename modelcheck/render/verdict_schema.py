@@ -334,6 +334,13 @@ class StoppedBy(Part):
     bound: Annotated[str, with_description("The bounds with which it is reached, for example `channel <= 2`.")]
 
 
+class UnmetPremisePart(Part):
+    property: Annotated[str, with_description("The name of the safety property.")]
+    premise: Annotated[str, with_description("The premise as the spec writes it.")]
+    line: int
+    certain: Annotated[bool, with_description("Whether the search for it has finished in every model.")]
+
+
 class CoveragePart(Part):
     complete: Annotated[
         bool, with_description("Whether every search finished. If not, missing coverage is not reported.")
@@ -351,6 +358,10 @@ class CoveragePart(Part):
     not_yet: Annotated[
         list[NeverTaken] | UnsetType,
         with_description("Present only with `--sample`: the handlers and branches that no walk reached."),
+    ] = UNSET
+    unmet_premises: Annotated[
+        list[UnmetPremisePart] | UnsetType,
+        with_description("Only on the last check: the premises that no check meets. Only `--strict` fails for them."),
     ] = UNSET
 
 

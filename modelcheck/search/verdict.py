@@ -8,6 +8,7 @@ from enum import Enum, auto
 from itertools import groupby
 from typing import Literal
 
+from oneleader.modelcheck.analysis.premises import Premise
 from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.liveness.results import GoalResult, LivenessResult, StaysResult
@@ -184,6 +185,25 @@ class Coverage:
 
 
 @immutable
+class UnmetPremise:
+    """A premise without a witness. It is never true in the `clusters`, which are all of them if it `is_certain`."""
+
+    premise: Premise
+    clusters: tuple[str, ...]
+    is_certain: bool
+
+    def describe(self) -> str:
+        subject = f"the premise of {self.premise.name} (`{self.premise.text}`, line {self.premise.line})"
+        if self.is_certain:
+            return f"{subject} is never true within the bounds"
+        if self.clusters:
+            return (
+                f"{subject} is never true with {' or '.join(self.clusters)}; the other searches for it did not finish"
+            )
+        return f"the search for {subject} did not finish"
+
+
+@immutable
 class Verdict:
     """The verdict of one check.
 
@@ -201,6 +221,8 @@ class Verdict:
     undecided: tuple[PropertyResult, ...] = ()
     skipped_models: tuple[Model, ...] = ()
     """The models that `skipped` describes."""
+    unmet_premises: tuple[UnmetPremise, ...] = ()
+    """In the last verdict of `check`, the premises of safety properties that none of its checks meets."""
 
     @property
     def exit_status(self) -> int:

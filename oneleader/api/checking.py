@@ -30,6 +30,7 @@ from oneleader.modelcheck.search.options import (
     RECOVERY_BUDGET_STATES,
     build_default_options,
 )
+from oneleader.modelcheck.search.premises import add_unmet_premises
 from oneleader.modelcheck.search.proof_race import SafetyProver
 from oneleader.modelcheck.search.series import plan_series, run_series
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Exploration, Verdict, collect_needs
@@ -191,7 +192,8 @@ def check(
         timed: Timing assumptions that extend or replace the spec's, such as `"drift 1 in 20"`.
         given: The values of some `given` constants for one cluster, such as `{"weight": "2,1,1"}`. Only the size of
             that cluster is checked. By default, all values that satisfy the spec's assumptions are checked.
-        strict: Whether a violation that random walks find beyond the bounds makes the answer `"violated"`.
+        strict: Whether the answer is `"violated"` if random walks find a violation beyond the bounds, or if the premise
+            of a safety property is never true.
         seconds: A time limit for the whole call, after which the answer is unknown.
         jobs: The number of cores to use. By default, all of them are used.
         cancel: An event that another thread can set to stop the call.
@@ -375,6 +377,13 @@ def run_checks(
         if not searched or verdicts[-1] is not searched[-1]:
             wait_for_source_check()
             on_verdict(verdicts[-1])
+        try:
+            if plan.walks is not None and not walks.is_interrupted:
+                verdicts[-1] = add_unmet_premises(verdicts, options, is_strict=plan.is_strict)
+        except KeyboardInterrupt:
+            walks.is_interrupted = True
+            if plan.is_strict:
+                verdicts[-1] = replace(verdicts[-1], answer=Answer.UNKNOWN, reason="interrupted")
         if plan.beyond_seconds and not walks.is_interrupted and all(item.answer is Answer.HOLDS for item in verdicts):
             beyond = raise_bounds(protocol, verdicts[-1], plan.checks[-1], options, plan.beyond_seconds)
     return CheckResult(

@@ -430,12 +430,12 @@ def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofL
     check_proof_against_text(restored := session.restore_original(proof))
     check_request(restored, plan.options.sizes, plan.options.network, plan.options.faults)
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
-    later = list(protocol.checks[1:])
     is_fully_checked = task.finished_checks >= len(protocol.checks)
-    is_fully_checked &= counterexamples.drop_larger_sizes(later, plan.options.sizes) == later
     warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved and is_fully_checked else ()
     if failure is None or not failure.is_real:
         share_proof(task, restored, run)
+        if is_any_proved and task.verdicts and not warnings:
+            warnings = counterexamples.warn_about_premises(protocol, plan.options, run)
         warnings += counterexamples.warn_about_other_sizes(task.verdicts)
         warnings += () if proof.proved else counterexamples.warn_about_compiler()
     result = session.make_result(proof, failure, warnings)

@@ -251,15 +251,35 @@ def raise_every_bound(check: Check) -> Check:
 
 
 def warn_about_dead_code(verdicts: Sequence[Verdict]) -> tuple[str, ...]:
-    """Return a vacuity warning if all checks are complete and some code of the spec runs in none of them."""
+    """Return a vacuity warning if all checks are complete and none reaches some code or `reachable` property."""
     coverages = [verdict.coverage for verdict in verdicts]
     if not coverages or not all(item.complete for item in coverages):
         return ()
     dead_code = [item for item in coverages[0].missing if all(item in other.missing for other in coverages)]
-    if not dead_code:
+    goals = [name for name in coverages[0].unwitnessed if all(name in other.unwitnessed for other in coverages)]
+    if not dead_code and not goals:
         return ()
-    heading = "the proof may be vacuous, because some code never runs in the spec's checks (see `oneleader check`):"
-    return heading, *(f"  line {line} never runs: {label}" for label, line in dead_code)
+    cause = "some code never runs" if dead_code else "a `reachable` property is false"
+    return (
+        f"the proof may be vacuous, because {cause} in the spec's checks (see `oneleader check`):",
+        *(f"  line {line} never runs: {label}" for label, line in dead_code),
+        *(f"  {name} is never reached" for name in goals),
+    )
+
+
+def warn_about_premises(protocol: Protocol, options: ProofOptions, run: RunContext) -> tuple[str, ...]:
+    """Return a warning for each premise that the checks of the requested sizes never meet."""
+    from oneleader.modelcheck.search.checks import Options, plan_models
+    from oneleader.modelcheck.search.premises import find_unmet_premises
+
+    search = Options(Limits(threads=run.jobs, run=run), network=options.network, faults=options.faults)
+    try:
+        checks = drop_larger_sizes(protocol.checks, options.sizes)
+        models = [model for check in checks for model in plan_models(protocol, check, search)]
+    except SpecError:
+        return ()
+    unmet = find_unmet_premises(models, search, budgets.PREMISE_SECONDS)
+    return tuple(f"the proof may be vacuous, because {item.describe()}" for item in unmet if item.clusters)
 
 
 def warn_about_other_sizes(verdicts: Sequence[Verdict]) -> tuple[str, ...]:

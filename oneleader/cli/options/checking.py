@@ -68,7 +68,11 @@ class CheckOptions:
         ),
     ] = None
     strict: Annotated[
-        bool, Option("Stop with status 1 if random walks find a violation beyond the bounds of the checks.")
+        bool,
+        Option(
+            "Stop with status 1 if random walks find a violation beyond the bounds of the checks, "
+            "or if the premise of a safety property is never true."
+        ),
     ] = False
     nodes: Nodes = None
     within: Annotated[
