@@ -15,4 +15,6 @@ If neither succeeds, or if a rejection does not survive the readings of `lenienc
 
 Before the search, `facts` reads who campaigned, voted and won from single lines. `account` turns these facts into a
 table of the elections, and `contradictions` passes the pairs of lines that look wrong to `refute`.
+
+The run that explains the logs may call any input. An input with a `nat` parameter is refused.
 """

@@ -4,4 +4,6 @@
 `survey.SurveyRun.test_mutants` tests them in parallel within a time limit. `classify` defines the outcomes: a mutant is
 killed by a property, survives although a run distinguishes it from the spec, or is equivalent within the bounds. To
 test only a few mutants, pass a slice of what `generate_mutants` returns.
+
+Inputs are treated as in `check` and `diff`, so a mutant may survive only because of a bound on an argument.
 """

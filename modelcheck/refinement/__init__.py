@@ -8,4 +8,6 @@ induction every run of the full spec maps to a run of the core.
 `moves` encodes the steps as formulas, and `smt_check` passes them to a solver. `reference` checks the same condition
 on concrete states, and confirms each counterexample before it is reported. `inheritance` decides which
 properties mean the same in both specs, and so carry over.
+
+The proof covers every call of every input, and refuses a `nat` parameter. Its recovery proofs call no input.
 """

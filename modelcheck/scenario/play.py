@@ -1,4 +1,7 @@
-"""Play the lines of a scenario with the reference semantics, and check the safety properties after every step."""
+"""Play the lines of a scenario with the reference semantics, and check the safety properties after every step.
+
+The result is about one run, and says nothing about other calls of the inputs.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Search one model, first for its safety properties and then for its liveness properties."""
+"""Search one model, first for its safety properties and then for its liveness properties.
+
+For safety, the application may call any input at any time, or never. The verdict names the bounds on the arguments.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Find the shortest run to a goal, as a counterexample to the invariant that the goal never holds."""
+"""Find the shortest run to a goal, as a counterexample to the invariant that the goal never holds.
+
+The run may call any input, with arguments within the bounds of the check.
+"""
 
 from __future__ import annotations
 

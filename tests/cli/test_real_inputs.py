@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.analysis import number_bounds
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.explain import large_literals
 from oneleader.modelcheck.proof.prove import ProofOptions
@@ -15,7 +16,7 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
-from tests.modelcheck.proof.controls_support import assert_refuted, assert_refuted_for_any_size, prove_as_written
+from tests.modelcheck.proof.controls_support import assert_refuted_for_any_size, prove_as_written
 from tests.modelcheck.trace_validation.runs import hand_made, validate_files
 from tests.support.commands import BAD_INPUT, HOLDS, UNKNOWN, VIOLATED, run_cli
 
@@ -76,7 +77,11 @@ def test_check_bounds_argument(body, bounds, expected):
 
 @pytest.mark.parametrize(
     ("body", "code", "fix"),
-    [(FLUSHED, "E0501", "lsn <= 2"), (SENT, "E0501", "tell.x <= 2"), (LARGE, "E0109", "flushed.position <= 2")],
+    [
+        (FLUSHED, "E0501", "lsn <= 2"),
+        (SENT, "E0501", "tell.x <= 2"),
+        (LARGE.replace("position >", "position + 1 >"), "E0109", "flushed.position <= 2"),
+    ],
     ids=["stored", "sent", "large-literal"],
 )
 def test_error_shows_a_bound_that_fixes_it(body, code, fix):
@@ -117,11 +122,7 @@ def test_verdict_names_bound_that_no_step_exceeds(run):
 def test_proof_covers_every_argument(body, fix):
     broken, correct = (api.parse(write_spec(text, "lsn <= 1")) for text in (body, body.replace(*fix)))
     assert prove_as_written(correct, 2).proved
-    if body == LARGE:
-        assert_refuted(prove_as_written(broken, 2))
-        assert_refuted(prove_as_written(broken, None), refusal="above 100,000")
-    else:
-        assert_refuted_for_any_size(broken, correct)
+    assert_refuted_for_any_size(broken, correct)
 
 
 def test_counterexample_with_large_argument_is_found_and_replayed(run, tmp_path):
@@ -210,3 +211,69 @@ def test_comparisons_of_an_argument_affect_its_bound(handler, status, text, tmp_
     )
     result = run_cli("check", str(spec))
     assert result.returncode == status and text in result.stdout + result.stderr
+
+
+THRESHOLD = "input lag(ms: nat): alarm := ms >= {}\n"
+CALM = "safety calm: not alarm"
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        THRESHOLD.format(30000),
+        THRESHOLD.format("30 * 1000"),
+        "input lag(ms: nat?): alarm := ms == 30000\n",
+        "define is_late(n: nat, limit: nat): n > limit\ninput lag(ms: nat): alarm := is_late(ms, 30000)\n",
+        "input lag(ms: nat): lsn := ms\naction ring if lsn > 30000: alarm := true\n",
+    ],
+    ids=["literal", "product", "optional", "definition", "stored"],
+)
+def test_argument_is_tried_around_its_threshold(run, body):
+    result = run("check", body + CALM, "", "--json", "--engine", "python")
+    assert result.returncode == VIOLATED
+    (exploration,) = json.loads(result.stdout)["explorations"]
+    assert exploration["assumptions"]["arguments"] == {"node.lag.ms": [0, 29999, 30000, 30001]}
+
+
+@pytest.mark.parametrize("number", [2**32 + 1, 2**63 - 1])
+def test_large_number_is_never_wrapped(run, tmp_path, number):
+    body = THRESHOLD.format(number) + CALM
+    assert run("check", body, "", "--trace", "run.json").returncode == VIOLATED
+    assert json.loads((tmp_path / "run.json").read_text())["steps"][0]["arguments"][0] >= number
+    assert run("replay", body, "", "run.json").returncode == HOLDS
+    refused = run("export", body, "", "--to", "tla", "--out", "tla")
+    assert refused.returncode == BAD_INPUT
+    assert str(number) in refused.stderr.replace(",", "")
+
+
+def test_native_engine_refuses_number_that_it_cannot_represent(run):
+    assert run("check", THRESHOLD.format(2**60), "", "--engine", "native").returncode == BAD_INPUT
+
+
+def test_diff_tries_the_thresholds_of_both_specs(run, tmp_path):
+    body = THRESHOLD + "leader if alarm with token 1"
+    (tmp_path / "q.elect").write_text(write_spec(body.format(20000)))
+    assert run("diff", body.format(30000), "", "q.elect").returncode == VIOLATED
+
+
+def test_compare_names_inferred_bound_and_idle_input(run):
+    body = (
+        "input loaded(position: nat) if position > 0: lsn := 1\naction win: alarm := true\nleader if alarm with token 1"
+    )
+    result = run("compare", body, "", "--nodes", "1", "--no-prove", "--trials", "1", "--samples", "1", "--jobs", "1")
+    text = " ".join(result.stdout.split())
+    assert "loaded.position <= 1" in text
+    assert "no calls of `loaded`" in text
+
+
+def test_source_check_notices_bound_that_is_too_low(run, monkeypatch):
+    infer = number_bounds._infer_input_cap
+    monkeypatch.setattr(number_bounds, "_infer_input_cap", lambda *arguments: infer(*arguments) - 1)
+    result = run("check", "input ring(x: nat): alarm := x > 7\n" + CALM, "", "--engine", "python")
+    assert result.returncode == UNKNOWN
+    assert "ring.x" in result.stderr
+
+
+def test_bound_finds_process_type_of_its_input():
+    text = f"{HEAD}process other:\n    idle: bool = true\n{FLUSHED}check c: 1 node, 1 other, flushed.position <= 2\n"
+    assert api.check(api.parse(text)).exit_status == HOLDS

@@ -6,6 +6,8 @@ it.
 
 k-induction proves that no violation is reachable. It requires that no run of fewer than k steps has a violation, and
 that no k steps through non-violating states, whether reachable or not, lead to one.
+
+Any step may call an input with any argument. The bounds of the checks do not apply.
 """
 
 from __future__ import annotations

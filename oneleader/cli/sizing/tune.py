@@ -32,7 +32,7 @@ from oneleader.cli.shared.nodes_option import resolve_sizes
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.simulation_options import parse_cluster_sizes, parse_given_values
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.render.layout import format_heading
+from oneleader.modelcheck.render.layout import format_heading, format_section
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
 from oneleader.spec.environment import (
     StateLoss,
@@ -64,6 +64,7 @@ from oneleader.tools.tune.sweep import Progress, explore, find_pareto_front
 from oneleader.tools.tune.timer_roles import Roles, TimerRolesError, infer_timer_roles
 from oneleader.tools.tune.validation import Verdict, choose_and_validate
 from oneleader.tools.tune.world import Pauses, World, choose_default_lease
+from oneleader.tools.uncalled_inputs import describe_uncalled_inputs
 
 PACKAGE = "tuned"
 DEFAULT_LOSS_PROBABILITY = 0.001
@@ -287,6 +288,7 @@ def _summarize(
 ) -> Iterator[str]:
     own, allowed, width = measurements[0], request.false_elections, measure_width()
     yield f"{format_heading(protocol)}: {_count_settings(measurements)} on {_format_sizes(ground)}"
+    yield from format_section("Inputs", describe_uncalled_inputs(protocol), width)
     if recommendation.again is not None and recommendation.choice.taken is not None:
         yield from summarize_recommendation(ground, recommendation, own, allowed, width)
         return
@@ -330,6 +332,7 @@ def _format_report(
         f"{protocol.title}: {_count_settings(measurements)} on {_format_sizes(ground)}, {done}",
         f"  spec {protocol.source.sha256[:12]}, seed {ground.seed}; {describe_world(ground.world)}",
         f"  {describe_crash_detection(ground.world)}",
+        *(f"  {line}" for line in describe_uncalled_inputs(protocol)),
         f"  the election timer is `{ground.roles.election}`: {ground.roles.reason}",
         "",
     ]

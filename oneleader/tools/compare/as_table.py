@@ -32,6 +32,7 @@ from oneleader.tools.compare.result import Comparison, SizeResult
 from oneleader.tools.compare.trials import Elections, IdleStatistics
 from oneleader.tools.compare.write_latency import Writes
 from oneleader.tools.tune.estimates import Estimate
+from oneleader.tools.uncalled_inputs import describe_uncalled_inputs
 
 MAX_LISTED_PARTITIONS = 24
 """The maximum number of partitions listed per size and outcome. The JSON output lists all of them."""
@@ -257,5 +258,6 @@ def list_footnotes(comparison: Comparison) -> list[str]:
             f"{timers or 'as in the spec'}."
         ),
         *describe_constants(comparison),
+        *describe_uncalled_inputs(comparison.protocol),
         "The range below a sampled figure is its 95 % confidence interval.",
     ]

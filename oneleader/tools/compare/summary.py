@@ -28,6 +28,7 @@ from oneleader.tools.compare.number_format import (
 from oneleader.tools.compare.result import Comparison, ProofStatus, SizeResult
 from oneleader.tools.compare.trials import Elections
 from oneleader.tools.compare.zones import Layout, Placement, Zone
+from oneleader.tools.uncalled_inputs import describe_uncalled_inputs
 
 TITLE_WIDTH = 23
 MIN_COLUMN_WIDTH = 14
@@ -221,6 +222,7 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
         )
         yield f"A connected majority can always {goal} (proved for 2 or more nodes)."
     yield from describe_constants(comparison)
+    yield from describe_uncalled_inputs(comparison.protocol)
     sizes = comparison.of_sizes
     if any(size.quorum is None for size in sizes):
         yield "The quorum and the write latency are shown only if the spec uses one `quorum(...)` for all nodes."

@@ -1,4 +1,8 @@
-"""A simulated cluster of generated nodes in which a leader can be established and then crashed."""
+"""A simulated cluster of generated nodes in which a leader can be established and then crashed.
+
+The application calls parameterless inputs at random while its node does not lead. It never calls an input with
+parameters, so `tune` and `compare` name those beside their measurements.
+"""
 
 from __future__ import annotations
 

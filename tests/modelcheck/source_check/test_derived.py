@@ -37,11 +37,12 @@ on note(a, b) from sender if is_low(count): count := 2
 safety paired at node: forall note(a, b) from p to q beside note(c, d): true
 reachable low at node: is_low(count)
 recovers own with a quorum of node: exists n in node: n.count == 1
-recovers shared with a quorum of voter: exists v in voter: v.voted
+recovers shared with a quorum of voter without input go: exists v in voter: v.voted
 """
 FAULTS = {
     "typechecking/claims": {
-        "quorum is never own": ("one_is_enough, is_own)", "one_is_enough, False)"),
+        "quorum is never own": ("one_is_enough, is_own,", "one_is_enough, False,"),
+        "every input may help": ("is_own, inputs)", "is_own)"),
         "every property is local": ("about = kind if uses_self else None", "about = kind"),
         "majority is not declared": ("declare_majority(ProcessType(kind), names)", "pass"),
         "errors need only be avoidable": ("PropertyKind.SAFETY, name +", "PropertyKind.REACHABLE, name +"),

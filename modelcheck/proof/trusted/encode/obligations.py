@@ -7,6 +7,8 @@
 - *step property*: a step from a state that satisfies the invariant satisfies a step property.
 
 Each goal is negated, so that a solver proves it by answering `unsat`.
+
+Nothing is assumed about the application: the step of an input covers every state and every argument.
 """
 
 from __future__ import annotations

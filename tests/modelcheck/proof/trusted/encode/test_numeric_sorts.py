@@ -46,7 +46,6 @@ def test_difference_is_compared_with_a_literal_that_the_spec_does_not_contain():
     [
         ("action grow: x := x + 2000\nstep claim: next(x) >= x\n", "more than 300"),
         ("action shrink if x >= 2000: x := x - 2000\nstep claim: next(x) <= x\n", "more than 300"),
-        ("action grow if x < 999999999: x := x + 1\nsafety claim: x <= 999999999\n", "above 100,000"),
         ("define same(n: nat): n\naction grow: x := 1\nleader if x > 0 with token same(signed)\n", "signed number"),
     ],
 )
@@ -68,3 +67,15 @@ on timeout retry: pass
 safety claim: armed(retry) implies has_started and up(self)
 """
     assert prove(api.parse(text), ProofOptions((2, None), search=False)).proved
+
+
+@pytest.mark.parametrize("limit", [21, 70_000, 2**30, 2**63 - 2])
+def test_large_literal_is_encoded_by_its_order(limit):
+    text = TEXT + f"input store(n: nat) if n < {limit}: x := n + 1\nsafety claim: x <= {limit}\n"
+    assert_refuted_for_any_size(api.parse(text.replace("n <", "n <=")), api.parse(text))
+
+
+@pytest.mark.parametrize("gap", [2, 3, 4, 1_000])
+def test_numbers_between_large_literals_exist(gap):
+    text = TEXT + "input store(n: nat) if n > 70000 and n < {}: x := 1\nsafety claim: x == 0\n"
+    assert_refuted_for_any_size(api.parse(text.format(70_000 + gap)), api.parse(text.format(70_001)))
