@@ -21,7 +21,8 @@ def run(
     if function is None:
         return f"LABEL({label}); commit_{kind_name(kind)}(w, from, {base}, me, y, nothing, {step});"
     # The random walks weigh a step by its event and its process. See `model_move` in search.h.
-    event = 2 * [item.name for item in context.functions()].index(function.name) + name.startswith("message_")
+    names = [*(item.name for item in context.functions()), function.name]  # A product of two specs adds its own.
+    event = 2 * names.index(function.name) + name.startswith("message_")
     process = f"{sum(context.model.sizes[:index])} + me"
     extra = "".join(f", {argument}" for argument in arguments)
     return f"LABEL_EVENT({label}, {event}, {process}); {function.name}(w, from, {base}, y, me, {step}{extra});"
