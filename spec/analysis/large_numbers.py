@@ -11,6 +11,7 @@ from oneleader.spec.types import IntType
 def find_large_number(protocol: ir.Protocol, limit: int) -> tuple[int, Span] | None:
     """Return the first literal, initial value or end of a range whose magnitude reaches a limit, and where it is."""
     span = NOWHERE
+    number: object
     code = protocol.routines, protocol.definitions, protocol.properties, protocol.leader
     for node in walk_nodes((protocol.kinds, protocol.messages, code)):
         span = getattr(node, "span", span)

@@ -70,7 +70,8 @@ def _iter_copies(spec: Declarations, node: object) -> Iterator[tuple[syntax.Expr
     if isinstance(node, syntax.AssignStatement) and is_unambiguous(spec, node.target.text):
         value = node.value
         operands = value.arguments if isinstance(value, syntax.CallOf) and value.function.text == "max" else (value,)
-        yield from ((operand, [(None, node.target.text)]) for operand in operands)
+        for operand in operands:
+            yield operand, [(None, node.target.text)]
     elif isinstance(node, syntax.CallStatement):
         procedure = spec.procedures[node.procedure.text]
         for value, parameter in zip(node.arguments, procedure.parameters, strict=True):

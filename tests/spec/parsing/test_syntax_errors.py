@@ -149,7 +149,7 @@ MISTAKES = {
     "a blank that is none": START + "    term :=\u00a01\n",
     "a zero byte": "protocol ra\x00ft\n",
     "a currency sign": START + "    $term := 1\n",
-    "the number is too large": START + "    term := 10000000000\n",
+    "the number is too large": START + "    term := 100000000000000000000\n",
     "nested too deep": "safety fine: " + "(" * 200 + "a" + ")" * 200 + "\n",
     "an empty file": "",
     "a file of comments": "# protocol raft\n\n# to be written\n",
