@@ -237,7 +237,9 @@ def test_upgrade_names_the_input_as_the_specs_do(options: tuple[str, ...], tmp_p
     new.write_text(edit_spec(CORDON, ("cordoned := on_off", "cordoned := not on_off")))
     result = run_cli("upgrade", old, new, *options, "--json")
     assert result.returncode == HOLDS
-    assert json.loads(result.stdout)["needs"] == [{"inputs": ["cordon"], "old_messages": False, "certain": True}]
+    (need,) = json.loads(result.stdout)["needs"]
+    assert all(call.startswith("cordon(") for call in need.pop("calls", []))
+    assert need == {"inputs": ["cordon"], "old_messages": False, "certain": True}
     assert "`cordon`" in run_cli("upgrade", old, new, *options).stdout.splitlines()[-1]
 
 
@@ -247,7 +249,8 @@ def test_compare_names_the_input(tmp_path: Path) -> None:
     arguments = ("compare", spec, "--nodes", "2", "--trials", "1", "--no-prove")
     (size,) = json.loads(run_cli(*arguments, "--json").stdout)["sizes"]
     needs = [{"inputs": ["cordon"], "old_messages": False, "certain": True}]
-    assert size["crashes"]["scenarios"][0]["needs"] == needs and size["check"]["needs"] == {"somebody_leads": needs}
+    assert size["crashes"]["scenarios"][0]["needs"] == needs
+    assert size["check"]["needs"] == {"somebody_leads": [{**needs[0], "calls": ["cordon(false)"]}]}
     assert any("failures tolerated" in line and "`cordon`" in line for line in run_cli(*arguments).stdout.splitlines())
 
 
