@@ -13,6 +13,7 @@ from tests.support.waiting import eventually
 pytestmark = pytest.mark.slow
 
 WARNINGS = {"action": "actions = ", "up_to_date": "confirm-restored"}
+UPGRADE_WARNINGS = {**WARNINGS, "full_disk": "`disk_used`"}
 
 
 def run_step(directory, *arguments):
@@ -26,7 +27,8 @@ def build(directory, recipe, spec, *options):
     out = directory / f"{spec}-dist"
     done = run_step(directory, "bundle", f"{spec}.elect", "--name", "elector", "--out", out, *options)
     warnings = [line for line in done.stderr.splitlines() if "warning" in line]
-    assert [WARNINGS.get(recipe, "") in line for line in warnings] == ([True] if recipe in WARNINGS else []), warnings
+    expected = UPGRADE_WARNINGS if "--upgrades" in options else WARNINGS
+    assert [expected.get(recipe, "") in line for line in warnings] == ([True] if recipe in expected else []), warnings
     (wheel,) = out.iterdir()
     return ["env", f"PYTHONPATH={wheel}", sys.executable, "-m", "elector"], done.stdout
 
