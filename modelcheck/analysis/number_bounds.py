@@ -16,6 +16,7 @@ If it is only compared with constants, a search tries only the values around the
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import TypeVar, assert_never
 
@@ -102,6 +103,15 @@ def _choose_arguments(place: tuple[str, str], cap: int, ranges: _Ranges) -> tupl
     covered = thresholds.in_handlers if ranges.limits.keys().isdisjoint(uses.variables) else thresholds.everywhere
     is_worthwhile = cap > MAX_TRIED_THRESHOLD + 1 and cap > max(covered, default=0)
     return list_values_around(thresholds.everywhere, cap) if is_worthwhile else ()
+
+
+def list_caps_of_checks(protocol: Protocol) -> list[Caps]:
+    """Return the caps of each valid row of the spec's checks, at its first size."""
+    caps = []
+    for row in (row for check in protocol.checks for row in check.rows):
+        with suppress(SpecError):  # The check reports this when it runs.
+            caps.append(compute_caps(protocol, row.sizes[0], row.bounds))
+    return caps
 
 
 def list_inferred_bounds(protocol: Protocol, row: ir.Row) -> tuple[ir.Bound, ...]:

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps
+from oneleader.modelcheck.analysis.number_bounds import list_caps_of_checks
 from oneleader.modelcheck.source_check.result import report_mismatch
 from oneleader.modelcheck.source_check.text.arguments import derive_arguments, is_unambiguous
 from oneleader.modelcheck.source_check.text.declarations import Declarations
@@ -19,7 +19,6 @@ from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.analysis.own_quorum import find_local_quorum
-from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
 from oneleader.spec.traversal import find_nodes, walk_nodes, walk_with_callees
 from oneleader.spec.types import kind_of
@@ -58,11 +57,7 @@ def _iter_argument_facts(spec: Declarations, protocol: ir.Protocol) -> Iterator[
         for parameter in item.parameters
         if isinstance(parameter, syntax.Parameter) and holds_nat(parameter.type) and item.head in kinds
     }
-    for row in (row for check in protocol.checks for row in check.rows if parameters):
-        try:
-            caps = compute_caps(protocol, row.sizes[0], row.bounds)
-        except SpecError:  # The check reports this when it runs.
-            continue
+    for caps in list_caps_of_checks(protocol) if parameters else ():
         limits = {name: limit for (_, name), limit in caps.attainable.items() if is_unambiguous(spec, name)}
         for place in sorted(parameters.keys() - caps.declared.keys()):
             least, values = derive_arguments(spec, *parameters[place], limits)
