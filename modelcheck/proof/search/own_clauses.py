@@ -121,14 +121,15 @@ def prove_with_own_clauses(attempts: Attempts, run: RunContext, hints: SolverHin
 def _find_implied_properties(attempts: Attempts, run: RunContext) -> set[str]:
     """Return the `safety` properties that follow from clauses about quorums, and so need not be part of the invariant.
 
-    For any number of processes, the solver often fails to show that a step preserves such a property, because it would
+    With many processes, the solver often fails to show that a step preserves such a property, because it would
     have to repeat the argument about quorums.
     """
     protocol = attempts.protocol
     safety = frozenset(claim.name for claim in protocol.properties if claim.kind is PropertyKind.SAFETY)
     invariants = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT)
     called = (node.definition for node in walk_with_callees(protocol, invariants) if isinstance(node, Apply))
-    if None not in attempts.options.sizes or not safety or all(name.partition(":")[0] != QUORUM for name in called):
+    is_small = all(size is not None and size <= FIRST_SIZE for size in attempts.options.sizes)
+    if is_small or not safety or all(name.partition(":")[0] != QUORUM for name in called):
         return set()
     setting = make_setting(protocol, FIRST_SIZE, attempts.assumptions)
     setting = replace(setting, goals=frozenset(filter(setting.is_goal, safety)))

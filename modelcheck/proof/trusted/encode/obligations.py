@@ -38,6 +38,7 @@ from oneleader.modelcheck.proof.trusted.encode.claims import (
 )
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.instance_hints import apply_instance_hints
+from oneleader.modelcheck.proof.trusted.encode.instances import apply_hint
 from oneleader.modelcheck.proof.trusted.encode.literals import Literals, collect_literals, merge_literals
 from oneleader.modelcheck.proof.trusted.encode.logic import number as literal
 from oneleader.modelcheck.proof.trusted.encode.member_majorities import list_kinds_with_majorities
@@ -320,6 +321,11 @@ def _render_goal_query(
     negated = negate_goals((goal,))
     lines = [f"\n{format_comment(f'goal: {goal.name}: {goal.text}')}{BEGIN}\n"]
     formulas = {hypothesis.name: hypothesis.formula for hypothesis in obligation.hypotheses}
+    selected = {name: formula for name, formula in formulas.items() if name in (uses or ())}
+    if (query := apply_hint(setting, uses or (), obligation.unit, goal.formula, list(selected.values()))) is not None:
+        lines.append(format_comment(f"instances of {', '.join(('the negated goal', *selected))}"))
+        lines += (f"(declare-const {term.name} {format_sort(setting, term.sort)})\n" for term in query.list_constants())
+        return "".join((*lines, *map(printer.render_assertion, query.assertions), "(check-sat)\n(pop 1)\n")), []
     further, instances = apply_instance_hints(setting, uses or (), formulas, goal.formula, negated.constants)
     constants = (*negated.constants, *further)
     lines += [f"(declare-const {term.name} {format_sort(setting, term.sort)})\n" for term in constants]

@@ -9,6 +9,7 @@ from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.proof.trusted.encode.alternation import has_quorum_alternation, only_denies_quorums
 from oneleader.modelcheck.proof.trusted.encode.obligations import AT_GOAL_SUFFIX, EVERYWHERE_SUFFIX, Obligation, Uses
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT
+from oneleader.modelcheck.proof.trusted.solving.generalization import retry_with_instances
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem, SizeProof
 from oneleader.modelcheck.proof.trusted.solving.size_solver import (
     FIRST_ATTEMPT_SECONDS,
@@ -18,6 +19,7 @@ from oneleader.modelcheck.proof.trusted.solving.size_solver import (
     prove_size,
     solve_obligations,
 )
+from oneleader.modelcheck.proof.trusted.solving.small_cores import SMALL_SIZE, can_find_small_cores
 from oneleader.modelcheck.proof.trusted.solving.solver_queue import SolverQueue
 
 GUIDED_TOTAL_TIME_FACTOR = 10
@@ -33,11 +35,17 @@ def retry_any_size(
     """
     any_size = covered[0]
     proof = proofs[None]
+    if cores := next((proofs[item.size].uses for item in covered[1:] if _has_small_cores(item, proofs)), None):
+        proof = retry_with_instances(queue, any_size, proof, cores)
     budget = CpuBudget(GUIDED_TOTAL_TIME_FACTOR * queue.seconds)
     for item in covered[1:]:
         if not proof.proved and item.size in proofs and proofs[item.size].proved:
             proof = _retry_with_minimal_cores(queue, any_size, proof, item, proofs[item.size].uses, budget)
-    return proof if proof.proved else prove_size(queue, any_size, proof.uses)
+    return proof if proof.proved else replace(prove_size(queue, any_size, proof.uses), suspects=proof.suspects)
+
+
+def _has_small_cores(size: SizeProblem, proofs: Mapping[int | None, SizeProof]) -> bool:
+    return size.size in proofs and (size.size or 0) >= SMALL_SIZE and can_find_small_cores(size)
 
 
 def find_refuted_goals(proofs: Mapping[int | None, SizeProof]) -> set[tuple[str, str]]:

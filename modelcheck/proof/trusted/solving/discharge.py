@@ -2,7 +2,8 @@
 
 The first size (any number of processes, if requested) is solved with all hypotheses, and the solver returns an unsat
 core. The other sizes use only the hypotheses of that core, which is faster and gives more readable queries. They fall
-back to all hypotheses if the core is insufficient. If that first size takes long, it is postponed.
+back to all hypotheses if the core is insufficient. If that first size takes long, it is postponed, and three processes
+supply the cores instead. They always do if a clause tests a quorum for every message.
 
 If inference has supplied the hypotheses, the fixed sizes come first. Z3 refutes a false goal quickly at a fixed size,
 but runs until its time limit for any number of processes.
@@ -13,6 +14,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
+from dataclasses import replace
 
 from oneleader.modelcheck.base.budgets import ANY_SIZE_HEAD_START_SECONDS
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
@@ -27,9 +29,10 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import (
     Uses,
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
-from oneleader.modelcheck.proof.trusted.scope import describe_sizes
+from oneleader.modelcheck.proof.trusted.scope import describe_sizes, expand_size
 from oneleader.modelcheck.proof.trusted.solvers import Z3Pool, open_z3_pool
 from oneleader.modelcheck.proof.trusted.solving.any_size_retry import find_refuted_goals, retry_any_size
+from oneleader.modelcheck.proof.trusted.solving.generalization import try_cores
 from oneleader.modelcheck.proof.trusted.solving.size_problem import (
     SizeProblem,
     SizeProof,
@@ -37,6 +40,7 @@ from oneleader.modelcheck.proof.trusted.solving.size_problem import (
     describe_unsupported,
 )
 from oneleader.modelcheck.proof.trusted.solving.size_solver import FIRST_ATTEMPT_SECONDS, UsedHypotheses, prove_size
+from oneleader.modelcheck.proof.trusted.solving.small_cores import SMALL_SIZE, can_find_small_cores, find_small_cores
 from oneleader.modelcheck.proof.trusted.solving.solver_queue import SolverQueue
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.spec.protocol import Constant
@@ -75,6 +79,13 @@ def discharge(
     """
     complete = {proof.size: proof for proof in earlier if proof.proved}
     size_problems = [SizeProblem(size, setting, clauses, complete.get(size)) for size, setting in settings.items()]
+    wants_cores = needs is None and not complete and all(map(can_find_small_cores, size_problems))
+    has_larger = any(size is None or size > SMALL_SIZE for size in settings)
+    starts_small = wants_cores and any(problem.has_quorums_of_messages for problem in size_problems[:1])
+    if starts_small and has_larger and SMALL_SIZE not in settings:
+        first = size_problems[0].setting
+        small = replace(first, sizes=expand_size(first.protocol, SMALL_SIZE))
+        size_problems.insert(0, SizeProblem(SMALL_SIZE, small, clauses))
     refusals = {}
     for size_problem in size_problems:
         run.check()
@@ -97,16 +108,24 @@ def discharge(
             guide = (hinted if is_general else uses) if needs is None else choose_hypotheses(size_problem, needs)
             for name, goal_uses in (*(hinted.items() if needs else ()), *size_problem.proved_earlier.items()):
                 guide[name] = {**guide.get(name, {}), **goal_uses}
-            proof = proofs[size_problem.size] = prove_size(queue, size_problem, guide, refuted)
+            if size_problem.size == SMALL_SIZE and wants_cores and (has_larger or starts_small):
+                for name, cores in find_small_cores(queue, size_problem, guide).items():
+                    guide[name] |= cores
+            if is_general and starts_small and SMALL_SIZE in proofs:
+                proof = try_cores(queue, size_problem, proofs[SMALL_SIZE].uses, guide, refuted)
+            else:
+                proof = prove_size(queue, size_problem, guide, refuted)
+            proofs[size_problem.size] = proof
         except UnprovableError as problem:  # Some formulas fail only when they are rendered.
             refusals[size_problem.size] = describe_unsupported(problem, size_problem.setting.protocol)
             return
         for name, goal_uses in proof.uses.items():
             uses[name] = {**goal_uses, **uses[name]}
-        on_solved(proof)
-        run.report(_describe_progress(size_problem, proof))
+        if size_problem.size in settings:
+            on_solved(proof)
+            run.report(_describe_progress(size_problem, proof))
 
-    if needs is None and covered[1:] and covered[0].size is None:
+    if needs is None and not starts_small and covered[1:] and covered[0].size is None:
         with suppress(OutOfTimeError), open_z3_pool(run.within_cpu(ANY_SIZE_HEAD_START_SECONDS)) as pool:
             solve(pool, covered[0])
     with open_z3_pool(run) as pool:

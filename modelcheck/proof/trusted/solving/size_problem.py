@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import field, replace
 from functools import cached_property
 
@@ -30,8 +30,10 @@ from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, open_z3_pool, strip_push_pop, z3_answers
 from oneleader.modelcheck.search.models import describe_given_constants
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
+from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import PropertyKind, Protocol
+from oneleader.spec.protocol import Apply, MessageQuantification, PropertyKind, Protocol
+from oneleader.spec.traversal import walk_nodes, walk_with_callees
 
 
 @immutable
@@ -56,6 +58,10 @@ class ObligationResult:
         """The goals that are not proved."""
         return tuple(goal for goal, answer in zip(self.file.goals, self.answers, strict=True) if answer != UNSAT)
 
+    def iter_answers(self) -> Iterator[tuple[str, str]]:
+        """Yield each goal with its answer."""
+        return zip(self.file.goals, self.answers, strict=True)
+
 
 def combine_answers(answers: Collection[str]) -> str:
     """Combine answers: `sat` takes precedence, and the result is `unsat` only if all answers are."""
@@ -78,6 +84,8 @@ class SizeProof:
     uses: Mapping[str, Uses] = field(default_factory=dict)
     is_unsupported: bool = False
     """Whether the size was refused because the encoding does not support the spec."""
+    suspects: Mapping[tuple[str, str], str] = field(default_factory=dict)
+    """For some undecided obligations and goals, the clause whose instances have kept producing new terms."""
 
     @property
     def proved(self) -> bool:
@@ -147,6 +155,15 @@ class SizeProblem:
     def has_many_messages(self) -> bool:
         """Whether the size is fixed and there are too many possible messages to enumerate."""
         return self.setting.carries_sets and not self.setting.any_number
+
+    @cached_property
+    def has_quorums_of_messages(self) -> bool:
+        """Whether a clause tests a quorum for every message of a type. It has too many instances to try them all."""
+        protocol = self.setting.protocol
+        clauses = tuple(claim for claim in protocol.properties if claim.name in self.clauses)
+        bodies = tuple(node.body for node in walk_nodes(clauses) if isinstance(node, MessageQuantification))
+        called = (node.definition for node in walk_with_callees(protocol, bodies) if isinstance(node, Apply))
+        return any(name.partition(":")[0] == QUORUM for name in called)
 
     def text_alone(self, name: str, goal: str) -> str:
         """Render one goal with all hypotheses as a standalone script."""

@@ -153,7 +153,7 @@ def _solve_with_all_hypotheses(
     def record(name: str, goals: list[str], future: Future[Solution]) -> None:
         for goal, (answer, core) in zip(goals, pad_answers(queue.wait(future)[0], len(goals)), strict=True):
             if answer == UNSAT:
-                uses.setdefault(name, {})[goal] = _parse_core(core)
+                uses.setdefault(name, {})[goal] = parse_core(core)
                 open_goals.pop((name, goal), None)
             else:
                 open_goals[name, goal] = answer
@@ -205,7 +205,7 @@ def _solve_with_all_hypotheses(
     return uses, open_goals
 
 
-def _parse_core(core: Iterable[str]) -> tuple[str, ...]:
+def parse_core(core: Iterable[str]) -> tuple[str, ...]:
     """Return the hypothesis names in an unsat core.
 
     A hypothesis that was used only at a literal fencing token is also listed whole, for use at a fixed size.
