@@ -14,7 +14,7 @@ from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
 from tests.paths import ROOT
 
-pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 
 def run_walks(limits: Limits, seed: int = 1, walks: int = 100) -> WalkResult:
@@ -59,7 +59,6 @@ def test_coarsest_view_holds_application_data_alone() -> None:
     assert with_election - data == {"term", "voted_for", "role"}
 
 
-@pytest.mark.slow
 def test_walks_find_bug_that_needs_four_elections() -> None:
     text = (ROOT / "bench/bugs/old_term_commit.elect").read_text(encoding="utf-8")
     explorer = compile_walker(models.model(text, (3,), {"term": 4}), Reductions())
