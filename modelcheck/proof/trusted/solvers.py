@@ -318,12 +318,13 @@ def cvc5_version() -> str:
 CVC5_OPTIONS: tuple[dict[str, str], ...] = (
     {"prenex-quant": "none"},
     {"enum-inst": "true", "e-matching": "false"},  # It decides most of what the first leaves open, and quickly.
+    {"cond-var-split-quant": "off"},  # Splitting a clause at `x == y` can leave it without a pattern to match.
     {},
     {"finite-model-find": "true"},
     {"mbqi": "true"},
 )
 CVC5_STRATEGIES: tuple[tuple[float, dict[str, str]], ...] = tuple(
-    (share, options) for share in (0.005, 0.195) for options in CVC5_OPTIONS
+    (share, options) for share in (0.005, 0.16) for options in CVC5_OPTIONS
 )
 """The (fraction of the time limit, options) pairs that cvc5 tries in turn on each query, until one gives an answer."""
 CVC5_BRIEF_SECONDS = 0.1
