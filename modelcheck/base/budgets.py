@@ -33,8 +33,6 @@ GENERALIZED_SECONDS = 15.0
 """The extension of a stored proof from fixed sizes to any number, for which a new search is often faster."""
 ANY_SIZE_HEAD_START_SECONDS = 15.0
 """How long the fixed sizes wait for the hypotheses that the proof for any number of processes uses."""
-INSTANCE_SEARCH_SECONDS = 20.0
-"""The search for the instances that prove one goal for any number of processes."""
 LONG_CLAUSE_SEARCH_SECONDS = 120.0
 """A search with longer clauses."""
 FALLBACK_PATIENCE_SECONDS = 8.0

@@ -11,6 +11,7 @@ from oneleader.modelcheck.proof.explain.caveats import list_assumptions, list_ga
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.explain.findings import Announcement, list_proved_names
 from oneleader.modelcheck.proof.explain.lease_advice import describe_lease_templates, iter_clock_advice, lacks_invariant
+from oneleader.modelcheck.proof.explain.undecided_goals import iter_rewriting_advice
 from oneleader.modelcheck.proof.explain.wording import (
     describe_guarantees,
     describe_restriction,
@@ -373,6 +374,7 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None, found_count: in
             for obligation in size.answers
         ):
             yield "Allow more time for each solver query with --time."
+        yield from iter_rewriting_advice(part)
         if part.unproved or (found_count and any(size.refused == NOT_FINISHED for size in part.sizes)):
             yield from _describe_missing_clause(proof, failure, found_count)
         is_lease = part.original.timed and lacks_invariant(part)

@@ -15,11 +15,12 @@ from oneleader.modelcheck.proof.trusted.solving.size_solver import (
     FIRST_ATTEMPT_SECONDS,
     GUIDED_SECONDS,
     QUICK_QUERY_SECONDS,
+    SMALL_SIZE,
     is_proved_from,
     prove_size,
     solve_obligations,
 )
-from oneleader.modelcheck.proof.trusted.solving.small_cores import SMALL_SIZE, can_find_small_cores
+from oneleader.modelcheck.proof.trusted.solving.small_cores import can_find_small_cores
 from oneleader.modelcheck.proof.trusted.solving.solver_queue import SolverQueue
 
 GUIDED_TOTAL_TIME_FACTOR = 10

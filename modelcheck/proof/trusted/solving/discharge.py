@@ -39,8 +39,13 @@ from oneleader.modelcheck.proof.trusted.solving.size_problem import (
     describe_disjoint_quorums,
     describe_unsupported,
 )
-from oneleader.modelcheck.proof.trusted.solving.size_solver import FIRST_ATTEMPT_SECONDS, UsedHypotheses, prove_size
-from oneleader.modelcheck.proof.trusted.solving.small_cores import SMALL_SIZE, can_find_small_cores, find_small_cores
+from oneleader.modelcheck.proof.trusted.solving.size_solver import (
+    FIRST_ATTEMPT_SECONDS,
+    SMALL_SIZE,
+    UsedHypotheses,
+    prove_size,
+)
+from oneleader.modelcheck.proof.trusted.solving.small_cores import can_find_small_cores, find_small_cores
 from oneleader.modelcheck.proof.trusted.solving.solver_queue import SolverQueue
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.spec.protocol import Constant

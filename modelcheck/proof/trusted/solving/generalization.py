@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from oneleader.modelcheck.base.budgets import INSTANCE_SEARCH_SECONDS
 from oneleader.modelcheck.proof.trusted.encode.alternation import has_quorum_alternation
 from oneleader.modelcheck.proof.trusted.encode.obligations import EVERYWHERE_SUFFIX, Uses
 from oneleader.modelcheck.proof.trusted.parallel import map_forked
@@ -62,7 +61,7 @@ def retry_with_instances(
 ) -> SizeProof:
     """Search for the instances that prove each open goal, among the clauses of its core and then among all."""
     obligations = {item.name: item for item in size.obligations}
-    run, seconds = queue.pool.run, min(queue.seconds, INSTANCE_SEARCH_SECONDS)
+    run, seconds = queue.pool.run, 2 * queue.seconds
 
     def search(names: tuple[str, str]) -> InstanceResult:
         obligation, core = obligations[names[0]], cores[names[0]][names[1]]

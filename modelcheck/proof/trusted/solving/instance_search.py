@@ -32,10 +32,10 @@ from oneleader.spec.immutable import immutable
 
 MAX_STEPS = 4000
 """The limit of the instances and witnesses, and so of the size of the resulting query."""
-MAX_EXCEPTIONS, MAX_INSTANCES = 200, 3
+MAX_EXCEPTIONS, MAX_INSTANCES = 200, 6
 """The violations of one quantifier in one model that are considered, and how many of them become instances."""
-EAGER_GENERATIONS = 3
-"""The length of a chain of witnesses beyond which another hypothesis gets its turn."""
+EAGER_GENERATIONS = (1, 3)
+"""The length of a chain of witnesses beyond which another hypothesis gets its turn, in each attempt."""
 
 
 @immutable
@@ -50,21 +50,24 @@ def find_instances(
     setting: Setting, obligation: Obligation, goal: Goal, seconds: float, run: RunContext
 ) -> InstanceResult:
     """Search for at most `seconds` of CPU time. Raises like `run.check`."""
-    search = _Search(setting, obligation, goal, run.within_cpu(seconds))
-    try:
-        return search.run()
-    except (OutOfTimeError, UndecidedError):
-        run.check()
-        return InstanceResult(suspect=search.name_suspect())
-    except ValueError:  # A quantifier cannot be instantiated.
-        return InstanceResult()
+    result = InstanceResult()
+    for generations in EAGER_GENERATIONS:
+        search = _Search(setting, obligation, goal, generations, run.within_cpu(seconds / len(EAGER_GENERATIONS)))
+        try:
+            return search.run()
+        except (OutOfTimeError, UndecidedError):
+            run.check()
+            result = InstanceResult(suspect=search.name_suspect())
+        except ValueError:  # A quantifier cannot be instantiated.
+            break
+    return result
 
 
 class _Search:
     """The steps so far. `_origins` maps each term and quantifier to the number of the assertion that introduced it."""
 
-    def __init__(self, setting: Setting, obligation: Obligation, goal: Goal, run: RunContext) -> None:
-        self._setting, self._run = setting, run
+    def __init__(self, setting: Setting, obligation: Obligation, goal: Goal, generations: int, run: RunContext) -> None:
+        self._setting, self._eager_generations, self._run = setting, generations, run
         self._premises = list_premises(setting, obligation.unit, goal.formula)
         self._hypotheses = dict(enumerate(obligation.hypotheses, len(self._premises)))
         formulas = [*self._premises, *(item.formula for item in obligation.hypotheses)]
@@ -141,7 +144,7 @@ class _Search:
             if not is_nested:
                 return steps
             postponed = [step for step in steps if self._find_generation(step) == self._find_generation(oldest)]
-            if self._find_generation(oldest) <= EAGER_GENERATIONS:
+            if self._find_generation(oldest) <= self._eager_generations:
                 break
         return postponed
 

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import replace
 
+from oneleader.modelcheck.proof.trusted.encode.instances import HINT_PREFIX
 from oneleader.modelcheck.proof.trusted.encode.obligations import (
     AT_GOAL_SUFFIX,
     AT_TOKEN_SUFFIX,
@@ -31,6 +32,11 @@ GUIDED_SECONDS = 5.0
 """The time limit of a query with few hypotheses."""
 QUICK_QUERY_SECONDS = 1.0
 """The time limit of a query that is answered either quickly or not at all."""
+INCREMENTAL_SECONDS = 0.3
+"""The time limit of a query in a shared script, if it can be repeated alone."""
+SMALL_SIZE = 3
+"""The size at which the solver copes with all hypotheses."""
+CAUTIOUS_SETTINGS = (":qi.eager_threshold 2.0", ":mbqi false")
 UsedHypotheses = dict[str, dict[str, tuple[str, ...]]]
 OpenGoals = dict[tuple[str, str], str]
 """By obligation and goal: the hypotheses that were used, and the answers for the unproved goals."""
@@ -196,6 +202,8 @@ def _solve_with_all_hypotheses(
                 uses.setdefault(obligation.name, {})[goal.name] = names
                 del open_goals[obligation.name, goal.name]
         return uses, open_goals
+    if size.has_quorums_of_messages and (size.size or 0) > SMALL_SIZE:
+        return uses, open_goals  # Expanding their quantifiers would take minutes.
     retries = [
         (obligation.name, [goal.name], queue.submit(size.text_alone(obligation.name, goal.name)))
         for obligation, goal in undecided
@@ -223,10 +231,22 @@ def is_proved_from(
     seconds: float | None = None,
 ) -> bool:
     """Return whether a goal follows from these hypotheses, and record it if so."""
-    responses, _ = queue.wait(queue.submit(strip_push_pop(size.text(obligation, {goal: hypotheses}, [goal])), seconds))
+    text = strip_push_pop(size.text(obligation, {goal: hypotheses}, [goal]))
+    has_instances = any(name.startswith(HINT_PREFIX) for name in hypotheses)
+    responses, _ = _solve_alone(_limit_queries(queue, seconds or queue.seconds), text, is_cautious=has_instances)
     if is_proved := [answer for answer, _ in responses] == [UNSAT]:
         size.proved_alone.add((obligation.name, goal, hypotheses))
     return is_proved
+
+
+def _solve_alone(queue: SolverQueue, text: str, *, is_cautious: bool) -> Solution:
+    """Solve a script with one query. If the attempt `is_cautious`, settings that create fewer instances come first."""
+    for setting in CAUTIOUS_SETTINGS if is_cautious else ():
+        variant = text.replace("\n(check-sat)\n", f"\n(check-sat-using (using-params smt {setting}))\n")
+        solution = queue.wait(queue.submit(variant, queue.seconds / 3))
+        if solution[0] == [(UNSAT, ())]:
+            return solution
+    return queue.wait(queue.submit(text))
 
 
 def solve_obligations(
@@ -253,7 +273,9 @@ def solve_obligations(
                 answered[obligation.name, goal] = UNSAT
         goals = [goal for goal in file.goals if (obligation.name, goal) not in answered]
         text = file.text if len(goals) == len(file.goals) else size.text(obligation, uses[obligation.name], goals)
-        pending.append((file, goals, None if file.text in known else queue.submit(text, reuses_context=is_easy)))
+        # Among such clauses, a goal that is slow in incremental mode is usually quick in a script of its own.
+        limit = INCREMENTAL_SECONDS if size.has_quorums_of_messages and len(goals) > 1 else None
+        pending.append((file, goals, None if file.text in known else queue.submit(text, limit, reuses_context=is_easy)))
     results = []
     for file, goals, future in pending:
         if future is None:
@@ -263,7 +285,8 @@ def solve_obligations(
         new = dict(zip(goals, (answer for answer, _ in pad_answers(responses, len(goals))), strict=True))
         for goal in goals if len(goals) > 1 else ():
             if new[goal] in UNDECIDED:
-                ((new[goal], _), *_), more = queue.wait(queue.submit(extract_query(file.text, file.goals.index(goal))))
+                text = extract_query(file.text, file.goals.index(goal))
+                ((new[goal], _), *_), more = _solve_alone(queue, text, is_cautious=size.has_quorums_of_messages)
                 seconds += more
         answers = tuple(new.get(goal) or answered[file.name, goal] for goal in file.goals)
         results.append(ObligationResult(file, answers, seconds))

@@ -12,12 +12,11 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import Obligation, Us
 from oneleader.modelcheck.proof.trusted.parallel import map_forked
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, open_z3_pool, strip_push_pop
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem
-from oneleader.modelcheck.proof.trusted.solving.size_solver import QUICK_QUERY_SECONDS, UsedHypotheses, parse_core
+from oneleader.modelcheck.proof.trusted.solving.size_solver import INCREMENTAL_SECONDS, UsedHypotheses, parse_core
 from oneleader.modelcheck.proof.trusted.solving.solver_queue import SolverQueue, pad_answers
 
-SMALL_SIZE = 3
-MIN_DELETION_SECONDS = 0.3
-"""The least time for a query without one clause of a core. It may always take as long as the query with that clause."""
+DELETION_SECONDS, CLAUSES_PER_DOUBLING = 0.1, 4
+"""The time for a query without one clause of a core. Like the solver's needs, it grows with the remaining clauses."""
 
 
 def can_find_small_cores(size: SizeProblem) -> bool:
@@ -45,7 +44,7 @@ def find_small_cores(queue: SolverQueue, size: SizeProblem, known: Mapping[str, 
             if goals := list_remaining(obligation):
                 uses = {goal: tuple(item for item in formulas if item == goal or item not in omitted) for goal in goals}
                 text = size.text(obligation, uses, goals, cores=True)
-                pending.append((name, goals, queue.submit(text, QUICK_QUERY_SECONDS / 2)))
+                pending.append((name, goals, queue.submit(text, INCREMENTAL_SECONDS)))
         for name, goals, future in pending:
             answers = zip(goals, pad_answers(queue.wait(future)[0], len(goals)), strict=True)
             cores[name] |= {goal: parse_core(core) for goal, (answer, core) in answers if answer == UNSAT}
@@ -64,20 +63,21 @@ def find_small_cores(queue: SolverQueue, size: SizeProblem, known: Mapping[str, 
 def minimize_core(
     queue: SolverQueue, size: SizeProblem, obligation: Obligation, goal: str, hypotheses: Sequence[str]
 ) -> tuple[str, ...] | None:
-    """Delete one clause at a time, from the last to the first. Return None if the goal is not proved at all."""
+    """Delete one clause at a time. Return None if the goal is not proved at all."""
 
-    def solve(names: Sequence[str], limit: float) -> tuple[tuple[str, ...] | None, float]:
+    def solve(names: Sequence[str], limit: float) -> tuple[str, ...] | None:
         text = strip_push_pop(size.text(obligation, {goal: tuple(names)}, [goal], cores=True))
-        responses, seconds = queue.wait(queue.submit(text, limit))
-        ((answer, labels),) = pad_answers(responses, 1)
-        return parse_core(labels) if answer == UNSAT else None, seconds
+        ((answer, labels),) = pad_answers(queue.wait(queue.submit(text, limit))[0], 1)
+        return parse_core(labels) if answer == UNSAT else None
 
-    core, seconds = solve(hypotheses, queue.seconds)
-    for name in reversed(size.clauses):
-        if core is not None and name in core and name != goal:
-            smaller, used = solve([other for other in core if other != name], max(seconds, MIN_DELETION_SECONDS))
-            if smaller is not None:
-                core, seconds = smaller, used
+    core = solve(hypotheses, queue.seconds)
+    background = [name for name in hypotheses if name not in size.clauses]
+    # Short clauses overlap the most, so deleting them first soon makes the queries faster.
+    for hypothesis in sorted(obligation.hypotheses, key=lambda item: len(item.text)):
+        clauses = [name for name in core or () if name in size.clauses]
+        if hypothesis.name in clauses and hypothesis.name != goal:
+            clauses.remove(hypothesis.name)
+            core = solve([*background, *clauses], DELETION_SECONDS * 2 ** (len(clauses) / CLAUSES_PER_DOUBLING)) or core
     return core
 
 
