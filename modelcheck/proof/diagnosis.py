@@ -99,7 +99,9 @@ class Examination:
             def restore(proof: Proof) -> Proof:
                 return _set_original(proof, protocol, FoundClauses(clauses, found.network))
 
-            options = replace(options, search=False, network=found.network, observer=options.observer.convert(restore))
+            options = replace(
+                options, search=False, inherited=(), network=found.network, observer=options.observer.convert(restore)
+            )
             return restore(self._prove(append_clauses(protocol, clauses), options, limited))
 
         reduced = prove_without(
@@ -125,7 +127,10 @@ def check_own_clauses(protocol: Protocol, options: ProofOptions, run: RunContext
     size, assumptions = _choose_trial_size(options), resolve_assumptions(protocol, options.network, options.faults)
     claims = make_setting(protocol, size, assumptions).protocol.properties
     names = [claim.name for claim in claims if claim.kind in IN_EVERY_STATE]
-    return check_clauses(make_proof(protocol, names, (), assumptions), size, reversed(names), run)
+    inherited = FoundClauses(options.inherited, assumptions.network)
+    extended = append_clauses(protocol, inherited.declarations)
+    candidate = make_proof(extended, [*names, *(clause.name for clause in options.inherited)], (), assumptions)
+    return check_clauses(_set_original(candidate, protocol, inherited), size, reversed(names), run)
 
 
 def find_quick_counterexample(
@@ -179,7 +184,7 @@ def try_clauses(
 ) -> Proof:
     """Return the proof for one small size from these clauses and the spec's own. Raises SpecError."""
     sizes = (_choose_trial_size(options),)
-    trial = replace(options, sizes=sizes, search=False, network=found.network, observer=Observer())
+    trial = replace(options, sizes=sizes, search=False, inherited=(), network=found.network, observer=Observer())
     return _set_original(prove(append_clauses(protocol, found.declarations), trial, run.quiet()), protocol, found)
 
 

@@ -47,7 +47,7 @@ def _plan_induction(
     """Yield the strategies for one group of properties. `searches` orders the searches for an invariant."""
     options = attempts.options
     if not options.search:
-        yield Strategy("trying the spec's own clauses", own_clauses.prove_with_own_clauses)
+        yield Strategy("trying the spec's own clauses", own_clauses.prove_without_search)
         return
 
     limited: Callable[..., Strategy[Attempts, Proof]] = partial(

@@ -25,7 +25,7 @@ from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.proof import established
 from oneleader.modelcheck.proof.diagnosis import Examination, check_own_clauses, find_quick_counterexample, try_clauses
 from oneleader.modelcheck.proof.explain import counterexamples, large_literals
-from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
+from oneleader.modelcheck.proof.explain.clause_check import ClauseResult, ClauseStatus
 from oneleader.modelcheck.proof.explain.counterexamples import (
     ProofFailure,
     Refutation,
@@ -46,6 +46,7 @@ from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import ProofOptions as ProofOptions
 from oneleader.modelcheck.proof.search.attempts import count_proved_sizes, has_only_fixed_sizes, make_unattempted_proof
 from oneleader.modelcheck.proof.search.inferred_clauses import count_learned
+from oneleader.modelcheck.proof.search.inherited_clauses import find_inherited_clauses
 from oneleader.modelcheck.proof.search.stored_invariants import (
     SolverHints,
     load_previous_invariant,
@@ -83,6 +84,7 @@ class ProofTask:
             unfinished proof is not examined.
         on_clause: Receives the result for each of the user's clauses before the proof. If None, they are not checked.
         purpose: What the command needs besides the safety proof.
+        seems_inductive: Whether that check has refuted none, so that the proof is tried before the random walks.
         verdicts: The verdicts of the spec's checks.
         liveness_failure: A violation of a liveness property, after which only safety is still proved.
         finished_checks: How many of the spec's checks have run.
@@ -107,6 +109,7 @@ class ProofTask:
     show_interim: Callable[[], None] | None = None
     on_clause: Callable[[ClauseResult], None] | None = None
     purpose: Purpose = field(default_factory=Purpose)
+    seems_inductive: bool = False
     verdicts: list[Verdict] = field(default_factory=list)
     liveness_failure: ProofFailure | None = None
     finished_checks: int = 0
@@ -156,16 +159,30 @@ def _has_new_clauses(task: ProofTask) -> bool:
     return task.on_clause is not None and has_clauses and is_manual
 
 
+def _may_inherit_clauses(task: ProofTask) -> bool:
+    has_clauses = any(claim.kind is PropertyKind.INVARIANT for claim in task.protocol.properties)
+    return has_clauses and task.use_stored and (task.options.search or task.protocol is not task.original)
+
+
+def _inherit_clauses(task: ProofTask, run: RunContext) -> Reason:
+    with suppress(MissingSolverError):  # The checks may still refute the spec.
+        task.options = replace(task.options, inherited=find_inherited_clauses(task.protocol, task.options, run))
+    return Reason.INCONCLUSIVE
+
+
 def _check_each_clause(task: ProofTask, run: RunContext) -> Reason:
     assert task.on_clause is not None
     require_solvers()
     clauses = {claim.name for claim in task.protocol.properties if claim.kind is PropertyKind.INVARIANT}
+    statuses = set()
     with suppress(UnprovableError):
         for result in check_own_clauses(task.protocol, task.options, replace(run, on_poll=None)):
             if result.failure is not None and task.findings.diagnosis is None:
                 task.findings.add(Diagnosis(task.findings.proof, result.failure))
             if result.name in clauses or not task.options.search:  # The search may yet support the other properties.
                 task.on_clause(result)
+            statuses.add(result.status)
+        task.seems_inductive = bool(statuses) and ClauseStatus.BROKEN not in statuses
     return Reason.INCONCLUSIVE
 
 
@@ -251,7 +268,8 @@ def _walk(task: ProofTask, run: RunContext) -> Conclusion | Reason:
 
 def _should_walk(task: ProofTask) -> bool:
     """Return whether to walk now. That is cheaper than a search for an invariant, but not than a proof alone."""
-    is_open = task.has_failed or (task.options.search and (task.stored_proof or task.proof) is None)
+    needs_search = task.options.search and not (task.seems_inductive and task.options.inherited)
+    is_open = task.has_failed or (needs_search and (task.stored_proof or task.proof) is None)
     return is_open and task.purpose.seeks_violation and not task.has_walked and budgets.WALK_STEPS > 0
 
 
@@ -459,6 +477,7 @@ def _has_other_checks(task: ProofTask) -> bool:
 
 
 STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
+    Strategy("looking for clauses to take from a built-in spec", _inherit_clauses, _may_inherit_clauses),
     Strategy(
         "checking each clause at a small size",
         _check_each_clause,

@@ -22,8 +22,8 @@ def test_example_keeps_its_promise(example, tmp_path):
 @pytest.mark.exhaustive
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("example", RUNS)
-def test_example_is_proved(example):
+def test_example_is_proved(example, tmp_path):
     (spec,) = (EXAMPLES / example).glob("*.elect")
-    clauses = spec.with_suffix(".invariant")
-    options = ("--clauses", str(clauses), "--no-search", "--time", "20") if clauses.exists() else ()
-    assert run_cli("prove", str(spec), "--nodes", "3", "--recovery-time", "1", *options).returncode == 0
+    options = "--clauses", str(spec.with_suffix(".invariant")), "--no-search", "--recovery-time", "1"
+    assert run_cli("prove", str(spec), *options, "--out", str(tmp_path / "proof")).returncode == 0
+    assert run_cli("recheck", str(tmp_path / "proof")).returncode == 0

@@ -13,7 +13,7 @@ from oneleader.modelcheck.proof.search.inference.clause_source import LARGER_SIZ
 from oneleader.modelcheck.proof.search.inferred_clauses import ProposedInvariant
 from oneleader.modelcheck.proof.search.observer import Observer
 from oneleader.modelcheck.proof.search.open_obligations import select_lemmas
-from oneleader.modelcheck.proof.trusted.clauses import append_clauses
+from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, append_clauses
 from oneleader.modelcheck.proof.trusted.encode.obligations import Uses
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
@@ -67,6 +67,8 @@ class ProofOptions:
     """The CPU time for the searches, which takes the place of `search_seconds` if the user has no option for that."""
     search_budget: CpuBudget | None = None
     """What is left of that time. `start_budget` sets it."""
+    inherited: tuple[ClauseDeclaration, ...] = ()
+    """The clauses of a built-in spec that are tried together with the spec's own."""
 
     @staticmethod
     def within_cpu(seconds: float, sizes: tuple[int | None, ...] = DEFAULT_SIZES) -> ProofOptions:

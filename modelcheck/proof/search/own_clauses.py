@@ -27,6 +27,7 @@ from oneleader.modelcheck.proof.search.attempts import (
     make_setting,
 )
 from oneleader.modelcheck.proof.search.inference.clause_source import FIRST_SIZE
+from oneleader.modelcheck.proof.search.inferred_clauses import keep_well_typed, merge_clauses
 from oneleader.modelcheck.proof.search.open_obligations import (
     guess_implied,
     guess_inductive,
@@ -45,7 +46,7 @@ from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK, holds_o
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrites.majorities import declare_majorities
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
-from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof, is_hopeless
+from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem, SizeProof, is_hopeless
 from oneleader.modelcheck.proof.trusted.statements import describe_claims_under, extract_claim_names
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.spec.analysis.own_quorum import QUORUM
@@ -178,12 +179,28 @@ def has_own_invariant(attempts: Attempts) -> bool:
     return bool(attempts.known) or any(claim.kind is PropertyKind.INVARIANT for claim in properties)
 
 
+def _add_inherited_clauses(attempts: Attempts) -> tuple[Attempts, Callable[[Proof], Proof]]:
+    """Return the attempts for the extended spec, and the function that turns its proof into one of the original."""
+    protocol, options = attempts.protocol, attempts.options
+    # The spec may be a rewritten or reduced form of the one that has inherited them.
+    inherited = keep_well_typed(protocol, merge_clauses(protocol, options.inherited))
+    restore = partial(replace, original=protocol, inferred=inherited)
+    extended = replace(attempts, protocol=append_clauses(protocol, inherited))
+    return _change_options(extended, observer=options.observer.convert(restore)), restore
+
+
+def prove_without_search(attempts: Attempts, run: RunContext) -> Proof:
+    """Prove with the spec's own clauses and the inherited ones."""
+    extended, restore = _add_inherited_clauses(attempts)
+    return restore(prove_with_own_clauses(extended, run))
+
+
 def try_own_invariant(attempts: Attempts, run: RunContext) -> Proof | Reason:
-    """Return the proof from the spec's own clauses if no search could improve on it."""
-    if not _are_own_clauses_inductive(attempts, run):
+    """Return the proof from the spec's own clauses and the inherited ones if no search could improve on it."""
+    if not _are_own_clauses_inductive(_add_inherited_clauses(attempts)[0], run):
         return Reason.INCONCLUSIVE
     run.report("the given clauses are inductive at a small size; trying the requested sizes")
-    attempts.own = prove_with_own_clauses(attempts, run)
+    attempts.own = prove_without_search(attempts, run)
     return attempts.own if is_best_possible(attempts.own) else Reason.INCONCLUSIVE
 
 
@@ -223,7 +240,10 @@ def _are_own_clauses_inductive(attempts: Attempts, run: RunContext) -> bool:
     protocol, assumptions = attempts.protocol, attempts.assumptions
     trial = replace(attempts.options, sizes=(FIRST_SIZE,), seconds=min(attempts.options.seconds, 1.0))
     clauses = _list_own_clauses(attempts)
-    guess = guess_inductive(make_setting(protocol, FIRST_SIZE, assumptions), clauses, trial.seconds, run)
+    setting = make_setting(protocol, FIRST_SIZE, assumptions)
+    if SizeProblem(FIRST_SIZE, setting, clauses).has_quorums_of_messages:  # Only the proof itself would confirm them.
+        return guess_inductive(setting, clauses, trial.seconds / 2, run) is not False
+    guess = guess_inductive(setting, clauses, trial.seconds, run)
     if guess is not None:
         return guess
     return only_implications_fail(discharge_sizes(protocol, clauses, trial, assumptions, run.quiet()))

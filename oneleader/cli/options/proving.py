@@ -62,7 +62,7 @@ class ProveOptions:
     search: Annotated[
         bool,
         Option(
-            "Search for an inductive invariant. With --no-search, the spec's own invariants must be inductive.",
+            "Search for an inductive invariant. With --no-search, the given clauses must be inductive.",
             ("--search/--no-search",),
         ),
     ] = True

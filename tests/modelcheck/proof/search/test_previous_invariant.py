@@ -100,7 +100,7 @@ def test_second_proof_starts_from_the_hypotheses_of_the_first(monkeypatch):
     first = api.prove(api.parse(SPEC), sizes=["any"]).proof
     with monkeypatch.context() as patch:
         # Unsat cores are requested only for goals that have no known hypotheses.
-        patch.setattr(size_solver, "_parse_core", lambda _: pytest.fail("a goal was solved with all hypotheses"))
+        patch.setattr(size_solver, "parse_core", lambda _: pytest.fail("a goal was solved with all hypotheses"))
         patch.setattr(own_clauses, "_are_own_clauses_inductive", lambda *_: True)
         second = api.prove(api.parse(SPEC), sizes=["any"], jobs=1).proof
     assert second.proved
