@@ -48,7 +48,8 @@ from oneleader.modelcheck.proof.trusted.runtime_models.basis import PLAIN
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import build_guarantee_obligations
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import build_theorem_files
 from oneleader.modelcheck.proof.trusted.scope import format_size
-from oneleader.modelcheck.proof.trusted.solving.size_problem import ObligationResult, SizeProof
+from oneleader.modelcheck.proof.trusted.solving.size_problem import ObligationResult, SizeProblem, SizeProof
+from oneleader.modelcheck.proof.trusted.solving.size_solver import SMALL_SIZE
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, list_unproved_claims
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
@@ -252,6 +253,8 @@ def _build_refutations(
         names = [f"{script.name}.{goal}" for script in scripts for goal in script.goals if is_propositional(setting)]
         return {}, dict.fromkeys(names, TOO_MANY if contents.refutations else "no refutation was requested")
     goals = tuple(iter_propositional_goals(setting, proof.clauses, size.uses))
+    if (size.size or 0) > SMALL_SIZE and SizeProblem(size.size, setting, proof.clauses).has_quorums_of_messages:
+        return {}, {goal.file_name: TOO_LARGE for goal in goals}  # Hundreds of them would take a second each.
     refuted: dict[str, str] = {}
     left_out: dict[str, str] = {}
     if goals:
