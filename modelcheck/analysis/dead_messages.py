@@ -86,7 +86,12 @@ Place = tuple[str, str | int]
 
 
 def find_dead_messages(
-    model: Model, above: frozenset[Place] = frozenset(), until: float = math.inf, *, covers: bool = True, prefers_guards: bool = False
+    model: Model,
+    above: frozenset[Place] = frozenset(),
+    until: float = math.inf,
+    *,
+    covers: bool = True,
+    prefers_guards: bool = False,
 ) -> tuple[DeadMessages, ...]:
     """Find the dead messages of each process type that receives messages.
 
@@ -109,7 +114,9 @@ def find_dead_messages(
     for kind in model.protocol.kinds:
         if kind.name in receiving:
             try:
-                results.append(_analyze_kind(model, kind.name, above, Budget(BUDGET_STEPS, until), covers, prefers_guards))
+                results.append(
+                    _analyze_kind(model, kind.name, above, Budget(BUDGET_STEPS, until), covers, prefers_guards)
+                )
             except BudgetExceededError as problem:
                 results.append(DeadMessages(kind.name, (), (), {}, str(problem)))
     return tuple(results)
@@ -120,7 +127,9 @@ def observes_network(claims: tuple[ir.Property, ...]) -> bool:
     return contains_node(claims, ir.MessageQuantification)
 
 
-def _analyze_kind(model: Model, kind: str, above: frozenset[Place], effort: Budget, covers: bool, prefers_guards: bool) -> DeadMessages:
+def _analyze_kind(
+    model: Model, kind: str, above: frozenset[Place], effort: Budget, covers: bool, prefers_guards: bool
+) -> DeadMessages:
     """Find the dead messages of one process type. Raises BudgetExceededError."""
     unicast = _find_unicast_messages(model.protocol)
     total = _count_messages(model, kind, above, unicast)

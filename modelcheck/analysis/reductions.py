@@ -63,7 +63,13 @@ class Reductions:
 
 
 def compute_reductions(
-    model: Model, wanted: frozenset[str] = ALL, seconds: float = 0.0, *, covers: bool = True, deadline: float = math.inf, prefers_guards: bool = False
+    model: Model,
+    wanted: frozenset[str] = ALL,
+    seconds: float = 0.0,
+    *,
+    covers: bool = True,
+    deadline: float = math.inf,
+    prefers_guards: bool = False,
 ) -> Reductions:
     """Run the analyses for the requested reductions.
 

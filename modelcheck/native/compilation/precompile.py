@@ -82,7 +82,14 @@ def take_prepared(key: object, compute: Callable[[], T], run: RunContext) -> T:
 
 
 def find_reductions(
-    model: Model, names: frozenset[str], seconds: float, run: RunContext, *, covers: bool = True, is_early: bool = False, prefers_guards: bool = False
+    model: Model,
+    names: frozenset[str],
+    seconds: float,
+    run: RunContext,
+    *,
+    covers: bool = True,
+    is_early: bool = False,
+    prefers_guards: bool = False,
 ) -> Reductions:
     """Call `compute_reductions`, unless an equal call with `is_early` has saved its result. Raises like `run.check`.
 
@@ -91,7 +98,9 @@ def find_reductions(
     is_kept, model = is_early or bool(model.given), replace(model, given=())
 
     def compute() -> Reductions:
-        reductions = compute_reductions(model, names, seconds, covers=covers, deadline=run.deadline, prefers_guards=prefers_guards)
+        reductions = compute_reductions(
+            model, names, seconds, covers=covers, deadline=run.deadline, prefers_guards=prefers_guards
+        )
         run.check()  # An analysis that gave up at the deadline must not lead to a search with fewer reductions.
         return reductions
 
