@@ -24,6 +24,18 @@ def list_builtin_specs(folder: str | None = None) -> Mapping[str, Path]:
     }
 
 
+@cache
+def find_inherited_properties(names: frozenset[str]) -> frozenset[str]:
+    """Return the property names that a spec has from a built-in spec, of whose properties it keeps at least half."""
+    shared = [frozenset[str]()]
+    for path in list_builtin_specs().values():
+        text = path.read_text(encoding="utf-8")
+        declared = re.findall(r"^(?:safety|step|reachable|recovers|leads_to|stays) (\w+)", text, re.MULTILINE)
+        if 2 * len(common := names.intersection(declared)) >= len(declared):
+            shared.append(common)
+    return max(shared, key=len)
+
+
 def read_description(path: Path) -> str:
     """Return the one-line description of a built-in spec, or an empty string if it has none."""
     match = DESCRIPTION.search(path.read_text(encoding="utf-8"))

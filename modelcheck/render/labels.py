@@ -6,8 +6,13 @@ from collections.abc import Collection, Iterable, Iterator
 
 from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS
+from oneleader.spec.builtin import find_inherited_properties
 from oneleader.spec.formatting.render import sanitize_line
+from oneleader.spec.linting.writes import WRITES_FOLLOW_TOKENS
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
+
+MAX_OWN_NAMED = 6
+UNNAMED_KINDS = (PropertyKind.INVARIANT, PropertyKind.REACHABLE)
 
 
 def quote_description(protocol: Protocol, name: str) -> str:
@@ -37,16 +42,24 @@ def list_property_names(names: Iterable[str]) -> str:
 
 
 def summarize_properties(protocol: Protocol, names: Collection[str], max_named: int = 3) -> str:
-    """Name a few properties, or count many by their kind, as in `10 safety and 3 liveness properties`."""
+    """Name a few properties, or count many by their kind, as in `10 safety and 3 liveness properties`.
+
+    Those that the user has added come first, by name.
+    """
     if len(names) <= max_named:
         return list_property_names(names)
     kinds = {claim.name: claim.kind for claim in protocol.properties}
+    inherited = {WRITES_FOLLOW_TOKENS, *find_inherited_properties(frozenset(kinds))}
+    own = [name for name in names if name not in inherited and kinds.get(name) not in (None, *UNNAMED_KINDS)]
+    own = own[:MAX_OWN_NAMED] if max_named > 1 else []
+    names = [name for name in names if name not in own]
     liveness = [name for name in names if kinds.get(name) in LIVENESS_KINDS]
     sanity = [name for name in names if kinds.get(name) is PropertyKind.REACHABLE]
     errors = [name for name in names if name == FAILURE]
     safety = [name for name in names if name not in (*liveness, *sanity, *errors)]
-    counted = [f"{len(group)} {kind}" for kind, group in (("safety", safety), ("liveness", liveness)) if len(group) > 1]
-    parts = [f"{join_words(counted)} properties"] if counted else []
+    groups = ("other safety" if own else "safety", safety), ("other liveness" if own else "liveness", liveness)
+    counted = [f"{len(group)} {kind}" for kind, group in groups if len(group) > 1]
+    parts = [*own, *([f"{join_words(counted)} properties"] if counted else [])]
     parts += [count(len(sanity), "sanity check")] if len(sanity) > 1 else []
     parts += [name_property(group[0]) for group in (safety, liveness, sanity, errors) if len(group) == 1]
     return ", ".join(parts)
