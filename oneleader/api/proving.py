@@ -278,7 +278,7 @@ def plan_proof(
 ) -> ProofPlan:
     """Validate the arguments of `prove`."""
     require_child_processes()
-    extended = protocol if clauses is None else _add_clauses(protocol, Path(clauses))
+    extended = protocol if clauses is None else add_clauses(protocol, Path(clauses))
     require_positive("query_seconds", query_seconds)
     require_positive("search_seconds", search_seconds)
     require_positive("recovery_seconds", recovery_seconds)
@@ -381,9 +381,7 @@ class _ProofSession:
 
     def restore_original(self, proof: Proof) -> Proof:
         """Return the proof as one of the spec without the user's clauses."""
-        protocol = self._plan.protocol
-        restricted = tuple(replace(part, original=protocol) for part in proof.restricted)
-        return replace(proof, original=protocol, restricted=restricted)
+        return proof.attribute_to(self._plan.protocol)
 
     def _announce(self, announcement: Announcement) -> None:
         if self._listener.on_proved is not None:
@@ -456,7 +454,8 @@ def reject_foreign_directory(directory: Path) -> None:
         raise InputError(str(problem)) from None
 
 
-def _add_clauses(protocol: Protocol, file: Path) -> Protocol:
+def add_clauses(protocol: Protocol, file: Path) -> Protocol:
+    """Return the spec with the clauses of a file. Raises InputError, SpecError or OSError."""
     try:
         extended = append_user_clauses(protocol, Source(str(file), read_text(file)))
     except TextDecodeError as problem:

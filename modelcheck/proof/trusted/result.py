@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import replace
 from enum import Enum, auto
 
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
@@ -138,6 +139,11 @@ class Proof:
     @property
     def assumptions(self) -> Assumptions:
         return Assumptions(self.network, self.faults, self.without)
+
+    def attribute_to(self, original: Protocol) -> Proof:
+        """Return the proof as one of the spec to which the user's clauses were appended."""
+        restricted = tuple(replace(part, original=original) for part in self.restricted)
+        return replace(self, original=original, restricted=restricted)
 
     def setting(self, size: int | None) -> Setting:
         return make_proof_setting(self.protocol, expand_size(self.protocol, size), self.assumptions)

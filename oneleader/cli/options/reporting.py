@@ -89,6 +89,10 @@ class ReportOptions:
             shown="none",
         ),
     ] = None
+    clauses: Annotated[
+        Path | None,
+        Option("Use the `invariant` declarations in this file for the proof.", metavar="FILE", shown="none"),
+    ] = None
     check: Annotated[
         Path | None, Option("Verify this report instead of writing one.", metavar="FILE", shown="none")
     ] = None

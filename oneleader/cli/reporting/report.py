@@ -9,9 +9,11 @@ from pathlib import Path
 
 from click.exceptions import Exit
 
+from oneleader.api.proving import add_clauses
 from oneleader.cli.options.reporting import ALL, FORMATS, PARTS, ReportOptions
 from oneleader.cli.options.shared import PRODUCTION
 from oneleader.cli.output.console import (
+    exit_on_error,
     fail,
     handle_output_errors,
     measure_terminal,
@@ -70,8 +72,12 @@ def _write_report(
     requested_parts = frozenset(PARTS if ALL in request.parts else request.parts)
     requested_parts |= {COMPARISON} if request.given else set()
     recovery_seconds = request.recovery_seconds or math.inf
+    with exit_on_error(str(request.clauses)):
+        extended = None if request.clauses is None else add_clauses(protocol, request.clauses)
     try:
-        with start_certificate(protocol, context, REFUTATIONS in requested_parts, recovery_seconds) as certify:
+        with start_certificate(
+            protocol, context, REFUTATIONS in requested_parts, recovery_seconds, extended
+        ) as certify:
             report, certificate, measured = build_report(
                 protocol, requested_parts, certify, context, given=request.given, author=author
             )

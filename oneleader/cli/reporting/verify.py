@@ -81,6 +81,7 @@ def check_report(request: ReportOptions) -> NoReturn:
         ("given", request.given),
         ("baseline", request.baseline),
         ("config", request.config),
+        ("clauses", request.clauses),
         ("notes", request.notes),
         ("recovery-time", request.recovery_seconds is not None),
     ):

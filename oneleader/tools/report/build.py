@@ -13,6 +13,7 @@ import msgspec
 
 from oneleader.build_id import describe_build
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.proof.trusted.clauses import USER_CLAUSES_HEADING
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.solvers import z3_version
 from oneleader.modelcheck.render.layout import count
@@ -25,11 +26,13 @@ from oneleader.tools.report.clauses import ClauseJustification
 from oneleader.tools.report.collect import CertificateArchive, ReportInputs, build_trace_section
 from oneleader.tools.report.crashes import evaluate_crashes
 from oneleader.tools.report.deployment import build_deployment_section
+from oneleader.tools.report.edit import build_edit_section, choose_purpose
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.format_4 import draw_earlier_chart, remove_later_settings, tabulate_earlier_clusters
 from oneleader.tools.report.guarantees import list_lease_terms, list_runtime_assumptions
 from oneleader.tools.report.losses import list_losses
 from oneleader.tools.report.model import (
+    FIRST_FORMAT_WITH_EDIT,
     FIRST_FORMAT_WITH_SHARED_EVIDENCE,
     FIRST_FORMAT_WITH_SUBJECT,
     FORMAT,
@@ -88,11 +91,15 @@ def report_of(
         deployment = remove_later_settings(deployment)
     gaps = () if deployment is None else tuple(row.name for row in deployment.gaps)
     idle = evidence.subject.idle_actions if report_format >= FIRST_FORMAT_WITH_SUBJECT else ()
+    properties, has_edit = list_property_results(evidence), report_format >= FIRST_FORMAT_WITH_EDIT
+    changes = None
+    if author.baseline is not None:
+        changes = build_changes_section(author.baseline, source.text, has_comments=has_edit)
     scenario = tolerance = None
     if holds and report_format < FIRST_FORMAT_WITH_SUBJECT:
         scenario, tolerance = draw_earlier_chart(protocol), tabulate_earlier_clusters(evidence)
     elif holds:
-        scenario = build_scenario_section(evidence.subject)
+        scenario = build_scenario_section(evidence.subject, choose_purpose(protocol, changes) if has_edit else None)
         tolerance = build_tolerance_section(evidence, evaluate_crashes(evidence, extras.comparison, run))
     return Report(
         format=FORMAT,
@@ -109,22 +116,23 @@ def report_of(
         ),
         claims=claims,
         not_claimed=(*([state("not_claimed.deployment", settings=gaps)] if gaps else []), *list_exclusions(evidence)),
-        properties=list_property_results(evidence),
-        assumptions=(*list_assumptions(protocol, report_format), *list_runtime_assumptions(evidence)),
+        properties=properties,
+        assumptions=(*list_assumptions(protocol, report_format), *list_runtime_assumptions(evidence, report_format)),
         lease_terms=tuple(list_lease_terms(evidence)),
         rests_on=tuple(describe_trusted_base(evidence)),
         checks=tuple(map(build_check_section, evidence.verdicts)),
         proofs=() if inputs.certified is None else tuple(_build_proofs(inputs, inputs.certified)),
         runs=tuple(_list_counterexamples(evidence)),
         left_out=tuple(_list_omissions(inputs, wanted, impossible)),
-        again=tuple(_list_commands(inputs, wanted, given, author)),
+        again=tuple(_list_commands(inputs, wanted, given, author, has_edit=has_edit)),
         given=given or msgspec.UNSET,
         node="" if node is None else state("node.validated", sizes=node.sizes, solver=node.solver),
         compared=None if extras.comparison is None else build_comparison_section(extras.comparison, idle),
         simulated=None if extras.simulation is None else build_simulation_section(protocol, extras.simulation, idle),
         mistakes=() if extras.mistakes is None else tuple(_list_mutants(extras.mistakes)),
         certificate=None if inputs.certified is None else _describe_attachment(inputs.certified, protocol.name),
-        changes=None if author.baseline is None else build_changes_section(author.baseline, source.text),
+        edit=build_edit_section(evidence, changes, properties, version, run) if has_edit else None,
+        changes=changes,
         deployment=deployment,
         scenario=scenario,
         tolerance=tolerance,
@@ -210,7 +218,7 @@ def _list_omissions(
 
 
 def _list_commands(
-    gathered: ReportInputs, wanted: frozenset[str], given: tuple[str, ...], author: AuthorInputs
+    gathered: ReportInputs, wanted: frozenset[str], given: tuple[str, ...], author: AuthorInputs, *, has_edit: bool
 ) -> Iterator[Fact]:
     name, extras, checks = gathered.evidence.protocol.source.name, gathered.extras, gathered.evidence.protocol.checks
     for verdict in gathered.evidence.verdicts:
@@ -218,9 +226,12 @@ def _list_commands(
             about=state("command.check", name=verdict.check),
             text=_format_command("check", name, "--check", verdict.check),
         )
+    clauses: tuple[str, ...] = ()
     if gathered.certified is not None:
+        added = gathered.certified.whole.source.text[len(gathered.evidence.protocol.source.text.rstrip()) :]
+        clauses = ("--clauses", "CLAUSES") if has_edit and USER_CLAUSES_HEADING in added else ()
         folder = f"{gathered.evidence.protocol.name}-certificate"
-        yield Fact(about=state("command.prove"), text=_format_command("prove", name, "--out", folder))
+        yield Fact(about=state("command.prove"), text=_format_command("prove", name, *clauses, "--out", folder))
         yield Fact(about=state("command.recheck"), text=_format_command("recheck", folder))
     elif gathered.violation is not None or not gathered.evidence.refuted:
         yield Fact(about=state("command.no_proof"), text=_format_command("prove", name))
@@ -238,7 +249,7 @@ def _list_commands(
         flags += ("--baseline", author.baseline.name if author.baseline.is_built_in else "BASELINE")
     flags += ("--config", "CONFIG") if author.settings is not None else ()
     flags += ("--notes", "NOTES") if author.notes else ()
-    yield Fact(about=state("command.report"), text=_format_command("report", name, *flags, *constants))
+    yield Fact(about=state("command.report"), text=_format_command("report", name, *clauses, *flags, *constants))
 
 
 def _format_command(*words: str) -> str:

@@ -54,15 +54,21 @@ def name_certificate(protocol: Protocol) -> str:
 
 
 def build_certificate(
-    protocol: Protocol, run: RunContext, refutations: bool = False, recovery_seconds: float = math.inf
+    protocol: Protocol,
+    run: RunContext,
+    refutations: bool = False,
+    recovery_seconds: float = math.inf,
+    extended: Protocol | None = None,
 ) -> ProverResult:
     """Run the prover and return the certificate, a violation, or None if nothing is decided.
+
+    `extended` is the spec with the clauses that the user has given.
 
     Raises:
         MissingSolverError: The solver is not available.
     """
     options = replace(ProofOptions.within_cpu(REQUESTED_PROOF_SECONDS), recovery_seconds=recovery_seconds)
-    task = ProofTask(protocol, protocol, options, use_stored=True, purpose=Purpose(is_standalone=False))
+    task = ProofTask(protocol, extended or protocol, options, use_stored=True, purpose=Purpose(is_standalone=False))
     try:
         proof, failure = prove_or_refute(task, run.labelled("proof"))
     except UnprovableError:
@@ -73,7 +79,7 @@ def build_certificate(
         with suppress(InvalidViolationError):  # The run must be shown even if no bounds contain it.
             return ProverViolation(replay_violation(text, protocol), text)  # This is what a reader computes.
         return ProverViolation(failure.trace, text)
-    proof = replace(proof, guarantees=prove_node_guarantees(protocol))
+    proof = replace(proof.attribute_to(protocol), guarantees=prove_node_guarantees(protocol))
     if not proof.is_certifiable:
         share_proof(task, proof, run)
         return None
@@ -90,17 +96,21 @@ def build_certificate(
 
 @contextmanager
 def start_certificate(
-    protocol: Protocol, run: RunContext, refutations: bool, recovery_seconds: float = math.inf
+    protocol: Protocol,
+    run: RunContext,
+    refutations: bool,
+    recovery_seconds: float = math.inf,
+    extended: Protocol | None = None,
 ) -> Iterator[Certify]:
     """Provide `build_certificate` for a spec. If an earlier command has proved it, the work starts on a free core."""
 
     def build_ahead(emit: Callable[[ProverResult], None], ahead: RunContext) -> None:
-        emit(build_certificate(protocol, ahead, refutations, recovery_seconds))
+        emit(build_certificate(protocol, ahead, refutations, recovery_seconds, extended))
 
     def finish(_: Protocol, waiting: RunContext) -> ProverResult:
         # If the job has failed, the second attempt raises its error.
         return (job and next(job.follow(waiting), None)) or build_certificate(
-            protocol, waiting, refutations, recovery_seconds
+            protocol, waiting, refutations, recovery_seconds, extended
         )
 
     record = load_records(protocol, run).get(None)

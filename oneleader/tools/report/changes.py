@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from difflib import SequenceMatcher
 from itertools import pairwise
 from typing import Literal, NamedTuple
@@ -15,6 +15,8 @@ from oneleader.tools.report.model import Baseline, ChangesSection, DiffLine
 
 MIN_SIMILARITY = 0.6
 """The fraction that two specs or two handlers must share for one to count as a copy of the other."""
+MIN_SHARED_LINES = 40
+"""So many common lines are no coincidence, however much an edit has added."""
 CONTEXT_LINES = 1
 GAP = DiffLine(mark="@", line=0, text="")
 CODE = re.compile(r'(?:"[^"]*"|[^#])*')
@@ -42,7 +44,9 @@ def find_built_in_baseline(text: str) -> Baseline | None:
         return SequenceMatcher(None, [line.text for line in _list_code(baseline.text)], own, autojunk=False).ratio()
 
     closest = max(map(_load_built_in, list_builtin_specs(PROTOCOLS)), key=measure_similarity)
-    return closest if measure_similarity(closest) >= MIN_SIMILARITY else None
+    similarity = measure_similarity(closest)
+    shared_count = similarity * (len(own) + len(_list_code(closest.text))) / 2
+    return closest if similarity >= MIN_SIMILARITY or shared_count >= MIN_SHARED_LINES else None
 
 
 def is_authentic(baseline: Baseline) -> bool:
@@ -56,10 +60,13 @@ def _load_built_in(name: str) -> Baseline:
     return Baseline(name=name, text=read_text(list_builtin_specs()[name]), is_built_in=True)
 
 
-def build_changes_section(baseline: Baseline, text: str, *, joins_handlers: bool = False) -> ChangesSection:
+def build_changes_section(
+    baseline: Baseline, text: str, *, joins_handlers: bool = False, has_comments: bool = True
+) -> ChangesSection:
     """Compare the spec `text` with its baseline, ignoring comments, blank lines and the order of declarations.
 
-    `joins_handlers` compares all handlers of an event as one declaration, as format 4 does.
+    `joins_handlers` compares all handlers of an event as one declaration, as format 4 does. With `has_comments`,
+    each added line appears with the comments that the author has written beside it and above it.
     """
     code = _list_code(text)
     old, new = _group_by_title(_list_code(baseline.text)), _group_by_title(code)
@@ -73,6 +80,8 @@ def build_changes_section(baseline: Baseline, text: str, *, joins_handlers: bool
                 name = title if len(pairs) == 1 else (after or before)[0].text.removesuffix(":")
                 titles.setdefault((bool(before), bool(after)), []).append(name)
                 lines += changed if joins_handlers else [GAP, *_mark_gaps(changed, code)]
+    if has_comments and not joins_handlers:
+        lines = list(_add_comments(lines, text.split("\n"), set(baseline.text.split("\n"))))
     return ChangesSection(
         baseline=baseline,
         sha256=Source(baseline.name, baseline.text).sha256,
@@ -81,6 +90,16 @@ def build_changes_section(baseline: Baseline, text: str, *, joins_handlers: bool
         removed=tuple(titles.get((True, False), ())),
         lines=tuple(lines if joins_handlers else lines[1:]),
     )
+
+
+def _add_comments(lines: Sequence[DiffLine], source: Sequence[str], inherited: Collection[str]) -> Iterator[DiffLine]:
+    for line in lines:
+        first = line.line
+        while first > 1 and source[first - 2].lstrip().startswith("#"):
+            first -= 1
+        if any(source[number - 1] not in inherited for number in range(first, line.line)):
+            yield from (DiffLine(mark="#", line=at, text=source[at - 1].rstrip()) for at in range(first, line.line))
+        yield DiffLine(mark="+", line=line.line, text=source[line.line - 1].rstrip()) if line.mark == "+" else line
 
 
 def _split_declarations(lines: _Declaration) -> list[_Declaration]:

@@ -68,7 +68,6 @@ STANDARD_VIOLATIONS = (
 
 def build_claims(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:
     """Return the claims, with violations first. The first claim is the one to quote."""
-    spec = evidence.protocol.source.sha256[:HASH_DIGITS]
     violations, proofs = list(_describe_violations(evidence)), list(_describe_proofs(evidence))
     checks = [] if proofs else list(_describe_checks(evidence))
     recovery, exclusivity = list(_describe_fault_tolerance(evidence)), list(claim_exclusivity(evidence))
@@ -83,10 +82,15 @@ def build_claims(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:
         (ClaimStatus.PROVED, [*(() if proofs else exclusivity), *recovery, *claim_rejoining(evidence)]),
     )
     return tuple(
-        QuotableClaim(standing=standing, text=state("claim.stamped", claim=text, version=version, spec=spec))
-        for standing, texts in groups
-        for text in (_add_assumptions(evidence.protocol, texts) if standing.holds else texts)
+        stamp_claim(evidence.protocol, standing, text, version) for standing, texts in groups for text in texts
     )
+
+
+def stamp_claim(protocol: Protocol, standing: ClaimStatus, text: Statement, version: str) -> QuotableClaim:
+    """Complete a sentence with what it assumes, and with the version and the spec that it is about."""
+    (claim,) = _add_assumptions(protocol, [text]) if standing.holds else (text,)
+    spec = protocol.source.sha256[:HASH_DIGITS]
+    return QuotableClaim(standing=standing, text=state("claim.stamped", claim=claim, version=version, spec=spec))
 
 
 def _add_assumptions(protocol: Protocol, claims: Iterable[Statement]) -> Iterator[Statement]:
@@ -148,12 +152,17 @@ def _describe_proofs(evidence: Evidence) -> Iterator[Statement]:
     for proof in _keep_widest(evidence.believed):
         if not proof.sizes or not (guarantee := _describe_guarantee(protocol, proof.properties)):
             continue
-        with_partitions = covers_partitions(protocol, proof.network, proof.without)
-        world = describe_environment(proof.network, proof.faults, timed=protocol.timed, with_partitions=with_partitions)
-        if proof.without:
-            excluded = tuple(map(name_fault, _sort_faults(proof.without)))
-            world = state("environment.without", environment=world, faults=excluded)
+        world = describe_proof_environment(protocol, proof)
         yield state("claim.proved", sizes=describe_sizes(protocol, proof.sizes), environment=world, guarantee=guarantee)
+
+
+def describe_proof_environment(protocol: Protocol, proof: ProvedProperties) -> Statement:
+    with_partitions = covers_partitions(protocol, proof.network, proof.without)
+    world = describe_environment(proof.network, proof.faults, timed=protocol.timed, with_partitions=with_partitions)
+    if proof.without:
+        excluded = tuple(map(name_fault, _sort_faults(proof.without)))
+        world = state("environment.without", environment=world, faults=excluded)
+    return world
 
 
 def _keep_widest(proofs: tuple[ProvedProperties, ...]) -> list[ProvedProperties]:
@@ -267,7 +276,7 @@ def list_exclusions(evidence: Evidence) -> tuple[Statement, ...]:
         kind = "not_claimed.after_violation" if evidence.refuted else "not_claimed.unfinished"
         return (
             *_disclaim_proofs(evidence),
-            *_disclaim_idle_inputs(evidence),
+            *disclaim_idle_inputs(evidence),
             *_disclaim_full_links(evidence),
             state(kind, protocol=evidence.protocol.name),
         )
@@ -339,11 +348,11 @@ def _disclaim_liveness(evidence: Evidence) -> Iterator[Statement]:
     timed = quote_names(claim.name for claim in evidence.protocol.properties if has_stricter_timing(claim))
     if timed and (causes := list_omitted_causes(evidence.protocol)):
         yield state("not_claimed.untimely", names=timed, causes=causes)
-    yield from _disclaim_idle_inputs(evidence)
+    yield from disclaim_idle_inputs(evidence)
     yield from _disclaim_full_links(evidence)
 
 
-def _disclaim_idle_inputs(evidence: Evidence) -> Iterator[Statement]:
+def disclaim_idle_inputs(evidence: Evidence) -> Iterator[Statement]:
     """Yield what each `stays` property that holds assumes about the application."""
     searches = list(evidence.explorations)
     results = (result for search in searches for result in search.liveness if isinstance(result, StaysResult))

@@ -2,19 +2,30 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.premises import find_unmet_premises
-from oneleader.modelcheck.search.verdict import Result, UnmetPremise, list_partial_stays
-from oneleader.spec.protocol import Apply, Property, PropertyKind, Protocol
+from oneleader.modelcheck.search.verdict import Result, UnmetPremise
+from oneleader.spec.protocol import Apply, OnInput, Property, PropertyKind, Protocol
 from oneleader.spec.traversal import walk_with_callees
-from oneleader.tools.report.claims import describe_proof_environment, stamp_claim
+from oneleader.tools.report.claims import describe_proof_environment, disclaim_idle_inputs, stamp_claim
 from oneleader.tools.report.evidence import Evidence
-from oneleader.tools.report.model import ChangesSection, ClaimStatus, EditSection, OwnClaim, PropertyRow, Statement, state
+from oneleader.tools.report.example_runs import Purpose
+from oneleader.tools.report.model import (
+    ChangesSection,
+    ClaimStatus,
+    EditSection,
+    OwnClaim,
+    PropertyRow,
+    Statement,
+    state,
+)
 from oneleader.tools.report.phrases import quote_names
 from oneleader.tools.report.properties import PROVED, REACHABLE
 
@@ -34,6 +45,14 @@ def list_added_properties(protocol: Protocol, changes: ChangesSection | None) ->
     """Return the properties that the baseline lacks, except for the clauses of an invariant."""
     claims = (claim for claim in protocol.properties if claim.kind.value in CLAIMED_KINDS)
     return [claim for claim in claims if changes is None or _format_title(claim) in changes.added]
+
+
+def choose_purpose(protocol: Protocol, changes: ChangesSection | None) -> Purpose:
+    """Return what the example run should show of the edit."""
+    goals = (claim for claim in list_added_properties(protocol, changes) if claim.kind is PropertyKind.REACHABLE)
+    inputs = {handler.event.name for handler in protocol.handlers if isinstance(handler.event, OnInput)}
+    added = inputs if changes is None else {title.partition("(")[0].removeprefix("input ") for title in changes.added}
+    return Purpose(next(goals, None), frozenset(inputs & added))
 
 
 def build_edit_section(
@@ -78,7 +97,7 @@ def _build_claim(evidence: Evidence, row: PropertyRow, unmet: UnmetPremise | Non
     if unmet is not None:
         text = state("edit.unmet_premise", claim=text, premise=unmet.premise.text)
     claim = stamp_claim(evidence.protocol, standing, text, version)
-    return OwnClaim(claim=claim, answer="vacuous" if unmet else row.answer, formula=row.formula)
+    return OwnClaim(name=row.name, claim=claim, answer="vacuous" if unmet else row.answer, formula=row.formula)
 
 
 def _describe_inherited(protocol: Protocol, changes: ChangesSection) -> Iterator[Statement]:
@@ -86,7 +105,9 @@ def _describe_inherited(protocol: Protocol, changes: ChangesSection) -> Iterator
     touched = {*changes.added, *changes.changed, *changes.removed}
 
     def is_changed(claim: Property) -> bool:
-        called = (node.definition.partition(":")[0] for node in walk_with_callees(protocol, claim) if isinstance(node, Apply))
+        called = (
+            node.definition.partition(":")[0] for node in walk_with_callees(protocol, claim) if isinstance(node, Apply)
+        )
         return _format_title(claim) in changes.changed or any(f"define {name}" in touched for name in called)
 
     kept = (claim for claim in list_added_properties(protocol, None) if _format_title(claim) not in changes.added)

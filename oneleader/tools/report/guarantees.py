@@ -10,7 +10,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_heartbe
 from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
 from oneleader.spec.protocol import Fault, FaultKind
 from oneleader.tools.report.evidence import Evidence
-from oneleader.tools.report.model import Fact, Statement, state
+from oneleader.tools.report.model import FIRST_FORMAT_WITH_EDIT, FORMAT, Fact, Statement, state
 from oneleader.tools.report.phrases import (
     convert_to_ms,
     describe_count,
@@ -88,12 +88,14 @@ def _get_configured_terms(evidence: Evidence) -> LeaseTerms | None:
     return None if deployment is None or deployment.settings.exclusive is False else deployment.lease_terms
 
 
-def list_runtime_assumptions(evidence: Evidence) -> Iterator[Fact]:
+def list_runtime_assumptions(evidence: Evidence, report_format: int = FORMAT) -> Iterator[Fact]:
     if evidence.has_guarantee(Guarantee.EXCLUSIVE):
         yield Fact(about=state("topic.exclusive"), text=state("assumption.exclusive"))
     if evidence.has_guarantee(Guarantee.REJOIN):
-        waits_for_all = evidence.deployment is not None and evidence.deployment.settings.bootstrap != "quorum"
-        for kind in ("founding" if waits_for_all else "first_start", "backup", "one_process"):
+        bootstrap = "quorum" if evidence.deployment is None else evidence.deployment.settings.bootstrap
+        by_command = "founding_by_command" if report_format >= FIRST_FORMAT_WITH_EDIT else "founding"
+        founding = {"quorum": "first_start", "all": "founding", "command": by_command}[bootstrap]
+        for kind in (founding, "backup", "one_process"):
             yield Fact(about=state("topic.rejoin"), text=state(f"assumption.{kind}"))
         if evidence.restored:
             variables = ", ".join(f"`{name}`" for name in evidence.restored)

@@ -46,6 +46,11 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
     yield ""
     yield f"Written by {escape_text(report.made_by)}"
     yield ""
+    if report.edit is not None:
+        yield from (" ".join(map(escape_sentence, (report.edit.basis, *report.edit.inherited))), "")
+        for own in report.edit.claims:
+            formula = format_inline_code(load_wording().format(own.formula))
+            yield from (f"> {escape_sentence(own.claim.text)}", "", f"This result is about the formula {formula}.", "")
     for claim in report.claims:
         yield f"> {escape_sentence(claim.text)}"
         yield ">"
@@ -151,9 +156,9 @@ def _render_changes(changes: ChangesSection) -> Iterator[str]:
     yield f"The baseline is {origin} {format_inline_code(changes.baseline.name)}."
     if not changes.baseline.is_built_in:
         yield "**Not verified:** that this file is an earlier version of the spec."
-    yield "Comments, blank lines and the order of declarations are ignored."
+    yield "Changes to comments alone, blank lines and the order of declarations are ignored."
     if changes.lines:
-        lines = ("@@" if line.mark == "@" else f"{line.mark} {line.text}" for line in changes.lines)
+        lines = ("@@" if line.mark == "@" else f"{line.mark.replace('#', '+')} {line.text}" for line in changes.lines)
         yield from format_code_block("\n".join(lines), "diff")
     else:
         yield "Nothing else differs."

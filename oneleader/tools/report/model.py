@@ -9,7 +9,7 @@ import msgspec
 
 from oneleader.tools.explorer.schema import Run
 
-FORMAT: Final = 6
+FORMAT: Final = 7
 FIRST_FORMAT_WITH_WORDING = 3
 """Earlier formats hold finished sentences, and their pages do not embed a wording."""
 FIRST_FORMAT_WITH_DESIGN = 4
@@ -18,6 +18,8 @@ FIRST_FORMAT_WITH_SUBJECT = 5
 """In earlier formats, each section chose its own cluster, and a claim did not quote the spec's assumptions."""
 FIRST_FORMAT_WITH_SHARED_EVIDENCE = 6
 """Earlier formats lack the prover's counterexample and the lost guarantees, and a comparison had its own proofs."""
+FIRST_FORMAT_WITH_EDIT = 7
+"""Earlier formats lack the author's own claims and comments, and their chart shows only the election."""
 
 
 class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -112,10 +114,10 @@ class Baseline(Part, frozen=True):
 class DiffLine(Part, frozen=True):
     """An added, removed or unchanged line. `line` is its number in the new spec, or 0 if it was removed.
 
-    The mark `@` stands for unchanged lines that are left out.
+    The mark `@` stands for unchanged lines that are left out, and `#` for an added line that is only a comment.
     """
 
-    mark: Literal["+", "-", " ", "@"]
+    mark: Literal["+", "-", " ", "@", "#"]
     line: int
     text: str
 
@@ -129,6 +131,23 @@ class ChangesSection(Part, frozen=True):
     changed: tuple[str, ...]
     removed: tuple[str, ...]
     lines: tuple[DiffLine, ...]
+
+
+class OwnClaim(Part, frozen=True):
+    """The result for one of the author's properties. The claim quotes its description, and `formula` defines it."""
+
+    name: str
+    claim: QuotableClaim
+    answer: str
+    formula: Text
+
+
+class EditSection(Part, frozen=True):
+    """What the spec is based on, the properties that it adds, and what has become of the `inherited` ones."""
+
+    basis: Text
+    claims: tuple[OwnClaim, ...]
+    inherited: tuple[Text, ...]
 
 
 class NodeSettings(Part, frozen=True):
@@ -384,7 +403,7 @@ class Report(Part, frozen=True, kw_only=True):
     `lease_terms` give the bounds under which one leader acts at a time.
     """
 
-    format: Literal[1, 2, 3, 4, 5, 6] = 1
+    format: Literal[1, 2, 3, 4, 5, 6, 7] = 1
     made_by: str
     tools: tuple[str, ...]
     asked: tuple[str, ...]
@@ -408,6 +427,7 @@ class Report(Part, frozen=True, kw_only=True):
     certificate: Attachment | None = None
     given: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The arguments of `--given`."""
+    edit: EditSection | None = None
     changes: ChangesSection | None = None
     deployment: DeploymentSection | None = None
     scenario: ScenarioSection | None = None

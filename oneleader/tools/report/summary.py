@@ -21,6 +21,12 @@ def summarize_report(report: Report, width: int | None = None) -> Iterator[str]:
     for claim in report.claims[1:]:
         if claim.standing is ClaimStatus.REFUTED:
             yield f"  {sanitize_line(wording.format(claim.text))}"
+    if report.edit is not None and report.standing is not ClaimStatus.REFUTED:
+        yield from format_list(
+            "Own properties",
+            (f"{own.name} ({wording.label('result', own.answer)})" for own in report.edit.claims),
+            width,
+        )
     if report.standing is not ClaimStatus.REFUTED:
         yield from format_list("Properties", _count_results(report), width)
     if report.standing.holds:

@@ -81,7 +81,7 @@ TOOL_DEPENDENT = {
     "the plot of the comparison": r"compared\.figure$",
 }
 """The paths of the further details that may differ with another version of a solver or of matplotlib."""
-DESIGN_FIELDS = ("changes", "scenario", "tolerance", "notes", "losses")
+DESIGN_FIELDS = ("edit", "changes", "scenario", "tolerance", "notes", "losses")
 """The fields that describe the design. They must agree exactly, whichever build wrote them."""
 EXACT_COMPARISON_ROWS = 2
 """The first rows of a comparison, the smallest quorum and the crashes tolerated, do not depend on the engines."""

@@ -1,0 +1,113 @@
+"""The opening of a report on an edited spec."""
+
+import re
+
+import msgspec
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.render.labels import summarize_properties
+from oneleader.tools.report.changes import build_changes_section, find_built_in_baseline
+from oneleader.tools.report.edit import choose_purpose
+from oneleader.tools.report.html import render_page
+from oneleader.tools.report.scenario import build_scenario_section
+from oneleader.tools.report.subject import Subject
+from oneleader.tools.report.verify import parse_report
+from tests.paths import ROOT
+from tests.support.commands import run_cli
+
+pytestmark = pytest.mark.slow
+
+BASELINE = """protocol steps
+
+process node:
+    durable stage: int 0..3 = 0
+    durable is_ready: bool = false
+
+define is_low(): stage <= 2
+
+action prepare: is_ready := true
+
+action advance if is_ready and stage < 2:
+    stage := stage + 1
+
+safety stays_low: is_low()
+
+step only_rises: next(stage) >= stage
+
+check quick: 2 nodes
+"""
+EDIT = BASELINE.replace("stage <= 2", "stage <= 3").replace(
+    "step only_rises: next(stage) >= stage\n",
+    """# The reason for the review.
+safety starts_ready "a <b>node</b> is ready first": stage == 2 implies is_ready  # Beside it.
+
+safety ends_ready: stage == 3 implies is_ready
+""",
+)
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("edit")
+    clause = "invariant given_by_hand: stage > 0 implies is_ready\n"
+    for name, text in (("old.elect", BASELINE), ("new.elect", EDIT), ("new.invariant", clause)):
+        (folder / name).write_text(text)
+    options = "--baseline", "old.elect", "--clauses", "new.invariant", "--out", "report.html"
+    assert run_cli("report", "new.elect", *options, cwd=folder).returncode == 0
+    return folder
+
+
+def test_report_opens_with_added_and_changed_properties(folder):
+    page = (folder / "report.html").read_text()
+    edit = parse_report(page).report.edit
+    assert [(own.name, own.answer) for own in edit.claims] == [("starts_ready", "proved"), ("ends_ready", "vacuous")]
+    inherited = {line.kind: list(line.values["names"]) for line in edit.inherited}
+    assert inherited == {"edit.changed": ["`stays_low`"], "edit.removed": ["`only_rises`"]}
+    assert page.index('id="own-1"') < page.index('id="claim-1"')
+    assert "<b>node</b>" not in page
+
+
+def test_diff_keeps_the_comments_of_the_author(folder):
+    lines = parse_report((folder / "report.html").read_text()).report.changes.lines
+    comments = [(line.mark, line.text.partition("# ")[2]) for line in lines if "#" in line.text]
+    assert comments == [("#", "The reason for the review."), ("+", "Beside it.")]
+
+
+def test_report_with_given_clauses_is_verified_without_their_file(folder):
+    (proof,) = parse_report((folder / "report.html").read_text()).report.proofs
+    assert "given_by_hand" in [clause.name for clause in proof.clauses]
+    assert run_cli("report", "--check", str(folder / "report.html")).returncode == 0
+
+
+def test_report_that_hides_a_removed_property_is_rejected(folder):
+    received = parse_report((folder / "report.html").read_text())
+    forged = msgspec.structs.replace(received.report, edit=msgspec.structs.replace(received.report.edit, inherited=()))
+    (folder / "forged.html").write_text(render_page(forged, received.certificate, received.measured))
+    assert run_cli("report", "--check", "forged.html", cwd=folder).returncode == 1
+
+
+@pytest.mark.parametrize("text", ["safety extra: true\n", "invariant wrong: missing\n", None])
+def test_bad_file_of_clauses_is_refused(folder, tmp_path, text):
+    if text is not None:
+        (tmp_path / "bad.invariant").write_text(text)
+    result = run_cli("report", str(folder / "new.elect"), "--clauses", "bad.invariant", cwd=tmp_path)
+    assert (result.returncode, "bad.invariant" in result.stderr) == (2, True)
+
+
+@pytest.mark.parametrize("path", sorted(ROOT.glob("docs/examples/*/*.elect")), ids=lambda path: path.stem)
+def test_chart_of_an_example_reaches_its_goal_with_inputs(path):
+    text = path.read_text()
+    protocol, baseline = api.parse(text), find_built_in_baseline(text)
+    assert baseline.name == "production"
+    purpose = choose_purpose(protocol, build_changes_section(baseline, text))
+    chart = build_scenario_section(Subject(protocol, None, None), purpose)
+    assert chart.caption.kind == "chart.goal"
+    assert purpose.inputs & set(re.findall(r"input (\w+)", " ".join(row.label for row in chart.rows)))
+
+
+def test_summary_names_only_the_added_property():
+    protocol = api.parse((ROOT / "docs/examples/log_store/freshest.elect").read_text())
+    names = [claim.name for claim in protocol.properties]
+    summary = summarize_properties(protocol, names)
+    assert [name for name in names if name in summary] == ["no_acknowledged_commit_is_lost"]
