@@ -277,3 +277,9 @@ def test_source_check_notices_bound_that_is_too_low(run, monkeypatch):
 def test_bound_finds_process_type_of_its_input():
     text = f"{HEAD}process other:\n    idle: bool = true\n{FLUSHED}check c: 1 node, 1 other, flushed.position <= 2\n"
     assert api.check(api.parse(text)).exit_status == HOLDS
+
+
+@pytest.mark.parametrize("bounds", ["lsn <= 30", "lag.ms <= 30"])
+def test_step_property_sees_change_above_the_last_threshold(run, bounds):
+    body = "input lag(ms: nat): lsn := ms\nstep drops: forall n in node: n.lsn > 20 implies next(n.lsn) <= 20"
+    assert run("check", body, bounds, "--nodes", "1", "--engine", "python").returncode == VIOLATED
