@@ -151,9 +151,16 @@ def find_restrictive_input_caps(
     parts = list(walk_with_callees(protocol, claim))
     read = {part.variable for part in parts if isinstance(part, ir.Read)}
     reads_more = any(isinstance(part, ir.MessageQuantification | ir.LeaderQuantification) for part in parts)
+    # A bound applies at the end of a step, so it does not stop an argument that is stored and then lowered.
+    ends = ranges.limits.keys() - {
+        (handler.kind, item.variable)
+        for handler in protocol.handlers
+        for item, _, lowered in _trace_handler(handler, ranges)
+        if isinstance(item, ir.Assign) and item.variable in lowered and not isinstance(item.value, ir.Constant)
+    }
     restrictive = {}
     for (kind, name), parameter in find_nat_parameters(protocol).items():
-        uses, cap = find_uses(protocol, parameter, ranges.limits), ranges.locals[parameter.identity][1]
+        uses, cap = find_uses(protocol, parameter, ends), ranges.locals[parameter.identity][1]
         compared = (value for other in uses.compared for value in expand_parameter(protocol, other))
         met = [_interval_in(other, kind, ranges)[1] for other in compared]
         met += [ranges.limits[place] for place in uses.variables if place in ranges.limits]

@@ -63,3 +63,8 @@ def test_bounds_on_argument_and_variable_never_contradict(seed):
     limit = random.randint(1, 3)
     answers = {check(*parts, f"{name} <= {limit}") for name in ("replayed.position", "lsn")}
     assert answers != {Answer.HOLDS, Answer.VIOLATED}, parts
+
+
+@pytest.mark.parametrize("claim", [DEADLINE, LEADS_TO, "recovers can: busy"], ids=["deadline", "leads_to", "recovers"])
+def test_bound_does_not_stop_argument_that_is_lowered_within_the_step(claim):
+    assert check("true", "busy := lsn > 30\n    lsn := 0", claim, "lsn <= 2") is Answer.UNKNOWN
