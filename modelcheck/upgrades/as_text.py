@@ -282,7 +282,8 @@ def _describe_durable_state(succession: SpecChange) -> str:
     derived = [name for _, name in succession.begun if name in initialized]
     parts += [f"derives {', '.join(derived)} from its old state"] if derived else []
     parts += [f"sets {', '.join(fresh)} to the initial value"] if fresh else []
-    parts += [f"discards {', '.join(name for _, name in succession.forgotten)}"] if succession.forgotten else []
+    discarded = list_discarded(succession.forgotten, succession.begun, succession)
+    parts += [f"discards {', '.join(discarded)}"] if discarded else []
     return f"durable state: an upgraded node {'; '.join(parts)}"
 
 

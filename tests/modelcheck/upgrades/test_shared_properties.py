@@ -50,6 +50,7 @@ def test_begin_carries_value_over(run):
     result = run(SPEC + CLAIM, *UPGRADE, "--begin", "kept = stored", "--begin", "stored = kept")
     assert result.returncode == HOLDS
     assert "--begin" not in result.stdout.splitlines()[-1]
+    assert "discards" not in result.stdout
 
 
 @pytest.mark.parametrize("command", [UPGRADE, GENERATE], ids=["upgrade", "generate"])
