@@ -168,9 +168,8 @@ def list_gaps(upgrade: Upgrade) -> Iterator[Fact]:
 
 
 def warn_about_left_out(upgrade: Upgrade) -> Iterator[str]:
-    for name, spec in upgrade.left_out:
-        which = "old" if spec is upgrade.old else "new"
-        yield f"{name} was not checked during the upgrade, because the {which} spec violates it on its own"
+    for name in upgrade.left_out:
+        yield f"{name} was not checked during the upgrade, because the old spec violates it on its own"
 
 
 def list_warnings(upgrade: Upgrade) -> Iterator[str]:

@@ -83,8 +83,8 @@ class Upgrade:
     """The attempt to prove token safety for any number of processes that switch any number of times."""
     obstacle: str = ""
     """Why no package can be generated for this upgrade, if that is so."""
-    left_out: tuple[tuple[str, Protocol], ...] = ()
-    """The properties of both specs that were not checked, each with a spec that violates it without an upgrade."""
+    left_out: tuple[str, ...] = ()
+    """The properties of both specs that were not checked, because the old one violates them without an upgrade."""
 
     @property
     def not_decided(self) -> list[str]:
@@ -192,14 +192,14 @@ def check_upgrade(
         SpecError: A variable has no bound.
     """
     world = replace(world, claims=list_shared_names(old, new) - {SOMEBODY_CAN_LEAD})
-    left_out: list[tuple[str, Protocol]] = []
+    left_out: list[str] = []
     while True:
         upgrade = _check_scenarios(old, new, world, options, on_scenario, back=back, freely=freely, stop=stop)
         name = "" if upgrade.violated_scenario is None else get_violated_property(upgrade.violated_scenario)
-        if upgrade.violated_alone is None or name not in world.claims:
+        if upgrade.violated_alone is not old or name not in world.claims:
             return replace(upgrade, left_out=tuple(left_out))
         # The upgrade is not the cause, and may well be meant to fix this.
-        left_out.append((name, upgrade.violated_alone))
+        left_out.append(name)
         world = replace(world, claims=world.claims - {name})
 
 

@@ -70,3 +70,8 @@ def test_begin_names_values_of_new_enumeration(run):
     new = SPEC.replace("stored: bool = false", "disk: blank | used = blank").replace("stored := true", "disk := used")
     begin = "--begin", "disk = if stored then used else blank", "--begin", "stored = disk != blank"
     assert run(SPEC, *UPGRADE, *begin, new=new).returncode == HOLDS
+
+
+def test_upgrade_may_not_break_a_property_that_held(run):
+    result = run(SPEC + CLAIM, *UPGRADE, new=SPEC.replace("stored := true", "stored := false") + CLAIM)
+    assert result.returncode == VIOLATED
