@@ -18,6 +18,7 @@ from oneleader.modelcheck.base.run import RunContext, call_once_after
 from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.render.conditions import NO_EARLIER_INPUT
 from oneleader.modelcheck.render.interim import describe_interim
 from oneleader.modelcheck.render.summary import Findings, describe_findings, describe_passed_size
 from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
@@ -33,7 +34,14 @@ from oneleader.modelcheck.search.options import (
 from oneleader.modelcheck.search.premises import add_unmet_premises
 from oneleader.modelcheck.search.proof_race import SafetyProver
 from oneleader.modelcheck.search.series import plan_series, run_series
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Exploration, Verdict, collect_needs
+from oneleader.modelcheck.search.verdict import (
+    EXIT_STATUS,
+    Answer,
+    Exploration,
+    Verdict,
+    collect_needs,
+    list_partial_stays,
+)
 from oneleader.modelcheck.search.walk_plan import WalkScope
 from oneleader.modelcheck.search.walks import WalkViolation
 from oneleader.modelcheck.semantics.initial_states import Beginning
@@ -103,9 +111,10 @@ class CheckResult(Result):
 
     @property
     def conditions(self) -> dict[str, str]:
-        """The `recovers` properties that rely on inputs or old messages, each with its condition in words."""
-        needs = collect_needs([exploration for verdict in self.verdicts for exploration in verdict.explorations])
-        return {name: describe_needs(own) for name, own in needs.items()}
+        """The liveness properties with a condition on inputs or old messages, each with that condition in words."""
+        searches = [exploration for verdict in self.verdicts for exploration in verdict.explorations]
+        needs = {name: describe_needs(own) for name, own in collect_needs(searches).items()}
+        return needs | dict.fromkeys(list_partial_stays(searches), NO_EARLIER_INPUT)
 
     @property
     def not_decided(self) -> list[str]:

@@ -61,3 +61,4 @@ def test_verdict_names_assumption_beyond_budget(monkeypatch):
     protocol = api.parse(SPEC.format(0))
     verdict = run_check(protocol, protocol.checks[0], Options())
     assert describe_conditions(verdict.explorations) == f"keeps: {NO_EARLIER_INPUT}"
+    assert api.CheckResult([verdict], 1).conditions == {"keeps": NO_EARLIER_INPUT}
