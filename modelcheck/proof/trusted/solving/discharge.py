@@ -3,7 +3,7 @@
 The first size (any number of processes, if requested) is solved with all hypotheses, and the solver returns an unsat
 core. The other sizes use only the hypotheses of that core, which is faster and gives more readable queries. They fall
 back to all hypotheses if the core is insufficient. If that first size takes long, it is postponed, and three processes
-supply the cores instead. They always do if a clause tests a quorum for every message.
+supply the cores instead. They always do if the clauses about quorums have too many instances.
 
 If inference has supplied the hypotheses, the fixed sizes come first. Z3 refutes a false goal quickly at a fixed size,
 but runs until its time limit for any number of processes.
@@ -52,6 +52,8 @@ from oneleader.spec.protocol import Constant
 
 Needs = Mapping[tuple[str, str], tuple[str, ...]]
 """The clauses that are probably sufficient, by step name and goal. The step name is empty for a goal about states."""
+MAX_SCRIPT_CHARACTERS = 500_000
+"""Z3 takes longer to work through such a script than three processes take to supply small cores."""
 LEADER_UNIQUE = "leader_unique"
 """The name of the inferred clause that restates `one_leader_per_token`."""
 
@@ -86,7 +88,7 @@ def discharge(
     size_problems = [SizeProblem(size, setting, clauses, complete.get(size)) for size, setting in settings.items()]
     wants_cores = needs is None and not complete and all(map(can_find_small_cores, size_problems))
     has_larger = any(size is None or size > SMALL_SIZE for size in settings)
-    starts_small = wants_cores and any(problem.has_quorums_of_messages for problem in size_problems[:1])
+    starts_small = wants_cores and any(_has_many_instances(problem, known_uses or {}) for problem in size_problems)
     if starts_small and has_larger and SMALL_SIZE not in settings:
         first = size_problems[0].setting
         small = replace(first, sizes=expand_size(first.protocol, SMALL_SIZE))
@@ -149,6 +151,17 @@ def discharge(
             is_unsupported = not describe_disjoint_quorums(size_problem.setting)
             proofs[size_problem.size] = SizeProof(size_problem.size, description, (), refusal, {}, is_unsupported)
     return tuple(proofs[size] for size in settings)
+
+
+def _has_many_instances(size: SizeProblem, known_uses: Mapping[str, Uses]) -> bool:
+    """Return whether a script with all hypotheses would be too long, judging by the step with the most goals."""
+    if size.has_quorums_of_messages:
+        return True
+    with suppress(UnprovableError):
+        if size.size is None and not known_uses and size.obligations[1:]:
+            largest = max(size.obligations[1:], key=lambda obligation: len(obligation.goals))
+            return len(size.text(largest, {}, cores=True)) > MAX_SCRIPT_CHARACTERS
+    return False
 
 
 def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:
