@@ -17,8 +17,11 @@ from functools import cache
 from typing import NamedTuple
 
 from oneleader.modelcheck.proof.trusted.encode import logic
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.logic import Term
+from oneleader.modelcheck.proof.trusted.encode.numbers import has_difference
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.smtlib import Printer
 from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
 from oneleader.modelcheck.proof.trusted.encode.transitions.units import POST_STATE_PREFIX, Unit
 
@@ -67,7 +70,7 @@ class GroundQuery:
     Attributes:
         assertions: The formulas without their quantifiers, followed by the lemma of each step.
         names: The Boolean constant of each quantifier.
-        terms: The number of each term that an instance may use.
+        terms: The number of each term that an instance may use. A difference may be negative, unlike any variable.
         witnesses: The constants of each quantifier whose witness was taken.
     """
 
@@ -113,7 +116,7 @@ class GroundQuery:
             if part.operator == "variable":
                 for value in list_values(self._setting, part.sort):
                     self.terms.setdefault(value, len(self.terms))
-            elif part.sort != logic.BOOL and not logic.collect_variables(part):
+            elif part.sort != logic.BOOL and not logic.collect_variables(part) and not has_difference(part):
                 self.terms.setdefault(part, len(self.terms))
         return logic.replace_quantifiers(formula, name_quantifier, self._replaced)
 
@@ -136,6 +139,8 @@ def apply_hint(
     try:
         for text in filter(None, hint.removeprefix(HINT_PREFIX).split("/")):
             query.take(query.parse_step(text))
-    except (ValueError, IndexError):
+        for assertion in query.assertions:  # Substitution adds up offsets, whose size is limited.
+            Printer(setting).expression(assertion)
+    except (ValueError, IndexError, UnprovableError):
         return None
     return query

@@ -38,7 +38,7 @@ from oneleader.modelcheck.proof.trusted.encode.claims import (
 )
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.instance_hints import apply_instance_hints
-from oneleader.modelcheck.proof.trusted.encode.instances import apply_hint
+from oneleader.modelcheck.proof.trusted.encode.instances import GroundQuery, apply_hint
 from oneleader.modelcheck.proof.trusted.encode.literals import Literals, collect_literals, merge_literals
 from oneleader.modelcheck.proof.trusted.encode.logic import number as literal
 from oneleader.modelcheck.proof.trusted.encode.member_majorities import list_kinds_with_majorities
@@ -294,12 +294,18 @@ def render_obligation(
     goals = [goal for goal in obligation.goals if only is None or goal.name in only]
     printer = Printer(setting, cache)
     option = "(set-option :produce-unsat-cores true)\n" if cores else ""
-    parts = [f"; {obligation.title}\n{option}(set-logic ALL)\n", render_declarations(setting, obligation, cache)]
+    queries = [_build_ground_query(setting, obligation, goal, uses.get(goal.name) or ()) for goal in goals]
+    instances = [assertion for query in queries if query is not None for assertion in query.assertions]
+    declarations = render_declarations(setting, obligation, cache, instances)
+    parts = [f"; {obligation.title}\n{option}(set-logic ALL)\n", declarations]
     for name, arguments, result in obligation.functions:
         parts.append(render_function_declaration(setting, name, arguments, result))
     if obligation.unit is not None:
         parts.append(render_step(setting, printer, obligation.unit))
-    sections = [_render_goal_query(setting, printer, obligation, goal, uses.get(goal.name), cores) for goal in goals]
+    sections = [
+        _render_goal_query(printer, obligation, goal, uses.get(goal.name), query, cores)
+        for goal, query in zip(goals, queries, strict=True)
+    ]
     needed = {name for _, names in sections for name in names}
     if needed:
         parts.append("\n; the invariant in the pre-state: the clauses that are needed here\n")
@@ -314,15 +320,27 @@ def _define_hypothesis(printer: Printer, hypothesis: Goal) -> str:
     return f"\n{format_comment(f'{hypothesis.name}: {hypothesis.text}')}{definition}\n"
 
 
+def _build_ground_query(
+    setting: Setting, obligation: Obligation, goal: Goal, uses: tuple[str, ...]
+) -> GroundQuery | None:
+    selected = [hypothesis.formula for hypothesis in obligation.hypotheses if hypothesis.name in uses]
+    return apply_hint(setting, uses, obligation.unit, goal.formula, selected)
+
+
 def _render_goal_query(
-    setting: Setting, printer: Printer, obligation: Obligation, goal: Goal, uses: tuple[str, ...] | None, cores: bool
+    printer: Printer,
+    obligation: Obligation,
+    goal: Goal,
+    uses: tuple[str, ...] | None,
+    query: GroundQuery | None,
+    cores: bool,
 ) -> tuple[str, list[str]]:
     """Return the query for one goal, and the names of the hypotheses that must be defined for it."""
-    negated = negate_goals((goal,))
+    setting, negated = printer.setting, negate_goals((goal,))
     lines = [f"\n{format_comment(f'goal: {goal.name}: {goal.text}')}{BEGIN}\n"]
     formulas = {hypothesis.name: hypothesis.formula for hypothesis in obligation.hypotheses}
-    selected = {name: formula for name, formula in formulas.items() if name in (uses or ())}
-    if (query := apply_hint(setting, uses or (), obligation.unit, goal.formula, list(selected.values()))) is not None:
+    if query is not None:
+        selected = (name for name in formulas if name in (uses or ()))
         lines.append(format_comment(f"instances of {', '.join(('the negated goal', *selected))}"))
         lines += (f"(declare-const {term.name} {format_sort(setting, term.sort)})\n" for term in query.list_constants())
         return "".join((*lines, *map(printer.render_assertion, query.assertions), "(check-sat)\n(pop 1)\n")), []
@@ -496,13 +514,16 @@ def _find_literals(formula: logic.Term) -> Literals:
     return collect_literals(iter_printed_terms(logic.subterms(formula)))
 
 
-def render_declarations(setting: Setting, obligation: Obligation, cache: dict[object, str]) -> str:
+def render_declarations(
+    setting: Setting, obligation: Obligation, cache: dict[object, str], instances: Collection[logic.Term] = ()
+) -> str:
+    """Declare what an obligation uses. Its `instances` can have further literals, such as 4 for `x + 1` at 3."""
     terms = [goal.formula for goal in (*obligation.hypotheses, *obligation.goals)]
     unit = obligation.unit
     if unit is not None:
         terms += [unit.enabled, unit.fails, *(changed.body for changed in unit.changes.values())]
     summaries = [_summarize(term) for term in terms]
-    literals = merge_literals(map(_find_literals, terms if setting.any_number else ()))
+    literals = merge_literals(map(_find_literals, (*terms, *instances) if setting.any_number else ()))
     kinds = tuple(sorted({kind for summary in summaries for kind in summary.kinds_with_ballots}))
     electorates = tuple(sorted({kind for summary in summaries for kind in summary.kinds_with_majorities}))
     numbers = tuple(sorted({name for summary in summaries for name in summary.number_symbols}))

@@ -10,8 +10,15 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.explain.undecided_goals import iter_rewriting_advice
 from oneleader.modelcheck.proof.search.attempts import make_setting
 from oneleader.modelcheck.proof.trusted.encode import logic
-from oneleader.modelcheck.proof.trusted.encode.instances import HINT_PREFIX, GroundQuery, Step, list_premises
+from oneleader.modelcheck.proof.trusted.encode.instances import (
+    HINT_PREFIX,
+    NAME_PREFIX,
+    GroundQuery,
+    Step,
+    list_premises,
+)
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
+from oneleader.modelcheck.proof.trusted.solvers import z3_answer
 from oneleader.modelcheck.proof.trusted.solving import instance_search
 from oneleader.modelcheck.proof.trusted.solving.ground_solver import GroundSolver
 from oneleader.modelcheck.proof.trusted.solving.instance_search import InstanceResult, find_instances
@@ -135,3 +142,32 @@ def test_undecided_goal_names_the_clause_with_the_most_witnesses(monkeypatch):
     size = replace(proof.sizes[0], answers=(replace(proof.sizes[0].answers[-1], answers=("unknown",)),))
     (advice,) = iter_rewriting_advice(replace(proof, sizes=(size,)))
     assert {"commits_have_a_quorum", "commits_agree,"} <= set(advice.split())
+
+
+def test_number_that_may_be_negative_is_not_substituted():
+    x, zero = logic.variable("x!", logic.NUMBER), logic.number(0)
+    count = logic.apply("count", logic.NUMBER)
+    difference = logic.arithmetic("-", count, logic.number(1))
+    # Both formulas hold if the count is 0, but the instance at the difference would contradict the second.
+    formulas = logic.for_all([x], logic.at_most(zero, x)), logic.less(difference, zero)
+    query = GroundQuery(build_implication()[0].setting, formulas)
+    assert set(query.terms) == {zero, logic.number(1), count}
+
+
+@pytest.mark.parametrize(
+    ("offset", "value"), [(1, "3"), (200, "a.wanted + 200")], ids=["new literal", "sum of offsets is too large"]
+)
+def test_instance_with_arithmetic_gives_a_valid_script(offset, value):
+    protocol = api.parse(
+        f"{SPEC}\ninvariant below: forall vote(x) from a to b: x + {offset} <= b.wanted\n"
+        f"safety above: forall vote(x) from a to b: x == {value} implies b.wanted > 0\n"
+    )
+    problem = SizeProblem(None, make_setting(protocol, None, resolve_assumptions(protocol)), ("below",))
+    (obligation,) = (item for item in problem.obligations if item.name == "implied-above")
+    uses = find_instances(problem.setting, obligation, obligation.goals[0], SECONDS, DEFAULT_RUN).uses
+    script = problem.text(obligation, {"above": uses})
+    if offset == 1:
+        assert NAME_PREFIX in script
+        assert z3_answer(script, SECONDS) == "unsat"
+    else:
+        assert script == problem.text(obligation, {"above": ("below",)})
