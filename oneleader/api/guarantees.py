@@ -51,7 +51,21 @@ def name_standings(results: Sequence[GuaranteeResult]) -> dict[str, str]:
 
 def describe_losses(protocol: Protocol, results: Sequence[GuaranteeResult]) -> tuple[str, ...]:
     """Explain each guarantee that the nodes of such a spec would be expected to keep, but do not."""
-    return (*describe_unmet(protocol, results), *describe_confirmations(results))
+    optional = _find_optional_variables(protocol) if any(result.loss for result in results) else ()
+    return (*describe_unmet(protocol, results), *describe_confirmations(results, optional))
+
+
+def _find_optional_variables(protocol: Protocol) -> set[str]:
+    """Return the declared variables of which `confirm-restored` requires no part."""
+    from oneleader.codegen.python.history_variables import find_history_variables
+
+    optional: set[str] = set()
+    required: set[str] = set()
+    for kind in protocol.kinds:
+        history = find_history_variables(protocol, kind)
+        for variable in kind.variables:
+            (optional if variable.name in history else required).add(variable.whole or variable.name)
+    return optional - required
 
 
 def prove_node_guarantees(protocol: Protocol) -> tuple[GuaranteeResult, ...]:

@@ -5,7 +5,7 @@ A certificate's `report.md` quotes the claims and the assumptions, so rewording 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import changes_members
@@ -61,15 +61,16 @@ def describe_restoring(restored: Sequence[str]) -> str:
     )
 
 
-def describe_confirmations(results: Iterable[GuaranteeResult]) -> Iterator[str]:
-    """Explain why a node rejoins only once its data is confirmed, if that is so."""
+def describe_confirmations(results: Iterable[GuaranteeResult], optional: Collection[str] = ()) -> Iterator[str]:
+    """Explain why a node rejoins only once its data is confirmed, which may omit the `optional` variables."""
     for result in results:
         if not result.unmet and (gap := result.loss) is not None:
             place = f"line {gap.line}: " if gap.line else ""
             remedy = f". To let it rejoin by itself, {gap.remedy}" if gap.remedy else ""
+            requested = [name for name in result.basis.restored if name not in optional] or result.basis.restored
             yield (
                 f"{place}a node that loses its disk waits for `confirm-restored`, because it is not proved that "
-                f"{gap.text}{remedy}. Make sure that {describe_restoring(result.basis.restored)}"
+                f"{gap.text}{remedy}. Make sure that {describe_restoring(requested)}"
             )
 
 

@@ -1,9 +1,11 @@
 """Ordinary edits of `production` keep their guarantees. If one is lost, the warning gives the line and a remedy."""
 
+from dataclasses import replace
 from functools import cache
 
 import pytest
 
+from oneleader.api.guarantees import describe_losses
 from oneleader.modelcheck.proof.search.guarantees.houdini import Search
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import (
     describe_confirmations,
@@ -16,6 +18,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import (
     build_guarantee_obligations,
     is_compatible,
 )
+from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.proof.trusted.runtime_models.edits_support import (
     EDITS,
     FAULTS,
@@ -28,6 +31,7 @@ from tests.modelcheck.proof.trusted.runtime_models.edits_support import (
     edit,
 )
 from tests.modelcheck.proof.trusted.runtime_models.guarantees_support import decide_guarantees
+from tests.paths import ROOT
 
 pytestmark = pytest.mark.slow
 
@@ -83,6 +87,14 @@ def test_variable_that_must_not_be_lost_needs_a_confirmation(name, variable):
     assert protocol.source.line(result.loss.line).strip().startswith(f"durable {variable}")
     (warning,) = describe_confirmations(results.values())
     assert warning.startswith(f"line {result.loss.line}: ")
+
+
+def test_warning_omits_variable_that_needs_no_confirmation():
+    result = prove(NEAR_MISSES["up to date"])[1][REJOIN]
+    result = replace(result, basis=replace(result.basis, restored=("data", "promoted_at")))
+    warning = describe_losses(load(ROOT / "docs/examples/postgresql/failover.elect")[0], [result])[-1]
+    assert "`data`" in warning
+    assert "promoted_at" not in warning
 
 
 def test_confirmation_does_not_excuse_a_second_vote():
