@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from difflib import get_close_matches
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 
 from oneleader.spec.source import Source
@@ -24,16 +24,16 @@ def list_builtin_specs(folder: str | None = None) -> Mapping[str, Path]:
     }
 
 
-@cache
-def find_inherited_properties(names: frozenset[str]) -> frozenset[str]:
-    """Return the property names that a spec has from a built-in spec, of whose properties it keeps at least half."""
-    shared = [frozenset[str]()]
-    for path in list_builtin_specs().values():
-        text = path.read_text(encoding="utf-8")
-        declared = re.findall(r"^(?:safety|step|reachable|recovers|leads_to|stays) (\w+)", text, re.MULTILINE)
-        if 2 * len(common := names.intersection(declared)) >= len(declared):
-            shared.append(common)
-    return max(shared, key=len)
+@lru_cache(maxsize=16)
+def find_added_properties(text: str) -> frozenset[str]:
+    """Return a spec's property names, except those of a built-in spec of whose properties it keeps at least half."""
+    own = _list_declared_properties(text)
+    built_in = (_list_declared_properties(path.read_text(encoding="utf-8")) for path in list_builtin_specs().values())
+    return min((own - names for names in built_in if 2 * len(own & names) >= len(names)), key=len, default=own)
+
+
+def _list_declared_properties(text: str) -> frozenset[str]:
+    return frozenset(re.findall(r"^(?:safety|step|reachable|recovers|leads_to|stays) (\w+)", text, re.MULTILINE))
 
 
 def read_description(path: Path) -> str:

@@ -6,13 +6,11 @@ from collections.abc import Collection, Iterable, Iterator
 
 from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS
-from oneleader.spec.builtin import find_inherited_properties
+from oneleader.spec.builtin import find_added_properties
 from oneleader.spec.formatting.render import sanitize_line
-from oneleader.spec.linting.writes import WRITES_FOLLOW_TOKENS
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
 
 MAX_OWN_NAMED = 6
-UNNAMED_KINDS = (PropertyKind.INVARIANT, PropertyKind.REACHABLE)
 
 
 def quote_description(protocol: Protocol, name: str) -> str:
@@ -49,8 +47,8 @@ def summarize_properties(protocol: Protocol, names: Collection[str], max_named: 
     if len(names) <= max_named:
         return list_property_names(names)
     kinds = {claim.name: claim.kind for claim in protocol.properties}
-    inherited = {WRITES_FOLLOW_TOKENS, *find_inherited_properties(frozenset(kinds))}
-    own = [name for name in names if name not in inherited and kinds.get(name) not in (None, *UNNAMED_KINDS)]
+    added = find_added_properties(protocol.source.text)
+    own = [name for name in names if name in added and kinds.get(name) is not PropertyKind.REACHABLE]
     own = own[:MAX_OWN_NAMED] if max_named > 1 else []
     names = [name for name in names if name not in own]
     liveness = [name for name in names if kinds.get(name) in LIVENESS_KINDS]
