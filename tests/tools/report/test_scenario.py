@@ -9,7 +9,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.traces.trace import Trace, is_behaviour
-from oneleader.tools.report import scenario
+from oneleader.tools.report import example_runs, scenario
 from oneleader.tools.report.markdown import _render_scenario
 from oneleader.tools.report.scenario import build_scenario_section
 from oneleader.tools.report.subject import Cluster, Subject
@@ -28,7 +28,7 @@ def test_chart_of_production_matches_golden() -> None:
 def test_chart_is_a_run_of_the_spec_in_which_another_process_takes_over(name: str) -> None:
     protocol = load_built_in(name)
     model = scenario.build_small_model(protocol)
-    _, run = scenario._find_runs(model)
+    _, run = example_runs.find_runs(model)
     changes = tuple(step for before, step in pairwise(run.steps) if step.state != before.state)
     assert is_behaviour(Trace(model, run.steps[0].state, changes))
     rows = build_scenario_section(Subject(protocol)).rows
