@@ -108,6 +108,15 @@ WALK_SHORTENING_WORDS = 400_000
 UNREDUCED_SHORTENING_FACTOR = 8
 """How many more states it gets in a model without partial-order reduction, whose states have fewer successors."""
 
+# `stays ... with a quorum`
+
+ABSTRACT_STAYS_STATES = 2_000_000
+"""All graphs of the over-approximation together, apart from what inputs may add."""
+SMALL_ABSTRACT_STAYS_STATES = 5_000
+"""If it needs no more than this, the exact search is tried too, because its counts and bounds say more."""
+SMALL_STAYS_STATES = 100_000
+"""Each graph of that exact search."""
+
 # `replay`
 
 FIRST_CONDITION_SEARCH_STEPS = 50_000

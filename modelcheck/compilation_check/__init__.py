@@ -6,7 +6,7 @@ need not be reachable. That is essential, because no reachable state of a correc
 - `requests` is what the searches call. It chooses the budget and the key of each check.
 - `states` draws states, and `comparison` spends the budget on those that show something new.
 - `plain`, `partial_order`, `abstraction` and `constants` each compare one kind of model. The graphs of liveness checks
-  are compared in `liveness.graphs.comparison`.
+  are compared in `liveness.graphs.comparison` and `liveness.graphs.stays_comparison`.
 - `bounds` checks the inferred bounds on the random runs of these comparisons.
 - `report` finds the reduction that causes a difference, and describes it.
 

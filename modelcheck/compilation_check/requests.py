@@ -16,7 +16,7 @@ from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.compilation_check.abstraction import AbstractionComparison
-from oneleader.modelcheck.compilation_check.comparison import DifferenceError
+from oneleader.modelcheck.compilation_check.comparison import Comparison, DifferenceError
 from oneleader.modelcheck.compilation_check.compiled import CompiledComparison
 from oneleader.modelcheck.compilation_check.constants import compare_assignments
 from oneleader.modelcheck.compilation_check.flooding import FloodingComparison
@@ -127,6 +127,21 @@ def request_abstraction_check(model: Model, abstraction: Abstraction, run: RunCo
     key = digest((_identify(model), abstraction.model.protocol))
     budget = _choose_budget(model, abstraction.names, key)
     require_check(f"abstraction {key} {budget}", check, run, is_long=budget >= MIN_FORKED_STEPS)
+
+
+def request_stays_check(
+    model: Model, explorer: Explorer, make_comparison: Callable[[], Comparison], run: RunContext
+) -> None:
+    """Request the check that the over-approximation of a `stays` has all steps. Raises like `request_check`."""
+
+    def check() -> None:
+        try:
+            make_comparison().run(budget)
+        except DifferenceError as difference:
+            raise report_difference(model, difference, "the model with fewer clocks", "--without flooding") from None
+
+    key, budget = digest((_identify(model), _identify_build(explorer))), BUDGET_STEPS // LIVENESS_DIVISOR
+    require_check(f"stays {key} {budget}", check, run, is_long=budget >= MIN_FORKED_STEPS)
 
 
 def request_constants_check(models: Sequence[Model], run: RunContext, *, merges_orders: bool) -> None:

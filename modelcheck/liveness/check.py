@@ -55,6 +55,7 @@ def check_liveness(
     has_short_searches: bool = False,
     may_reduce: bool = False,
     recovery_budget: int = 0,
+    may_abstract: bool = False,
 ) -> Iterator[LivenessResult]:
     """Check each selected liveness property in spec order, and yield its result.
 
@@ -74,6 +75,7 @@ def check_liveness(
             out of order, during the proofs.
         may_reduce: Whether partial-order reduction has worked for the safety properties.
         recovery_budget: Unless this is 0, a `recovers` that needs a larger graph is tested on random states instead.
+        may_abstract: Whether an over-approximation may show that a `stays` holds.
     """
     known: dict[str, LivenessResult] = {}
     claims = liveness_properties(model)
@@ -99,7 +101,8 @@ def check_liveness(
         return _is_decided(result)
 
     for index, claim in enumerate(claims):
-        cache_key = "liveness", model, claim, reductions, native, limits.max_depth, limits.max_states
+        is_abstract = may_abstract and claim.kind is PropertyKind.STAYS and checkpoints is None
+        cache_key = "liveness", model, claim, reductions, native, limits.max_depth, limits.max_states, is_abstract
         tape = None
         failures = list[str]()
         try:
@@ -121,6 +124,7 @@ def check_liveness(
                     native=native,
                     may_reduce=is_reduced,
                     budget=recovery_budget,
+                    may_abstract=is_abstract,
                 )
                 outcome = known.get(claim.name) or limits.run.cache.compute(cache_key, search, may_save)
             outcome = allow_for_larger_arguments(model, outcome)
@@ -198,6 +202,7 @@ def _check_property(
     native: bool,
     may_reduce: bool = False,
     budget: int = 0,
+    may_abstract: bool = False,
 ) -> LivenessResult:
     limits = replace(limits, run=limits.run.labelled(claim.name))
     # These modules are imported late because NumPy is slow to import.
@@ -212,7 +217,7 @@ def _check_property(
     if claim.kind is PropertyKind.STAYS:
         from oneleader.modelcheck.liveness.searches.stays import check_stays
 
-        return check_stays(model, claim, limits, reductions, native=native)
+        return check_stays(model, claim, limits, reductions, native=native, may_abstract=may_abstract)
     if claim.kind is PropertyKind.RECOVERS:
         search = partial(check_recovers, model, claim, reductions=reductions, native=native, may_reduce=may_reduce)
         result = search(replace(limits, max_graph_states=budget))

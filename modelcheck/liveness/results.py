@@ -211,12 +211,14 @@ class StaysResult(BaseResult):
         steady_states: The number of steady states that were checked.
         idle_inputs: The inputs that the application is assumed not to call once the system is in a steady state.
         omits_input_states: Whether some of the steady states that inputs lead to were not checked.
+        is_abstract: Whether an over-approximation has decided the property. The counts and `bounds` are then its own.
     """
 
     spared: tuple[Name, ...] = ()
     steady_states: int = 0
     idle_inputs: tuple[str, ...] = ()
     omits_input_states: bool = False
+    is_abstract: bool = False
 
 
 LivenessResult = RecoversResult | LeadsToResult | BoundedResponseResult | StaysResult

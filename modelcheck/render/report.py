@@ -263,7 +263,8 @@ def _format_stays(result: StaysResult, duration: str) -> Iterator[str]:
             if result.claim.quorum_of is not None
             else ""
         )
-        yield f"      {others}{result.states:,} states without symmetry"
+        method = "with clock abstraction" if result.is_abstract else "without symmetry"
+        yield f"      {others}{result.states:,} states {method}"
     if result.idle_inputs:
         yield f"      {describe_idle_inputs(result.idle_inputs)}"
     if result.omits_input_states:
@@ -271,7 +272,8 @@ def _format_stays(result: StaysResult, duration: str) -> Iterator[str]:
     for line in result.timing:
         yield f"      {line}"
     for bound in result.bounds:
-        yield f"      the bound {bound} was reached; runs that exceed it are not covered"
+        verb = "may be" if result.is_abstract else "was"
+        yield f"      the bound {bound} {verb} reached; runs that exceed it are not covered"
     yield f"      engine: {result.engine}{duration}"
 
 

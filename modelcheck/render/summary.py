@@ -252,9 +252,11 @@ def _state_bounded_answer(findings: Findings) -> str:
         conditions.insert(0, f"only for {chosen}")
     proved = [item.model for item in findings.explorations if item.is_proved]
     flooded = [item.model for item in findings.explorations if item.is_flooded]
-    for method, models in (("flooding", flooded), ("proof", proved)):
+    abstract = [item.model for item in findings.explorations if item.has_abstract_stays]
+    methods = {"safety by flooding": flooded, "safety by proof": proved, "`stays` by clock abstraction": abstract}
+    for method, models in methods.items():
         if clusters := dict.fromkeys(describe_cluster(model.protocol, model.sizes) for model in models):
-            conditions.append(f"safety by {method} for {join_words(merge_sizes(clusters))}")
+            conditions.append(f"{method} for {join_words(merge_sizes(clusters))}")
     caveat = f" ({'; '.join(filter(None, conditions))})" if any(conditions) else ""
     if names := [item.premise.name for verdict in findings.verdicts for item in verdict.unmet_premises]:
         holds = Answer.HOLDS.value if findings.answer is Answer.HOLDS else "the properties hold within bounds"

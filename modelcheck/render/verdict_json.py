@@ -178,6 +178,7 @@ def _convert_liveness(result: LivenessResult) -> Recovers | LeadsTo | Stays:
             states=result.states,
             idle_inputs=list(result.idle_inputs) or UNSET,
             omits_input_states=result.omits_input_states or UNSET,
+            method="clock abstraction" if result.is_abstract else UNSET,
         )
     if isinstance(result, LeadsToResult):
         return LeadsTo(

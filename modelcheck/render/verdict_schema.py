@@ -172,6 +172,10 @@ class Stays(Part):
         bool | UnsetType,
         with_description("Present if the steady states that inputs lead to were checked only in part."),
     ] = UNSET
+    method: Annotated[
+        Literal["clock abstraction"] | UnsetType,
+        with_description("Present if an over-approximation has decided it. `states` and `bounds` then describe that."),
+    ] = UNSET
 
 
 EITHER = msgspec.Meta(

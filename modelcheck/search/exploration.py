@@ -181,6 +181,7 @@ def search_liveness(safety: Exploration, options: Options, later_models: Sequenc
             has_short_searches=not is_reduced and outcome.states <= SHORT_SEARCH_STATES,
             may_reduce=PARTIAL_ORDER in safety.reductions or safety.is_proved,
             recovery_budget=options.recovery_budget if max(model.sizes) >= options.min_tested_size else 0,
+            may_abstract=options.choice.floods,
         )
     )
     answer, reason = add_liveness_answers(

@@ -52,7 +52,7 @@ class EngineOptions:
         fingerprints: The seed for hash compaction, or None to store full states.
         shortening_words: The budget of the search for the shortest counterexample, or 0 for no limit.
         floods: Whether a large search tries a flooded network first. That finds no witnesses, so a caller that needs
-            them calls `complete_coverage`.
+            them calls `complete_coverage`. It also allows the over-approximation of `stays`.
         is_repeatable: Whether the search must not depend on which specs this machine has checked before.
     """
 

@@ -100,6 +100,10 @@ class Exploration:
     """What has ended the work that follows the answer: the search for witnesses, or the compilation checks."""
 
     @property
+    def has_abstract_stays(self) -> bool:
+        return any(isinstance(result, StaysResult) and result.is_abstract for result in self.liveness)
+
+    @property
     def is_flooded(self) -> bool:
         return self.outcome is not None and bool(self.outcome.flooded)
 

@@ -17,7 +17,8 @@ The *spared* processes are the process that the property is about, followed by t
 steady state that represents one bottom SCC.
 
 The steady states are found up to symmetry, and with messages arriving before a timer fires or time advances. The steady
-states themselves, and everything after them, are explored in full.
+states themselves, and everything after them, are explored in full. A large cluster may first get the
+over-approximation of `abstract_stays`.
 """
 
 from __future__ import annotations
@@ -31,17 +32,18 @@ from itertools import count
 import numpy as np
 
 from oneleader.modelcheck.analysis.reductions import ALL
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_lost_condition
-from oneleader.modelcheck.liveness.graphs.arrays import copy_edges, copy_edges_without_inputs, evaluate_goal
-from oneleader.modelcheck.liveness.graphs.fair_scc import compute_components
+from oneleader.modelcheck.liveness.graphs.arrays import evaluate_goal
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
     Graph,
     SearchStoppedError,
     open_graph,
 )
+from oneleader.modelcheck.liveness.graphs.steady_states import find_bottom_states, is_one_closed_component
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, list_subjects, remove_inputs
 from oneleader.modelcheck.liveness.models.needs import list_inputs
 from oneleader.modelcheck.liveness.models.phases import FAULT_STEPS, Phase
@@ -55,6 +57,7 @@ from oneleader.modelcheck.liveness.models.stays_model import (
 from oneleader.modelcheck.liveness.reference import stays as reference
 from oneleader.modelcheck.liveness.reference.recovers import VisitCallback
 from oneleader.modelcheck.liveness.results import Reason, StaysResult
+from oneleader.modelcheck.liveness.searches.abstract_stays import try_abstraction
 from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask
 from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind, Successor
@@ -79,6 +82,8 @@ INPUT_BUDGET_STATES = 300_000
 """The number of states that inputs may add to each graph."""
 SELECTED_BUDGET_FACTOR = 10
 """The factor by which that budget grows if the user has selected the property."""
+ABSTRACT_BUDGET_FACTOR = 2
+"""The over-approximation gets more, because it spends the budget once for all quorums."""
 REFERENCE_BUDGET_DIVISOR = 30
 """The reference semantics is slower, so it gets only a part of the budget."""
 STATES_PER_SEED = 3_000
@@ -92,11 +97,39 @@ NOTHING_TO_CHECK = (Reason.NO_QUORUM, Reason.NO_STEADY_STATE)
 
 
 def check_stays(
-    model: Model, claim: Property, limits: Limits, reductions: frozenset[str] = ALL, *, native: bool = True
+    model: Model,
+    claim: Property,
+    limits: Limits,
+    reductions: frozenset[str] = ALL,
+    *,
+    native: bool = True,
+    may_abstract: bool = False,
 ) -> StaysResult:
-    """Check a `stays` with a quorum. See `LivenessTask` for the arguments."""
+    """Check a `stays` with a quorum. See `LivenessTask` for most arguments.
+
+    With `may_abstract`, an over-approximation is tried first if the exact search would probably take long.
+    """
     blank = StaysResult(claim, idle_inputs=tuple(sorted(list_inputs(model.protocol))))
     task = LivenessTask(model, blank, limits, reductions, native, is_long=sum(model.sizes) >= MANY_PROCESSES)
+    # With constants, the exact search is repeated for each assignment and each quorum.
+    has_many_searches = bool(model.given) and sum(model.sizes) > 2
+    is_abstract = may_abstract and native and (task.is_long or has_many_searches)
+    result = (_search_abstractly(task) if is_abstract else None) or _search_exactly(task)
+    return task.finish(replace(result, timing=(*result.timing, *describe_free_timers(model))))
+
+
+def _search_abstractly(task: LivenessTask[StaysResult]) -> StaysResult | None:
+    """Return the result of the over-approximation, if any. If the exact graphs are small too, return theirs."""
+    result = try_abstraction(task, ABSTRACT_BUDGET_FACTOR * _get_input_budget(task.model))
+    if result is None or not result.holds or result.states > budgets.SMALL_ABSTRACT_STAYS_STATES:
+        return result
+    exact = _search_exactly(replace(task, limits=replace(task.limits, max_graph_states=budgets.SMALL_STAYS_STATES)))
+    is_weaker = exact.stopped not in (None, Status.CANCELLED) or exact.omits_input_states
+    return result if is_weaker else exact
+
+
+def _search_exactly(task: LivenessTask[StaysResult]) -> StaysResult:
+    model, claim = task.model, task.claim
     combined = StaysResult(claim, Reason.NO_QUORUM)
     choices = list(iter_protected_quorums(model, claim))
     check_protected_quorums(model, claim, choices)
@@ -110,7 +143,7 @@ def check_stays(
         combined = _combine(combined, replace(result, spared=spared))
         if combined.stopped is not None or combined.is_violated:
             break
-    return task.finish(replace(combined, timing=(*combined.timing, *describe_free_timers(model))))
+    return combined
 
 
 def _permute_choice(spared: tuple[Name, ...], to: Renaming) -> tuple[Name, ...]:
@@ -249,7 +282,7 @@ class _NativeSearch:
         """Add the steady states of a complete fault-free graph in which the condition is true of the subject."""
         explorer, prepared, graph = self.compiled.explorer, self.compiled.model, self.faulty_graph
         self.bounds |= calm.bounds
-        numbers = _find_bottom_states(calm)
+        numbers = find_bottom_states(calm)
         if has_inputs and len(numbers) > (limit := _get_input_budget(self.task.model) // STATES_PER_SEED):
             numbers, self.is_incomplete = numbers[:limit], True
         for taken, state in _follow_paths(calm, numbers):
@@ -294,7 +327,7 @@ class _NativeSearch:
             graph.explore(Phase.CALM)
             if not evaluate_goal(graph, 0, self.compiled.model.spared[0].number).all():
                 return False, frozenset()
-            return _is_one_closed_component(graph), graph.bounds
+            return is_one_closed_component(graph), graph.bounds
 
     def _is_flapping(self, words: tuple[int, ...]) -> bool:
         """Return whether a state is steady, and the condition keeps changing for some process."""
@@ -304,22 +337,7 @@ class _NativeSearch:
             graph.explore(Phase.CALM)
             subjects = range(len(list_subjects(self.compiled.model, self.claim)))
             values = (evaluate_goal(graph, 0, subject) for subject in subjects)
-            return any(is_true.any() and not is_true.all() for is_true in values) and _is_one_closed_component(graph)
-
-
-def _is_one_closed_component(graph: Graph) -> bool:
-    component_count, _, is_internal_edge = compute_components(copy_edges(graph), np.ones(len(graph), np.bool_))
-    return component_count == 1 and bool(is_internal_edge.all())
-
-
-def _find_bottom_states(calm: Graph) -> list[int]:
-    """Return the first state of each bottom SCC of the steps other than inputs."""
-    edges = copy_edges_without_inputs(calm)
-    component_count, component, is_internal_edge = compute_components(edges, np.ones(len(calm), np.bool_))
-    has_exit = np.zeros(component_count, np.bool_)
-    has_exit[component[edges.origin[~is_internal_edge]]] = True
-    _, first = np.unique(component, return_index=True)
-    return sorted(first[~has_exit].tolist())
+            return any(is_true.any() and not is_true.all() for is_true in values) and is_one_closed_component(graph)
 
 
 # The trace -----------------------------------------------------------------------------------------------------------

@@ -147,7 +147,7 @@ def _exports() -> str:
 
 
 def _engine(*, has_liveness: bool) -> str:
-    liveness = ("liveness_checkpoint.c", "liveness.c", "bounded_response.c", "random.c", "samples.c")
+    liveness = ("liveness_checkpoint.c", "liveness.c", "bounded_response.c", "random.c", "samples.c", "stays.c")
     return _join(*map(read_c_source, ("search.c", "probe.c", *(liveness if has_liveness else ()))))
 
 

@@ -121,7 +121,8 @@ class CheckOptions:
             "`dead-variables` ignores values that are overwritten before they are read. `dead-messages` ignores "
             "messages that can no longer have an effect. `always-armed` does not store timers that always run. "
             "`partial-order` skips redundant orders of independent steps, and needs those four. "
-            "`flooding` first tries a network that already holds every message of some types, and needs all five.",
+            "`flooding` first tries a network that already holds every message of some types, and needs all five. "
+            "Each of these names also disables the clock abstraction of `stays`.",
             choices=REDUCTIONS,
             shown="all reductions enabled",
         ),
