@@ -124,4 +124,6 @@ def _is_violated(model: Model, denial: Property, options: Options) -> bool | Non
                 return result.answer is Answer.VIOLATED
         return None
 
-    return recall_or_compute(("premise", probe), search, lambda found: found is not None, options.run)
+    # A report must not gain from an earlier search with a higher limit, which its reviewer would not repeat.
+    key = "premise", probe, options.limits.max_states, asked.engine
+    return recall_or_compute(key, search, lambda found: found is not None, options.run)
