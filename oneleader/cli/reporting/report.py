@@ -28,7 +28,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.build import COMPARISON, REFUTATIONS
-from oneleader.tools.report.certificates import start_certificate
+from oneleader.tools.report.certificates import FalseClauseError, start_certificate
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import render_markdown
 from oneleader.tools.report.model import (
@@ -83,6 +83,9 @@ def _write_report(
             )
     except ConfigError as problem:
         fail(f"--config: {request.config}: {problem}")
+    except FalseClauseError as clause:
+        command = shlex.join(("oneleader", "prove", str(request.spec or PRODUCTION), "--clauses", str(request.clauses)))
+        fail(f"--clauses: a run violates the clause `{clause}`; correct or remove it. To see the run: {command}")
     context.report(f"writing {out}")
     content = _render(form, report, certificate, measured)
     write_bytes(out, content)

@@ -48,6 +48,10 @@ OTHER_WORLD = "the certificate assumes a different network or different faults t
 """Such a certificate may be valid, but it does not support the report's claims."""
 
 
+class FalseClauseError(Exception):
+    """The user's clause with this name is false in a reachable state, which says nothing about the spec."""
+
+
 def name_certificate(protocol: Protocol) -> str:
     """Return the name of the certificate's directory."""
     return f"{protocol.name}-certificate"
@@ -65,6 +69,7 @@ def build_certificate(
     `extended` is the spec with the clauses that the user has given.
 
     Raises:
+        FalseClauseError: A run violates one of those clauses.
         MissingSolverError: The solver is not available.
     """
     options = replace(ProofOptions.within_cpu(REQUESTED_PROOF_SECONDS), recovery_seconds=recovery_seconds)
@@ -75,6 +80,9 @@ def build_certificate(
         return None
     if failure is not None:
         assert failure.trace is not None
+        clauses = {item.name for item in task.protocol.properties} - {item.name for item in protocol.properties}
+        if failure.trace.violation is not None and failure.trace.violation.property in clauses:
+            raise FalseClauseError(failure.trace.violation.property)
         text = write_violation(failure.trace)
         with suppress(InvalidViolationError):  # The run must be shown even if no bounds contain it.
             return ProverViolation(replay_violation(text, protocol), text)  # This is what a reader computes.
