@@ -27,12 +27,13 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.tools.report import earlier_formulas
-from oneleader.tools.report.changes import build_changes_section, is_authentic
+from oneleader.tools.report.changes import build_changes_section, find_built_in_baseline, is_authentic
 from oneleader.tools.report.format_1 import convert_quotations
 from oneleader.tools.report.format_4 import convert_statements
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import (
     FIRST_FORMAT_WITH_DESIGN,
+    FIRST_FORMAT_WITH_EDIT,
     FIRST_FORMAT_WITH_SUBJECT,
     FIRST_FORMAT_WITH_WORDING,
     FORMAT,
@@ -172,6 +173,10 @@ def _list_inconsistencies(received: ReceivedReport) -> Iterator[str]:
         yield "spec: the hash is not that of the spec in the report"
     if stored.certificate is not None and stored.certificate.sha256 != hashlib.sha256(received.certificate).hexdigest():
         yield "certificate: the hash is not that of the certificate in the report"
+    # A release may have had other built-in specs.
+    has_same_built_ins = is_own or (stored.format >= FIRST_FORMAT_WITH_EDIT and stored.made_by not in RELEASED_ASSETS)
+    if has_same_built_ins and stored.changes is None and (closest := find_built_in_baseline(stored.spec.text)):
+        yield f"changes: the report has no baseline, but the spec resembles the built-in spec `{closest.name}`"
     if is_own and stored.changes is not None:
         baseline = stored.changes.baseline
         if not is_authentic(baseline):
