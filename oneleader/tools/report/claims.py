@@ -277,7 +277,7 @@ def list_exclusions(evidence: Evidence) -> tuple[Statement, ...]:
         return (
             *_disclaim_proofs(evidence),
             *disclaim_idle_inputs(evidence),
-            *_disclaim_full_links(evidence),
+            *disclaim_full_links(evidence),
             state(kind, protocol=evidence.protocol.name),
         )
     return (
@@ -349,7 +349,7 @@ def _disclaim_liveness(evidence: Evidence) -> Iterator[Statement]:
     if timed and (causes := list_omitted_causes(evidence.protocol)):
         yield state("not_claimed.untimely", names=timed, causes=causes)
     yield from disclaim_idle_inputs(evidence)
-    yield from _disclaim_full_links(evidence)
+    yield from disclaim_full_links(evidence)
 
 
 def disclaim_idle_inputs(evidence: Evidence) -> Iterator[Statement]:
@@ -362,7 +362,7 @@ def disclaim_idle_inputs(evidence: Evidence) -> Iterator[Statement]:
             yield state(kind, name=name, inputs=quote_names(inputs))
 
 
-def _disclaim_full_links(evidence: Evidence) -> Iterator[Statement]:
+def disclaim_full_links(evidence: Evidence) -> Iterator[Statement]:
     """Yield a disclaimer for each deadline that was met in a search in which a link filled up."""
     bounds: dict[str, set[str]] = {}
     for result in (result for search in evidence.explorations for result in search.liveness):

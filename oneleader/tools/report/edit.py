@@ -9,12 +9,18 @@ from dataclasses import replace
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.premises import find_unmet_premises
-from oneleader.modelcheck.search.verdict import Result, UnmetPremise
-from oneleader.spec.protocol import Apply, OnInput, Property, PropertyKind, Protocol
-from oneleader.spec.traversal import walk_with_callees
-from oneleader.tools.report.claims import describe_proof_environment, disclaim_idle_inputs, stamp_claim
+from oneleader.modelcheck.search.verdict import Result, UnmetPremise, collect_needs
+from oneleader.spec.protocol import OnInput, Property, PropertyKind, Protocol
+from oneleader.tools.report.claims import (
+    describe_proof_environment,
+    disclaim_full_links,
+    disclaim_idle_inputs,
+    stamp_claim,
+)
+from oneleader.tools.report.declarations import is_changed, split_declarations
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.example_runs import Purpose
 from oneleader.tools.report.model import (
@@ -26,10 +32,11 @@ from oneleader.tools.report.model import (
     Statement,
     state,
 )
-from oneleader.tools.report.phrases import quote_names
+from oneleader.tools.report.phrases import describe_conditions, describe_environment, quote_names
 from oneleader.tools.report.properties import PROVED, REACHABLE
 
 CLAIMED_KINDS = frozenset(kind.value for kind in PropertyKind) - {PropertyKind.INVARIANT.value}
+INHERITED_KINDS = CLAIMED_KINDS | {PropertyKind.INVARIANT.value, "refines", "writes"}
 GRADES = {
     PROVED: (ClaimStatus.PROVED, "proved"),
     Result.HOLDS.value: (ClaimStatus.CHECKED, "checked"),
@@ -44,7 +51,9 @@ GRADES = {
 def list_added_properties(protocol: Protocol, changes: ChangesSection | None) -> list[Property]:
     """Return the properties that the baseline lacks, except for the clauses of an invariant."""
     claims = (claim for claim in protocol.properties if claim.kind.value in CLAIMED_KINDS)
-    return [claim for claim in claims if changes is None or _format_title(claim) in changes.added]
+    new = split_declarations(protocol.source.text)
+    added = None if changes is None else new.keys() - split_declarations(changes.baseline.text).keys()
+    return [claim for claim in claims if added is None or f"{claim.kind.value} {claim.name}" in added]
 
 
 def choose_purpose(protocol: Protocol, changes: ChangesSection | None) -> Purpose:
@@ -84,41 +93,76 @@ def _find_unmet_premises(evidence: Evidence, names: frozenset[str], run: RunCont
 
 def _build_claim(evidence: Evidence, row: PropertyRow, unmet: UnmetPremise | None, version: str) -> OwnClaim:
     standing, grade = GRADES[row.answer]
-    subject = state("edit.described", description=row.called, name=row.name) if row.called else f"`{row.name}`"
+    # An unpaired backtick would swap code and prose in the rest of the claim.
+    description = row.called.replace("`", "'") if row.called.count("`") % 2 else row.called
+    subject = state("edit.described", description=description, name=row.name) if description else f"`{row.name}`"
     scope = row.where
-    if proof := next((item for item in evidence.believed if row.name in item.properties and item.sizes), None):
-        scope = state("list.commas", items=(scope, describe_proof_environment(evidence.protocol, proof)))
+    if standing.holds and (environment := _describe_environment(evidence, row)):
+        scope = state("list.commas", items=(scope, environment))
     text = state(f"edit.{grade}", subject=subject, scope=scope)
     if row.remark:
         text = state("edit.with_remark", claim=text, remark=row.remark)
-    if row.kind == PropertyKind.STAYS.value and standing.holds:
-        for caveat in (item for item in disclaim_idle_inputs(evidence) if item.values["name"] == row.name):
-            text = state("edit.idle_inputs", claim=text, inputs=caveat.values["inputs"])
+    if standing.holds or row.answer == Result.TESTED.value:
+        for condition in _iter_conditions(evidence, row):
+            text = state("edit.with_remark", claim=text, remark=condition)
     if unmet is not None:
         text = state("edit.unmet_premise", claim=text, premise=unmet.premise.text)
     claim = stamp_claim(evidence.protocol, standing, text, version)
     return OwnClaim(name=row.name, claim=claim, answer="vacuous" if unmet else row.answer, formula=row.formula)
 
 
+def _describe_environment(evidence: Evidence, row: PropertyRow) -> Statement | None:
+    """Describe the network and faults of a proof, or those common to all checks in which a property holds."""
+    protocol = evidence.protocol
+    if proof := next((item for item in evidence.believed if row.name in item.properties and item.sizes), None):
+        return describe_proof_environment(protocol, proof)
+    if row.answer == PROVED:  # A proof of recovery builds on the main proof.
+        main = evidence.believed[0]
+        return describe_environment(main.network, main.faults, timed=False)
+    claim = next(item for item in protocol.properties if item.name == row.name)
+    if claim.kind is PropertyKind.REACHABLE or claim.within is not None:  # A time bound brings its own network.
+        return None
+    models = [
+        search.model
+        for search in evidence.explorations
+        if any(item.name == row.name and item.result is Result.HOLDS for item in search.properties)
+    ]
+    faults = [fault for fault in models[0].faults if all(fault in model.faults for model in models)]
+    faults = [fault for fault in faults if fault.kind not in claim.without]
+    return describe_environment(models[0].network, faults, timed=protocol.timed)
+
+
+def _iter_conditions(evidence: Evidence, row: PropertyRow) -> Iterator[Statement]:
+    """Yield the conditions that the property's row lacks, because a claim is quoted without the rest of the report."""
+    if row.answer == PROVED:
+        if actions := evidence.list_recovery_actions(row.name):
+            yield state("edit.actions", names=quote_names(actions))
+        return
+    needs = collect_needs(list(evidence.explorations)).get(row.name, ())
+    if needs and not any(need.inputs for need in needs):
+        yield state("edit.needs", conditions=describe_conditions(needs))
+    claim = next(item for item in evidence.protocol.properties if item.name == row.name)
+    if has_stricter_timing(claim) and (causes := list_omitted_causes(evidence.protocol)):
+        yield state("edit.untimely", causes=causes)
+    for caveat in disclaim_idle_inputs(evidence):
+        if caveat.values["name"] == row.name:
+            yield state("edit.idle_inputs", inputs=caveat.values["inputs"])
+    for caveat in disclaim_full_links(evidence):
+        if caveat.values["name"] == row.name:
+            yield state("edit.full_link", bounds=caveat.values["bounds"])
+
+
 def _describe_inherited(protocol: Protocol, changes: ChangesSection) -> Iterator[Statement]:
     """Name the properties that were removed, and those that were changed, also through a definition."""
-    touched = {*changes.added, *changes.changed, *changes.removed}
-
-    def is_changed(claim: Property) -> bool:
-        called = (
-            node.definition.partition(":")[0] for node in walk_with_callees(protocol, claim) if isinstance(node, Apply)
-        )
-        return _format_title(claim) in changes.changed or any(f"define {name}" in touched for name in called)
-
-    kept = (claim for claim in list_added_properties(protocol, None) if _format_title(claim) not in changes.added)
-    if changed := [claim.name for claim in kept if is_changed(claim)]:
-        yield state("edit.changed", names=quote_names(changed))
-    titles = (title.partition(" ") for title in changes.removed)
-    if removed := [name for kind, _, name in titles if kind in CLAIMED_KINDS]:
-        yield state("edit.removed", names=quote_names(removed))
-    if "leader" in touched:
+    old, new = split_declarations(changes.baseline.text), split_declarations(protocol.source.text)
+    titles = [title for title in old if title.partition(" ")[0] in INHERITED_KINDS]
+    if changed := [title for title in titles if title in new and is_changed(title, old, new)]:
+        yield state("edit.changed", names=quote_names(map(_name_declaration, changed)))
+    if removed := [title for title in titles if title not in new]:
+        yield state("edit.removed", names=quote_names(map(_name_declaration, removed)))
+    if is_changed("leader", old, new):
         yield state("edit.leader")
 
 
-def _format_title(claim: Property) -> str:
-    return f"{claim.kind.value} {claim.name}"
+def _name_declaration(title: str) -> str:
+    return title if title.startswith("refines ") else title.rpartition(" ")[2]

@@ -1,18 +1,29 @@
 """The opening of a report on an edited spec."""
 
+import math
 import re
 
 import msgspec
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.render.labels import summarize_properties
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.models import build_models
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
+from oneleader.modelcheck.search.premises import find_unmet_premises
 from oneleader.tools.report.changes import build_changes_section, find_built_in_baseline
-from oneleader.tools.report.edit import choose_purpose
+from oneleader.tools.report.edit import build_edit_section, choose_purpose
+from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.html import render_page
+from oneleader.tools.report.model import Baseline
+from oneleader.tools.report.properties import list_property_results
 from oneleader.tools.report.scenario import build_scenario_section
 from oneleader.tools.report.subject import Subject
 from oneleader.tools.report.verify import parse_report
+from oneleader.tools.report.wording import load_wording
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
@@ -87,7 +98,9 @@ def test_report_that_hides_a_removed_property_is_rejected(folder):
     assert run_cli("report", "--check", "forged.html", cwd=folder).returncode == 1
 
 
-@pytest.mark.parametrize("text", ["safety extra: true\n", "invariant wrong: missing\n", None])
+@pytest.mark.parametrize(
+    "text", ["safety extra: true\n", "invariant wrong: missing\n", "invariant wrong: stage == 0\n", None]
+)
 def test_bad_file_of_clauses_is_refused(folder, tmp_path, text):
     if text is not None:
         (tmp_path / "bad.invariant").write_text(text)
@@ -111,3 +124,66 @@ def test_summary_names_only_the_added_property():
     names = [claim.name for claim in protocol.properties]
     summary = summarize_properties(protocol, names)
     assert [name for name in names if name in summary] == ["no_acknowledged_commit_is_lost"]
+
+
+ELECTION = f"""{BASELINE}define leads(): stage == 2
+leader if leads() with token 0
+recovers gets_ready with a quorum: exists n in node: n.is_ready
+invariant is_bounded: stage < 3
+"""
+
+
+def build_opening(old, new, *, is_checked=False):
+    protocol = api.parse(new)
+    evidence = Evidence(protocol, (run_check(protocol, protocol.checks[0], Options()),) if is_checked else ())
+    changes = build_changes_section(Baseline(name="old.elect", text=old, is_built_in=False), new)
+    return build_edit_section(evidence, changes, list_property_results(evidence), "1", DEFAULT_RUN)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "expected"),
+    [
+        ("stage == 2", "false", {"edit.leader": ()}),
+        ("check ", "define quorum(s: set of node): s == node\ncheck ", {"edit.changed": ("`gets_ready`",)}),
+        ("invariant is_bounded: stage < 3\n", "", {"edit.removed": ("`is_bounded`",)}),
+        ("safety stays_low: is_low()", "safety  stays_low:  # A comment.\n    is_low()", {}),
+    ],
+)
+def test_opening_names_what_has_changed_its_meaning(old, new, expected):
+    edit = build_opening(ELECTION, ELECTION.replace(old, new))
+    assert {line.kind: line.values.get("names", ()) for line in edit.inherited} == expected
+
+
+def test_added_property_may_have_any_spacing_and_description():
+    (own,) = build_opening(BASELINE, BASELINE + 'safety  mine "it`s true": true\n').claims
+    assert re.findall("`([^`]*)`", load_wording().format(own.claim.text)) == ["mine"]
+
+
+def test_checked_claims_state_their_conditions():
+    added = """faults: restart
+safety mine: stage < 3
+recovers soon within 30 ms: is_ready
+on start: reset beat
+on timeout beat: is_ready := true
+timed: tick 10 ms, free beat
+network: loss
+"""
+    text = BASELINE.replace("process node:", "process node:\n    timer beat: 10 ms") + added
+    mine, soon = build_opening(BASELINE, text, is_checked=True).claims
+    assert b'"environment.' in msgspec.json.encode(mine)
+    assert b'"edit.untimely"' in msgspec.json.encode(soon)
+
+
+def test_premise_does_not_depend_on_an_earlier_search(monkeypatch):
+    monkeypatch.setenv("ONELEADER_REUSE", "1")
+    protocol = api.parse(EDIT)
+    models = list(build_models(protocol, protocol.checks[0], Options()))
+    for max_states, is_certain in ((0, True), (1, False)):
+        options = Options(Limits(max_states=max_states), EngineOptions(EngineKind.PYTHON))
+        assert [item.is_certain for item in find_unmet_premises(models, options, math.inf)] == [is_certain]
+
+
+def test_report_that_hides_its_built_in_baseline_is_rejected(folder, monkeypatch):
+    assert run_cli("report", "old.elect", "--out", "bare.html", cwd=folder).returncode == 0
+    monkeypatch.setattr("oneleader.tools.report.changes.MIN_SIMILARITY", 0)
+    assert run_cli("report", "--check", "bare.html", cwd=folder).returncode == 1
