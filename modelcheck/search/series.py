@@ -165,7 +165,8 @@ class _Tracker:
         self._results |= dict.fromkeys(own, exploration)
         results = [self._results[number] for number in siblings if number in self._results]
         have_passed = all(result.answer is Answer.HOLDS or result.is_deferred for result in results)
-        if have_passed and len(results) == len(siblings) and not model.for_proofs:
+        is_repeated = "safety" in arguments and any(result.is_deferred for result in results)
+        if have_passed and len(results) == len(siblings) and not model.for_proofs and not is_repeated:
             self._on_size(results)
         return exploration
 
