@@ -102,9 +102,11 @@ def test_report_does_not_claim_a_tested_property() -> None:
     assert "not_claimed.tested" in [statement.kind for statement in list_exclusions(evidence)]
 
 
-def test_sizes_are_announced_from_the_smallest_with_safety_first() -> None:
+@pytest.mark.parametrize("constant", ["", "    given is_spare: bool\n"], ids=["plain", "constants"])
+def test_sizes_are_announced_from_the_smallest_with_safety_first(constant: str) -> None:
     lines: list[str] = []
-    checking.run_checks(checking.plan_checks(api.parse(DIALS)), RunContext(jobs=1), on_size=lines.append)
+    text = DIALS.replace("network:", f"{constant}network:")
+    checking.run_checks(checking.plan_checks(api.parse(text)), RunContext(jobs=1), on_size=lines.append)
     assert [line[0] for line in lines] == list("24545")
 
 
