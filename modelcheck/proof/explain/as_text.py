@@ -94,7 +94,7 @@ def describe_proof(
 def summarize_proof(
     proof: Proof, failure: ProofFailure | None, warnings: Sequence[str], found_count: int, spec: str, width: int
 ) -> Summary:
-    """Return the short form of `describe_proof`. `spec` is the argument that named the spec on the command line."""
+    """Return the short form of `describe_proof`. `spec` has the arguments that named the spec and its clauses."""
     guarantees = (
         f"{claim.summary}, if {', and '.join(dict.fromkeys(fact.summary for fact in assumptions))}"
         for claim, assumptions in list_guarantees(proof.guarantees)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures.process import BrokenProcessPool
@@ -160,9 +161,8 @@ def _print(result: ProofResult, request: ProveOptions) -> None:
                 print()
         print_verdict(result.summarize(verbose=True, width=width))
         return
-    summary = summarize_proof(
-        result.proof, result.failure, result.warnings, result.found_count, str(request.spec), width
-    )
+    arguments = str(request.spec) + (f" --clauses {shlex.quote(str(request.clauses))}" if request.clauses else "")
+    summary = summarize_proof(result.proof, result.failure, result.warnings, result.found_count, arguments, width)
     show_context(summary.context, trace)
     print_verdict(summary.conclusion)
 
