@@ -134,6 +134,8 @@ def _describe_environment(evidence: Evidence, row: PropertyRow) -> Statement | N
 
 def _iter_conditions(evidence: Evidence, row: PropertyRow) -> Iterator[Statement]:
     """Yield the conditions that the property's row lacks, because a claim is quoted without the rest of the report."""
+    if evidence.restored and row.kind != REACHABLE:
+        yield state("edit.lost_disk")
     if row.answer == PROVED:
         if actions := evidence.list_recovery_actions(row.name):
             yield state("edit.actions", names=quote_names(actions))
