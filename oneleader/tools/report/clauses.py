@@ -27,6 +27,7 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import (
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.parallel import map_forked
 from oneleader.modelcheck.proof.trusted.scope import ANY, describe_sizes
+from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import PropertyKind, Protocol
 
@@ -58,8 +59,10 @@ def justify_clauses(group: ClaimGroup, protocol: Protocol, run: RunContext) -> d
     has_learned = any(claim.description == LEARNED_ROLE for claim in protocol.properties)
     if size is None or not clauses or has_learned or not group.assumptions.network.is_growing_set:
         return {}
-    run.report(f"finding out why each of {len(clauses)} clauses is needed")
     setting = group.setting(protocol, size.size)
+    if SizeProblem(int(size.size), setting, group.claims.invariant).has_quorums_of_messages:
+        return {}  # With such a clause, the solver takes minutes over these examples.
+    run.report(f"finding out why each of {len(clauses)} clauses is needed")
     try:
         invariant = build_invariant(setting, group.claims.invariant)
         by_name = {item.name: item for item in build_obligations(setting, invariant)}
