@@ -143,7 +143,7 @@ def test_released_report_holds(release, name, tmp_path):
 
 
 def test_released_counterexample_is_verified_beyond_the_budget_for_shortening(monkeypatch, tmp_path):
-    monkeypatch.setattr(collect, "EngineOptions", lambda **_: EngineOptions(reduced_after=1, shortening_words=1))
+    monkeypatch.setattr(collect, "CHECK_ENGINE", EngineOptions(reduced_after=1, shortening_words=1))
     html = read_report("vote_forgotten", V0_6_0)
     # Editing happens to find the shortest run of this spec, so the status alone would not show that the search ran.
     edits = []
