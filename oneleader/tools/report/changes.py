@@ -95,10 +95,11 @@ def build_changes_section(
 def _add_comments(lines: Sequence[DiffLine], source: Sequence[str], inherited: Collection[str]) -> Iterator[DiffLine]:
     for line in lines:
         first = line.line
-        while first > 1 and source[first - 2].lstrip().startswith("#"):
+        while first > 1 and source[first - 2].lstrip()[:1] in ("#", ""):
             first -= 1
-        if any(source[number - 1] not in inherited for number in range(first, line.line)):
-            yield from (DiffLine(mark="#", line=at, text=source[at - 1].rstrip()) for at in range(first, line.line))
+        numbers = [number for number in range(first, line.line) if source[number - 1].strip()]
+        if any(source[number - 1] not in inherited for number in numbers):
+            yield from (DiffLine(mark="#", line=number, text=source[number - 1].rstrip()) for number in numbers)
         yield DiffLine(mark="+", line=line.line, text=source[line.line - 1].rstrip()) if line.mark == "+" else line
 
 

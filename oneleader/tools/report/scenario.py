@@ -21,6 +21,7 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.show import show_duration
 from oneleader.spec.protocol import Fault, FaultKind, OnAction, ProcessKind, Protocol
 from oneleader.spec.traversal import find_reads
+from oneleader.spec.types import BoolType, EnumType, IntType, NatType
 from oneleader.tools.explorer.frames import find_role_variable
 from oneleader.tools.given import format_given
 from oneleader.tools.report.example_runs import Purpose, Run, find_goal, find_runs, list_leaders, list_names
@@ -170,7 +171,7 @@ def _describe_step(model: Model, previous: Successor, successor: Successor, find
 
 
 def _add_data(model: Model, previous: Successor, successor: Successor, row: ChartRow) -> ChartRow:
-    """Add the arguments of an input, and the new values of the outputs that are numbers or truth values."""
+    """Add the arguments of an input, and the new values of the outputs that are single plain values."""
     actor, step = successor.step.process, successor.step
     if actor is None or previous.state is None or successor.state is None or step.kind is StepKind.CRASH:
         return row
@@ -179,9 +180,15 @@ def _add_data(model: Model, previous: Successor, successor: Successor, row: Char
     before, after = (process_state(model, item, actor).values for item in (previous.state, successor.state))
     election = find_reads(model.protocol, model.protocol.leader)
     notes = (
-        state("chart.output", name=str(actor), variable=variable.name, value=str(new).lower())
+        state(
+            "chart.output",
+            name=str(actor),
+            variable=variable.name,
+            value=str(new).lower() if isinstance(new, bool) else str(new),
+        )
         for variable, old, new in zip(model.kinds[actor.kind].variables, before, after, strict=True)
-        if variable.output and old != new and isinstance(new, int) and (actor.kind, variable.name) not in election
+        if variable.output and old != new and isinstance(variable.type, BoolType | EnumType | IntType | NatType)
+        if (actor.kind, variable.name) not in election
     )
     return replace_fields(row, notes=(*row.notes, *notes))
 

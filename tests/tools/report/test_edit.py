@@ -51,6 +51,7 @@ check quick: 2 nodes
 EDIT = BASELINE.replace("stage <= 2", "stage <= 3").replace(
     "step only_rises: next(stage) >= stage\n",
     """# The reason for the review.
+
 safety starts_ready "a <b>node</b> is ready first": stage == 2 implies is_ready  # Beside it.
 
 safety ends_ready: stage == 3 implies is_ready
@@ -116,6 +117,7 @@ def test_chart_of_an_example_reaches_its_goal_with_inputs(path):
     purpose = choose_purpose(protocol, build_changes_section(baseline, text))
     chart = build_scenario_section(Subject(protocol, None, None), purpose)
     assert chart.caption.kind == "chart.goal"
+    assert "heir" not in [note.values.get("variable") for row in chart.rows for note in row.notes]  # It is a node.
     assert purpose.inputs & set(re.findall(r"input (\w+)", " ".join(row.label for row in chart.rows)))
 
 
