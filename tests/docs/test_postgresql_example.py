@@ -2,8 +2,12 @@
 
 import contextlib
 import importlib
+import os
+import signal
 import subprocess
 import sys
+import tempfile
+from pathlib import Path
 
 import pytest
 
@@ -57,7 +61,8 @@ def ignores_the_epoch(cluster, one, two, three):
 
 
 def read_code(spec):
-    return [line for line in spec.read_text().splitlines() if not line.startswith(("#", "define may_support"))]
+    may_differ = "#", "define may_support", "check "
+    return [line for line in spec.read_text().splitlines() if not line.startswith(may_differ)]
 
 
 @pytest.mark.parametrize("scenario", [any_replica_wins, votes_while_attached, ignores_the_epoch])
@@ -86,3 +91,50 @@ def test_spec_is_proved():
 @pytest.mark.timeout(900)
 def test_demo_loses_no_row():
     subprocess.run([sys.executable, "-B", EXAMPLE / "demo.py", "--failovers", "4"], check=True)
+
+
+@pytest.fixture
+def demo(monkeypatch):
+    monkeypatch.syspath_prepend(EXAMPLE)
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+    for name in ("PATH", "PGPASSWORD"):  # The demo changes both.
+        monkeypatch.setenv(name, os.environ.get(name, ""))
+    yield importlib.import_module("demo")
+    del sys.modules["demo"], sys.modules["server"]
+
+
+@pytest.mark.usefixtures("demo")
+def test_command_ends_when_it_is_no_longer_wanted():
+    with pytest.raises(subprocess.SubprocessError, match="cancelled"):
+        sys.modules["server"].run("sleep", 3600, is_wanted=iter([True, False]).__next__)
+
+
+@pytest.mark.external("postgresql")
+@pytest.mark.timeout(900)
+def test_replica_replaces_a_primary_that_dies_for_good_with_many_open_savepoints(demo):
+    demo.find_postgresql()
+    with tempfile.TemporaryDirectory() as directory, contextlib.closing(demo.Cluster(Path(directory))) as cluster:
+        write_package(EXAMPLE / "failover.elect", cluster.directory / "elector")
+        for name in demo.NAMES:
+            cluster.start(name)
+        (old,) = cluster.ask_primary("CREATE TABLE IF NOT EXISTS numbers AS SELECT 1 AS number")
+        replicas = [name for name in demo.NAMES if name != old]
+
+        def ask(names, sql):
+            for name in names:
+                with contextlib.suppress(subprocess.SubprocessError):
+                    return cluster.query(name, sql)
+            return None
+
+        command, pipe = ["psql", "-XAtq", demo.format_conninfo(cluster.ports[old])], subprocess.PIPE
+        with subprocess.Popen(command, stdin=pipe, stdout=pipe, text=True) as client:
+            savepoints = "SAVEPOINT s; INSERT INTO numbers VALUES (0); RELEASE s;" * 70
+            print(f"BEGIN; {savepoints} CHECKPOINT; SELECT pg_current_wal_flush_lsn();", file=client.stdin, flush=True)
+            replayed = f"SELECT 1 WHERE pg_last_wal_replay_lsn() >= '{client.stdout.readline().strip()}'"
+            for name in replicas:
+                cluster.wait_for(lambda name=name: ask([name], replayed), 0.2)
+                cluster.query(name, "CHECKPOINT")
+            data = Path(cluster.query(old, "SHOW data_directory"))
+            (data / "postgresql.auto.conf").write_text("no_such_setting = 1\n")
+            os.kill(int((data / "postmaster.pid").read_text().split()[0]), signal.SIGQUIT)
+            assert cluster.wait_for(lambda: ask(replicas, "UPDATE numbers SET number = number RETURNING *"), 0.5) == "1"

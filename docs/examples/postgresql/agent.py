@@ -14,20 +14,37 @@ from pathlib import Path
 from elector import Election, NodeFailedError, NotParticipatingError, Outputs, Snapshot
 from server import Server
 
+STEP_DOWN_SECONDS = 5
+"""How long a failed primary waits for a successor. It has the most WAL, so it could otherwise win and fail forever."""
+
 
 def reconcile(election: Election, server: Server, now: Snapshot[Outputs]) -> None:
     """Take the next step towards the state that the snapshot asks for."""
     term, epoch, primary = now.outputs.term, now.outputs.data_epoch, now.outputs.primary
+
+    def is_same_term() -> bool:
+        return election.wait_for().outputs.term == term
+
     if now.outputs.attached:
-        is_current = primary is not None and epoch == term and server.is_running
-        if not is_current and not election.inputs.detached(server.detach(epoch)):
+        if not server.is_running:
+            election.inputs.server_died()
+            if primary == server.name:
+                with contextlib.suppress(TimeoutError):
+                    election.wait_for(lambda later: later.outputs.term > term, timeout=STEP_DOWN_SECONDS)
+        elif primary is not None and epoch == term:
+            return
+        lsn = server.detach(epoch)
+        election.inputs.server_started()
+        if not election.inputs.detached(lsn):
             raise SystemExit(f"{server.name} has lost WAL that it had reported, so it must not vote")
     elif primary == server.name:
         server.link(term, server.locate(epoch))
         if election.inputs.promote(term):
-            server.promote(term)
-    elif primary is not None and (epoch == term or server.copy(primary, term)) and election.inputs.follow(term):
-        server.follow(primary, term)
+            server.promote(term, is_same_term)
+    elif primary is not None:
+        has_data = epoch == term or server.copy(primary, term, is_same_term)
+        if has_data and election.inputs.follow(term):
+            server.follow(primary, term)
 
 
 def main(directory: Path, me: str) -> None:

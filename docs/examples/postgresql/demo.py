@@ -111,14 +111,18 @@ class Cluster:
             time.sleep(pause)
         return result
 
+    def query(self, name: str, sql: str) -> str:
+        deadline = time.monotonic() + 60
+        return query(self.ports[name], sql, lambda: time.monotonic() < deadline)
+
     def ask_primary(self, sql: str) -> list[str]:
         """Wait for a primary with two replicas, and return its name followed by the result of a query."""
 
         def ask() -> str | None:
-            for name, port in self.ports.items():
+            for name in NAMES:
                 with contextlib.suppress(subprocess.SubprocessError):
-                    if query(port, "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'") == "2":
-                        return f"{name} {query(port, sql)}"
+                    if self.query(name, "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'") == "2":
+                        return f"{name} {self.query(name, sql)}"
             return None
 
         return self.wait_for(ask, 0.5).split()

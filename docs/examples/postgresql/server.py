@@ -2,33 +2,64 @@
 
 import contextlib
 import os
+import re
 import shutil
 import signal
 import subprocess
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 USER = "nobody" if os.geteuid() == 0 else None
 """PostgreSQL refuses to run as root."""
-REPLAY_POSITION = """
-    SELECT pg_last_wal_replay_lsn() - '0/0' FROM pg_stat_activity
-    WHERE backend_type = 'startup' AND wait_event = 'RecoveryRetrieveRetryInterval'
-        AND current_setting('primary_conninfo') = ''
-"""
-"""The end of the WAL, once a standby has replayed all of it and is waiting for more."""
 
 
-def run(*command: object, check: bool = True) -> str:
-    words = [str(word) for word in command]
-    return subprocess.run(words, check=check, capture_output=True, text=True, user=USER, cwd="/", timeout=60).stdout
+def spawn(*command: object) -> subprocess.Popen[str]:
+    words, pipe = [str(word) for word in command], subprocess.PIPE
+    english = os.environ | {"LANGUAGE": "en"}
+    return subprocess.Popen(
+        words, stdout=pipe, stderr=pipe, errors="replace", env=english, user=USER, cwd="/", start_new_session=True
+    )
+
+
+def run(*command: object, is_wanted: Callable[[], bool] = lambda: True) -> str:
+    """Return the output of a command, or kill it as soon as it is no longer wanted."""
+    with spawn(*command) as process:
+        try:
+            while is_wanted():
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    output, errors = process.communicate(timeout=0.1)
+                    if process.returncode:
+                        raise subprocess.CalledProcessError(process.returncode, process.args, output, errors)
+                    return output
+            raise subprocess.SubprocessError(f"{command[0]} was cancelled")
+        finally:
+            if process.returncode is None:
+                os.killpg(process.pid, signal.SIGKILL)  # pg_basebackup has a child process.
 
 
 def format_conninfo(port: int) -> str:
     return f"host=127.0.0.1 port={port} user=postgres dbname=postgres connect_timeout=2"
 
 
-def query(port: int, sql: str) -> str:
-    return run("psql", "-XAtq", "-c", sql, format_conninfo(port)).strip()
+def query(port: int, sql: str, is_wanted: Callable[[], bool]) -> str:
+    return run("psql", "-XAtq", "-c", sql, format_conninfo(port), is_wanted=is_wanted).strip()
+
+
+def read_last_lsn(data: Path) -> int:
+    """Return the LSN of the last complete WAL record of a stopped server."""
+    redo = dict(re.findall(r"REDO (location|WAL file): +(\S+)", run("pg_controldata", data)))
+    wal, last = data / "pg_wal", None
+    segments = redo["WAL file"], max(wal.glob("[0-9A-F]" * 24)).name
+    with spawn("pg_waldump", "--path", wal, "--start", redo["location"], *segments) as dump:
+        assert dump.stdout is not None and dump.stderr is not None
+        for line in dump.stdout:
+            last = re.match(r"rmgr: .*? lsn: (\w+)/(\w+)", line) or last
+        errors = dump.stderr.read()
+    # An invalid record is the normal end of the WAL. After any other error, there may be further commits.
+    if last is None or (dump.returncode and "error in WAL record" not in errors):
+        raise subprocess.SubprocessError(f"cannot read the WAL: {errors}")
+    return int(last[1], 16) << 32 | int(last[2], 16)
 
 
 class Server:
@@ -65,26 +96,33 @@ class Server:
         return (self.home / f"epoch.{epoch}").resolve(strict=True)
 
     def detach(self, epoch: int) -> int:
-        """Restart as a standby of nobody, and return the end of the WAL."""
-        self._start(epoch)
-        return int(self._wait_for(REPLAY_POSITION))
+        """Stop the server, and return the LSN of its last WAL record.
 
-    def promote(self, term: int) -> None:
+        A brief start as a standby of nobody syncs the WAL, and fails if the server is broken or an old process remains.
+        SQL cannot supply the position, because a hot standby may need further WAL before it accepts connections.
+        """
+        self._start(epoch, "hot_standby=off")
+        self._wait_for_status(epoch, "standby")
+        self.stop()
+        return read_last_lsn(self.locate(epoch))
+
+    def promote(self, term: int, is_wanted: Callable[[], bool]) -> None:
         """Make a detached server the primary. Only its slots let a replica connect, and their names have the term."""
         slots = [f"{name}_{term}" for name in self.ports if name != self.name]
-        self._start(term, f"synchronous_standby_names=ANY {len(self.ports) // 2} ({','.join(slots)})")
-        self._wait_for(REPLAY_POSITION)
-        self._wait_for("SELECT 1 WHERE CASE WHEN pg_is_in_recovery() THEN pg_promote() ELSE true END")
+        quorum = f"synchronous_standby_names=ANY {len(self.ports) // 2} ({','.join(slots)})"
+        self._start(term, quorum, is_standby=False)  # Crash recovery replays all of the WAL, and keeps the timeline.
+        self._wait_for_status(term, "ready", is_wanted)
         creations = (f"SELECT pg_create_physical_replication_slot('{slot}');" for slot in slots)
-        query(self.ports[self.name], "".join(creations))
+        query(self.ports[self.name], "".join(creations), is_wanted)
 
-    def copy(self, primary: str, term: int) -> bool:
+    def copy(self, primary: str, term: int, is_wanted: Callable[[], bool]) -> bool:
         """Copy the primary of `term` beside the current data, and return False if it is not ready."""
         port, slot = self.ports[primary], f"{self.name}_{term}"
-        if not query(port, f"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{slot}'"):
+        if not query(port, f"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{slot}'", is_wanted):
             return False
         shutil.rmtree(data := self.home / f"data.{term}", ignore_errors=True)
-        run("pg_basebackup", "-D", data, "-d", format_conninfo(port), "--slot", slot, "--checkpoint=fast")
+        source = format_conninfo(port)
+        run("pg_basebackup", "-D", data, "-d", source, "--slot", slot, "--checkpoint=fast", is_wanted=is_wanted)
         self.link(term, data)
         return True
 
@@ -101,23 +139,29 @@ class Server:
             self._process.send_signal(signal.SIGQUIT)
             self._process.wait()
         for lock in self.home.glob("data.*/postmaster.pid"):
-            run("pg_ctl", "stop", "-D", lock.parent, "-m", "immediate", check=False)
+            with contextlib.suppress(subprocess.CalledProcessError):
+                run("pg_ctl", "stop", "-D", lock.parent, "-m", "immediate")
 
-    def _start(self, epoch: int, *settings: str) -> None:
+    def _start(self, epoch: int, *settings: str, is_standby: bool = True) -> None:
         self.stop()
         data = self.locate(epoch)
         for slot in (data / "pg_replslot").iterdir():
             shutil.rmtree(slot)
-        (data / "standby.signal").touch()
+        if is_standby:
+            (data / "standby.signal").touch()
+        else:
+            (data / "standby.signal").unlink(missing_ok=True)
         common = f"port={self.ports[self.name]}", "listen_addresses=127.0.0.1", "unix_socket_directories="
         small = "shared_buffers=16MB", "dynamic_shared_memory_type=mmap"
         options = [f"--{setting}" for setting in (*common, *small, *settings)]
         self._process = subprocess.Popen(["postgres", "-D", data, *options], user=USER, cwd="/")
 
-    def _wait_for(self, sql: str) -> str:
-        while self.is_running:
+    def _wait_for_status(self, epoch: int, status: str, is_wanted: Callable[[], bool] = lambda: True) -> None:
+        assert self._process is not None
+        while self.is_running and is_wanted():
+            with contextlib.suppress(FileNotFoundError):
+                words = (self.locate(epoch) / "postmaster.pid").read_text().split()
+                if words and (words[0], words[-1]) == (str(self._process.pid), status):
+                    return
             time.sleep(0.05)
-            with contextlib.suppress(subprocess.CalledProcessError):
-                if result := query(self.ports[self.name], sql):
-                    return result
-        raise subprocess.SubprocessError("the server has exited")
+        raise subprocess.SubprocessError("the start was cancelled" if self.is_running else "the server has exited")
