@@ -177,7 +177,7 @@ def test_setting_beyond_the_claims_is_only_partly_covered(setting: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("bootstrap", "assumption"), [("quorum", "first_start"), ("all", "founding"), ("command", "founding")]
+    ("bootstrap", "assumption"), [("quorum", "first_start"), ("all", "founding"), ("command", "founding_by_command")]
 )
 def test_bootstrap_decides_the_assumption_about_lost_disks(bootstrap: str, assumption: str) -> None:
     evidence = Evidence(RAFT, guarantees=(Guarantee.REJOIN,), deployment=configure(RAFT, bootstrap=bootstrap))
