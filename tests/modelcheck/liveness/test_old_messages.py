@@ -96,7 +96,9 @@ def test_default_network_discloses_hidden_dead_end() -> None:
     spec = Path(__file__).parent / "cases" / "joiner_has_higher_term.elect"
     result = run_cli("check", spec, "--network", "loss, duplication, reordering", "--within", "3 nodes, term <= 3")
     assert result.returncode == HOLDS
-    assert result.stdout.endswith("holds within bounds (all_follow: only if old messages can still arrive)\n")
+    assert result.stdout.endswith(
+        "(all_follow: only if old messages can still arrive; safety by flooding for 3 nodes)\n"
+    )
 
 
 @pytest.mark.parametrize(("text", "needs_old_messages"), [(ASKS_ONCE, True), (RETRIES, False)], ids=["once", "retries"])
