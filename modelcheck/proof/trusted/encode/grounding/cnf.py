@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import cache
 from itertools import product
-from math import comb, inf, prod
+from math import comb, inf, perm, prod
 
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.expressions import expand_finite_quantifiers
@@ -35,14 +35,16 @@ TOO_LARGE = "the propositional encoding would be too large"
 
 
 class _LimitedCnfBuilder(CnfBuilder):
-    """A builder that counts the congruence axioms before it adds them, because their number grows quadratically."""
+    """A builder that first counts the pairs for the congruence axioms and the triples for those of the order."""
 
     def __init__(self, setting: Setting, max_congruences: float) -> None:
         super().__init__(setting)
         self._max_congruences = max_congruences
 
     def close(self) -> None:
-        if sum(comb(len(uses), 2) for uses in self._applications.values()) > self._max_congruences:
+        pair_count = sum(comb(len(uses), 2) for uses in self._applications.values())
+        triple_count = perm(len({base for pair in self._differences for base in pair}), 3)
+        if max(pair_count, triple_count) > self._max_congruences:
             raise UnprovableError(TOO_LARGE)
         super().close()
 
@@ -54,7 +56,7 @@ def obligation_to_cnf(
 
     Raises UnprovableError for formulas that have no propositional encoding, such as sums of unknowns. Products with
     unknowns are also rejected, because they need too many clauses for the simple checker, and so is an encoding
-    that needs more than `max_congruences` congruence axioms.
+    that needs more than `max_congruences` congruence axioms, or transitivity for as many triples of numbers.
     """
     unit = obligation.unit
     changes = unit.changes.items() if unit is not None else ()
