@@ -323,8 +323,10 @@ CVC5_OPTIONS: tuple[dict[str, str], ...] = (
     {"finite-model-find": "true"},
     {"mbqi": "true"},
 )
-CVC5_STRATEGIES: tuple[tuple[float, dict[str, str]], ...] = tuple(
-    (share, options) for share in (0.005, 0.16) for options in CVC5_OPTIONS
+CVC5_STRATEGIES: tuple[tuple[float, dict[str, str]], ...] = (
+    *((0.005, options) for options in CVC5_OPTIONS),
+    (0.01, {"pre-skolem-quant": "on"}),  # This gives a pattern to a clause that says that a message exists.
+    *((0.16, options) for options in CVC5_OPTIONS),
 )
 """The (fraction of the time limit, options) pairs that cvc5 tries in turn on each query, until one gives an answer."""
 CVC5_BRIEF_SECONDS = 0.1
