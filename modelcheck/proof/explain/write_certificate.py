@@ -37,7 +37,12 @@ from oneleader.modelcheck.proof.trusted.certificate.layout import (
 from oneleader.modelcheck.proof.trusted.certificate.report import render_report
 from oneleader.modelcheck.proof.trusted.clauses import list_omitted_properties, omit_properties
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.trusted.encode.grounding.cnf import TOO_LARGE, estimate_size, obligation_to_cnf
+from oneleader.modelcheck.proof.trusted.encode.grounding.cnf import (
+    TOO_LARGE,
+    count_state_numbers,
+    estimate_size,
+    obligation_to_cnf,
+)
 from oneleader.modelcheck.proof.trusted.encode.obligations import Obligation, Uses
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.parallel import map_forked
@@ -59,6 +64,8 @@ from oneleader.spec.immutable import immutable
 TOO_MANY = "learned clauses have too many goals to refute each"
 MAX_REFUTED_SIZE_WITH_CONSTANTS = 3
 """The most processes for which goals get a SAT proof if `quorum` reads constants."""
+MAX_REFUTED_NUMBERS = 25
+"""The numbers in a state above which more than three processes get no SAT proofs."""
 MAX_REFUTED_TERMS = 30_000
 """The estimated size above which a goal gets no DRUP refutation, which would take many seconds. The largest goal of
 `production` with five nodes has about half that size.
@@ -253,7 +260,7 @@ def _build_refutations(
         names = [f"{script.name}.{goal}" for script in scripts for goal in script.goals if is_propositional(setting)]
         return {}, dict.fromkeys(names, TOO_MANY if contents.refutations else "no refutation was requested")
     goals = tuple(iter_propositional_goals(setting, proof.clauses, size.uses))
-    if (size.size or 0) > SMALL_SIZE and SizeProblem(size.size, setting, proof.clauses).has_quorums_of_messages:
+    if goals and (size.size or 0) > SMALL_SIZE and _has_large_goals(SizeProblem(size.size, setting, proof.clauses)):
         return {}, {goal.file_name: TOO_LARGE for goal in goals}  # Hundreds of them would take a second each.
     refuted: dict[str, str] = {}
     left_out: dict[str, str] = {}
@@ -277,6 +284,10 @@ def _build_refutations(
     if refuted:
         run.report(f"{size.description}: {len(refuted)} of {len(goals)} verification conditions have a SAT proof")
     return refuted, left_out
+
+
+def _has_large_goals(problem: SizeProblem) -> bool:
+    return problem.has_quorums_of_messages or count_state_numbers(problem.setting) > MAX_REFUTED_NUMBERS
 
 
 def _refute_goal(

@@ -100,10 +100,14 @@ def obligation_to_cnf(
     return _finish_cnf(clauses)
 
 
+def count_state_numbers(setting: Setting) -> int:
+    return sum(map(len, _collect_state_numbers(setting).values()))
+
+
 def estimate_size(setting: Setting, obligation: Obligation) -> int:
     """Estimate the number of terms that `obligation_to_cnf` has to instantiate, without doing so."""
     # A step and a goal add about three numbers to those of the state.
-    numbers = sum(map(len, _collect_state_numbers(setting).values())) + 3
+    numbers = count_state_numbers(setting) + 3
 
     @cache
     def count(term: Term) -> int:
