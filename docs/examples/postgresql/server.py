@@ -23,7 +23,7 @@ def spawn(*command: object) -> subprocess.Popen[str]:
 
 
 def run(*command: object, is_wanted: Callable[[], bool] = lambda: True) -> str:
-    """Return the output of a command, or kill it as soon as it is no longer wanted."""
+    """Return the output of a command. Kill it as soon as `is_wanted` returns false."""
     with spawn(*command) as process:
         try:
             while is_wanted():

@@ -63,7 +63,7 @@ WRONG, OPEN = 1, 3
 SECONDS = 120.0
 """The time limit of each query to the independent solver, and the number of queries that run in parallel.
 
-Each of the solver's strategies gets a fifth of the limit, and one recovery proof of `production` needs five seconds.
+Each of the solver's strategies gets a sixth of the limit, and one recovery proof of `production` needs five seconds.
 """
 NOT_VERIFIED = "NOT verified"
 PDF_SIGNATURE = b"%PDF-"

@@ -16,7 +16,7 @@ from oneleader.tools.report.model import Baseline, ChangesSection, DiffLine
 MIN_SIMILARITY = 0.6
 """The fraction that two specs or two handlers must share for one to count as a copy of the other."""
 MIN_SHARED_LINES = 40
-"""So many common lines are no coincidence, however much an edit has added."""
+"""A spec that shares this many lines with a built-in spec counts as an edit of it, whatever it adds."""
 CONTEXT_LINES = 1
 GAP = DiffLine(mark="@", line=0, text="")
 CODE = re.compile(r'(?:"[^"]*"|[^#])*')
