@@ -83,9 +83,13 @@ with oneleader.Lock(url, name) as lease:
 
 FORK_WITHOUT_HOOKS = """
 import ctypes, oneleader.locks.lock
+def is_running(thread):
+    try:
+        return ") S " not in open(f"/proc/self/task/{thread}/stat").read()
+    except (FileNotFoundError, ProcessLookupError):  # The thread has ended since it was listed.
+        return False
 def fork():
-    tasks = f"/proc/{os.getpid()}/task"
-    while any(") S " not in open(f"{tasks}/{id}/stat").read() for id in os.listdir(tasks) if int(id) != os.getpid()):
+    while any(is_running(thread) for thread in os.listdir("/proc/self/task") if int(thread) != os.getpid()):
         time.sleep(0.01)
     sys.setswitchinterval(1000)  # a thread that asks for the GIL during the fork would block the child
     return ctypes.PyDLL(None).fork()
