@@ -318,15 +318,16 @@ def cvc5_version() -> str:
 CVC5_OPTIONS: tuple[dict[str, str], ...] = (
     {"prenex-quant": "none"},
     {"enum-inst": "true", "e-matching": "false"},  # It decides most of what the first leaves open, and quickly.
-    {"cond-var-split-quant": "off"},  # Splitting a clause at `x == y` can leave it without a pattern to match.
     {},
     {"finite-model-find": "true"},
     {"mbqi": "true"},
 )
 CVC5_STRATEGIES: tuple[tuple[float, dict[str, str]], ...] = (
     *((0.005, options) for options in CVC5_OPTIONS),
+    (0.02, {"cond-var-split-quant": "off"}),  # Splitting a clause at `x == y` can leave it without a pattern to match.
     (0.01, {"pre-skolem-quant": "on"}),  # This gives a pattern to a clause that says that a message exists.
-    *((0.16, options) for options in CVC5_OPTIONS),
+    (0.195, {**CVC5_OPTIONS[0], "enum-inst": "true"}),  # Enumeration supplies the witnesses that no pattern matches.
+    *((0.195, options) for options in CVC5_OPTIONS[1:]),
 )
 """The (fraction of the time limit, options) pairs that cvc5 tries in turn on each query, until one gives an answer."""
 CVC5_BRIEF_SECONDS = 0.1
