@@ -113,7 +113,6 @@ def _collect_steps(node: Node) -> Iterator[Metric]:
     yield _counter("messages_unreadable", "Messages from members that could not be decoded.", counts.unreadable)
     yield _histogram("input_wait_seconds", "Time from the call of an input to its step.", counts.input_waits)
     yield _gauge("inputs_waiting", "Inputs whose steps have not been taken yet.", len(node.exchange.queue))
-    yield _counter("inputs_refused", "Inputs that were refused because too many were waiting.", counts.refused_inputs)
     yield _histogram("store_seconds", "Latency of writing the durable state to disk.", writes.durations)
     help_text = "Disk writes that took at least a third of the shortest election timeout, or one second."
     yield _counter("slow_writes", help_text, writes.slow_count)

@@ -213,6 +213,7 @@ class Node:
         Raises:
             ValueError: The protocol does not accept these arguments.
         """
+        self.exchange.queue.flush()
         replica = self.replica
         store_count = replica.store_count
         if not replica.ask(name, *arguments):
@@ -236,6 +237,7 @@ class Node:
         Raises:
             CannotStepDownError: The spec has no step with which a leader can step down.
         """
+        self.exchange.queue.flush()
         return self.handover.resign()
 
     @awaits_in_loop
@@ -252,6 +254,7 @@ class Node:
             ValueError: `to` is not a peer of this node.
             CannotStepDownError: The spec has no `transfer(to: ...)` input.
         """
+        self.exchange.queue.flush()
         return await self.handover.transfer(to)
 
     @runs_in_loop
@@ -594,7 +597,7 @@ async def open_node(
         finally:
             disk_watcher.cancel()
             try:
-                node.exchange.queue.take_inputs(may_write=True)
+                node.exchange.queue.flush()
                 await leave_cluster(
                     replica, node.handover, node.blocks, node.check_leadership, lambda: bool(node.announcer.leader())
                 )

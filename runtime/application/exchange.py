@@ -10,7 +10,7 @@ from types import MappingProxyType
 from typing import Any
 
 from oneleader.runtime.application.errors import NodeFailedError, NotParticipatingError
-from oneleader.runtime.application.input_queue import InputQueue
+from oneleader.runtime.application.input_queue import MAX_WAITING_INPUTS, InputQueue
 from oneleader.runtime.application.snapshots import Snapshot, SnapshotFeed
 from oneleader.runtime.execution.input_arguments import number_processes
 from oneleader.runtime.observability.state_display import display_state
@@ -37,6 +37,7 @@ class Exchange:
         self.does_disk_hang = False
         self._published: object = None
         self.queue = queue
+        self._free_places = asyncio.Semaphore(MAX_WAITING_INPUTS)
         self._waiting: set[Future[bool]] = set()
         self._unwritten: set[Future[bool]] = set()
 
@@ -48,17 +49,12 @@ class Exchange:
 
         Raises:
             ValueError: The spec has no such input, or it does not accept the arguments.
-            NotParticipatingError: The node takes no steps at present, or too many inputs are waiting.
+            NotParticipatingError: The node takes no steps at present.
         """
         replica = self._replica
         numbered = number_processes(replica.process, name, arguments, self._list_names())
         if (reason := self._explain_absence()) is not None:
             raise NotParticipatingError(reason)
-        if self.queue.is_full:
-            replica.counts.refused_inputs += 1
-            raise NotParticipatingError(
-                f"{self._me} is overloaded: {len(self.queue)} inputs are waiting. Make fewer calls at once"
-            )
         result: Future[bool] = Future()
         result.set_running_or_notify_cancel()  # A caller that gives up does not take its input back.
         self._waiting.add(result)
@@ -66,8 +62,15 @@ class Exchange:
         return result
 
     async def call(self, name: str, arguments: Sequence[object]) -> bool:
-        """Await the result of `submit`. Unlike `asyncio.wrap_future`, this needs no further wake-up of the loop."""
-        result, has_ended = self.submit(name, arguments), asyncio.Event()
+        """Wait for room in the queue, and then for the result of `submit`."""
+        await self._free_places.acquire()
+        try:
+            result = self.submit(name, arguments)
+        except Exception:
+            self._free_places.release()
+            raise
+        has_ended = asyncio.Event()  # `asyncio.wrap_future` would need a further wake-up of the loop.
+        result.add_done_callback(lambda _: self._free_places.release())
         result.add_done_callback(lambda _: has_ended.set())
         await has_ended.wait()
         return result.result()

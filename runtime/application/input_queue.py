@@ -19,7 +19,8 @@ from oneleader.runtime.configuration.durations import find_fastest_renewal
 from oneleader.runtime.observability.stall_warning import find_leader_timeout
 from oneleader.runtime.replica import Replica
 
-MAX_WAITING_INPUTS = 10_000
+MAX_WAITING_INPUTS: Final = 10_000
+"""Further callers wait outside the queue, so that a cancelled call leaves nothing behind."""
 MAX_UNWRITTEN_INPUTS: Final = 2000
 """Well below `MAX_HELD_EFFECTS`, so that inputs never displace messages."""
 MIN_INPUTS_PER_TURN: Final = 64
@@ -63,8 +64,6 @@ class InputQueue:
     """The inputs of one replica whose steps have not been taken yet, in the order of their arrival."""
 
     def __init__(self, replica: Replica, loop: Clock, get_disk: Callable[[], DiskLoad]) -> None:
-        self.is_full = False
-        """Whether to refuse further inputs. It changes between turns, so a single burst of any size is accepted."""
         self._replica, self._loop, self._get_disk = replica, loop, get_disk
         process = replica.process
         self._lease_seconds = find_leader_timeout(process)
@@ -73,7 +72,7 @@ class InputQueue:
         self._heartbeat_seconds = timer.longest if timer else 0.0
         self._waiting: deque[_Input] = deque()
         self._unwritten_count = 0
-        self._is_writing = False
+        self._is_writing = self._is_in_step = False
         self._written_at = float("-inf")
         self._held_since: float | None = None
         self._next_turn: Call | None = None
@@ -88,9 +87,14 @@ class InputQueue:
 
     def clear(self) -> None:
         self._waiting.clear()
-        self.is_full, self._held_since = False, None
+        self._held_since = None
 
-    def take_inputs(self, *, may_write: bool) -> None:
+    def flush(self) -> None:
+        """Take the waiting inputs now, before a step that the application has requested after them."""
+        while self._waiting and self._unwritten_count < MAX_UNWRITTEN_INPUTS and not self._is_in_step:
+            self._take_inputs(may_write=True)
+
+    def _take_inputs(self, *, may_write: bool) -> None:
         """Take the steps that fit into one turn of the event loop and one write."""
         replica, count = self._replica, 0
         started_at, store_count = self._loop.time(), replica.store_count
@@ -102,7 +106,11 @@ class InputQueue:
                 break
             self._waiting.popleft()
             replica.counts.input_waits.add(max(0.0, started_at - arrived_at))
-            take()
+            self._is_in_step = True  # A callback of the step may request another one.
+            try:
+                take()
+            finally:
+                self._is_in_step = False
             count += 1
             may_write = may_write and (replica.store_count == store_count or self._get_disk().has_open_write)
         if has_written := replica.store_count != store_count:
@@ -128,8 +136,7 @@ class InputQueue:
 
     def _take_turn(self) -> None:
         self._next_turn = None
-        self.take_inputs(may_write=self._may_write())
-        self.is_full = len(self._waiting) >= MAX_WAITING_INPUTS
+        self._take_inputs(may_write=self._may_write())
         self._schedule_turn(self._turn_seconds)
 
     def _may_write(self) -> bool:

@@ -81,7 +81,6 @@ class Counts:
     elections: Elections = field(default_factory=Elections)
     shortened_timers: int = 0
     input_waits: Durations = field(default_factory=lambda: Durations(INPUT_BOUNDS))
-    refused_inputs: int = 0
 
 
 class LeadershipTime:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from oneleader.runtime.application.input_queue import InputQueue
+from oneleader.runtime.application.input_queue import MAX_WAITING_INPUTS, InputQueue
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.simulation.world import Disk
 
@@ -27,7 +27,7 @@ class SimulatedInputs:
         return self._write_began_at == self._disk.now()
 
     def submit(self, name: str, arguments: tuple[Any, ...]) -> None:
-        if not self._queue.is_full and self._replica.may_be_asked(name, arguments):
+        if len(self._queue) < MAX_WAITING_INPUTS and self._replica.may_be_asked(name, arguments):
             self._queue.add(name, arguments, lambda: self._take(name, arguments))
 
     def _take(self, name: str, arguments: tuple[Any, ...]) -> None:

@@ -46,8 +46,8 @@ class AttachableNode(Node):
 
     async def transfer(self, to: str | None = None) -> bool:
         if is_current(self.loop):
-            return await self.handover.transfer(to)
-        return bool(await self.drive(lambda: self.handover.transfer(to)))
+            return await super().transfer(to)
+        return bool(await self.drive(lambda: self.transfer(to)))
 
     @runs_in_loop
     def report_exception(self, error: BaseException) -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from oneleader import AsyncElection, NodeFailedError, NotParticipatingError
 from oneleader.codegen.python.package import generate_package
-from oneleader.runtime.application import input_queue
+from oneleader.runtime.application import exchange
 from oneleader.runtime.metrics import metrics_of
 from oneleader.testing import AsyncCluster
 from oneleader.tools.simulate.runs import load_processes
@@ -106,21 +106,44 @@ def test_node_without_a_leader_takes_inputs_in_order():
     asyncio.run(run())
 
 
-def test_full_queue_refuses_inputs_and_a_crash_ends_every_call(monkeypatch):
-    monkeypatch.setattr(input_queue, "MAX_WAITING_INPUTS", 5)
+def test_calls_wait_for_room_in_a_full_queue(monkeypatch):
+    monkeypatch.setattr(exchange, "MAX_WAITING_INPUTS", 5)
 
     async def run():
         async with open_cluster(0.07) as (cluster, (node, *_)):
-            (taken,) = submit(node, 1)
+            submit(node, 1)
             await cluster.wait_until(lambda: node.replica.state.checkpoint)
-            burst = submit(node, *range(2, 10))
+            *calls, last = (
+                asyncio.run_coroutine_threadsafe(node.exchange.call(INPUT, (position,)), node.loop)
+                for position in range(2, 21)
+            )
             await cluster.advance(0.001)
-            with pytest.raises(NotParticipatingError):
-                submit(node, 10)
-            for line in (b"inputs_waiting 8.0", b"inputs_refused_total 1.0", b"input_wait_seconds_count 1.0"):
+            for line in (b"inputs_waiting 5.0", b"input_wait_seconds_count 1.0"):
                 assert line in metrics_of(node)
-            await cluster.wait_until(burst[-1].done)
-            assert all(result.result(0) for result in (taken, *burst))
+            last.cancel()
+            await cluster.advance(3)
+            assert all(call.result(0) for call in calls)
+            assert node.replica.state.checkpoint == 19
+
+    asyncio.run(run())
+
+
+def test_resignation_comes_after_the_waiting_inputs():
+    async def run():
+        async with open_cluster(0.07) as (cluster, (node, *_)):
+            submit(node, 1)
+            await cluster.wait_until(lambda: node.replica.state.checkpoint)
+            submit(node, 2, 3)
+            assert node.resign()
+            assert node.replica.state.checkpoint == 3
+
+    asyncio.run(run())
+
+
+def test_crash_ends_every_call():
+    async def run():
+        async with open_cluster(0.07) as (cluster, (node, *_)):
+            await cluster.wait_until(submit(node, 9)[0].done)
             (taken,) = submit(node, 11)
             await cluster.wait_until(lambda: node.replica.state.checkpoint == 11)
             (waiting,) = submit(node, 12)
