@@ -26,6 +26,7 @@ LOG_INTERVAL_SECONDS = 10.0
 LOGGED_STATUS = re.compile(r"^oneleader: \[\d+ s\] .*\n", re.MULTILINE)
 """Matches the lines of `StatusLog`, for programs that read the output of a command."""
 ERASE = "\r\x1b[K"
+ELLIPSIS = " ..."
 DEFAULT_COLUMNS = 80
 
 _lock = threading.RLock()
@@ -110,7 +111,7 @@ class StatusLine(_Announcements):
     def _draw(self, text: str) -> None:
         if text != self._shown and not self._is_line_open:
             self._shown = text
-            self._terminal.write(ERASE + text[: self._count_columns() - 1])  # a line that wraps cannot be erased
+            self._terminal.write(ERASE + _shorten(text, self._count_columns() - 1))  # A wrapped line cannot be erased.
             self._terminal.flush()
 
     def _count_columns(self) -> int:
@@ -118,6 +119,14 @@ class StatusLine(_Announcements):
             return os.get_terminal_size(self._terminal.fileno()).columns or DEFAULT_COLUMNS
         except OSError:
             return DEFAULT_COLUMNS
+
+
+def _shorten(text: str, width: int) -> str:
+    """Replace the words that exceed `width` with an ellipsis. A first word that does not fit is cut instead."""
+    if len(text) <= width:
+        return text
+    words = text[: max(width - len(ELLIPSIS) + 1, 0)].rpartition(" ")[0].rstrip(" ,;:")
+    return words + ELLIPSIS if words else text[:width]
 
 
 class StatusLog(_Announcements):

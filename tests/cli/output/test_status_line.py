@@ -69,6 +69,15 @@ def test_long_status_is_cut_to_the_width_of_the_terminal():
     assert terminal.list_visible_lines() == ["x" * (status_line.DEFAULT_COLUMNS - 1)]
 
 
+@pytest.mark.parametrize("word", ["abc", "abcd", "abcde", "abcdefghijk"])
+def test_long_status_ends_with_a_whole_word(word):
+    terminal = Terminal()
+    StatusLine(terminal).describe(f"{word} " * 50)
+    (line,) = terminal.list_visible_lines()
+    assert set(line.split()) == {word, "..."}
+    assert len(line) < status_line.DEFAULT_COLUMNS <= len(f"{word} {line}")
+
+
 def test_redirected_streams_are_left_alone(capsys):
     streams = sys.stdout, sys.stderr
     with show_status_when_slow("running check"):
