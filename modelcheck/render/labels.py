@@ -9,6 +9,7 @@ from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS
 from oneleader.spec.builtin import find_added_properties
 from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
+from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
 
 MAX_OWN_NAMED = 6
 
@@ -42,7 +43,8 @@ def list_property_names(names: Iterable[str]) -> str:
 def summarize_properties(protocol: Protocol, names: Collection[str], max_named: int = 3) -> str:
     """Name a few properties, or count many by their kind, as in `10 safety and 3 liveness properties`.
 
-    Those that the user has added come first, by name.
+    Those that the user has added come first, by name. One that only the prover states is named too, so that `check`
+    and `prove` give the same count.
     """
     if len(names) <= max_named:
         return list_property_names(names)
@@ -54,13 +56,14 @@ def summarize_properties(protocol: Protocol, names: Collection[str], max_named: 
     liveness = [name for name in names if kinds.get(name) in LIVENESS_KINDS]
     sanity = [name for name in names if kinds.get(name) is PropertyKind.REACHABLE]
     errors = [name for name in names if name == FAILURE]
-    safety = [name for name in names if name not in (*liveness, *sanity, *errors)]
+    derived = [name for name in names if name not in (*kinds, *STANDARD_PROPERTIES, *errors)]
+    safety = [name for name in names if name not in (*liveness, *sanity, *derived, *errors)]
     groups = ("other safety" if own else "safety", safety), ("other liveness" if own else "liveness", liveness)
     counted = [f"{len(group)} {kind}" for kind, group in groups if len(group) > 1]
     parts = [*own, *([f"{join_words(counted)} properties"] if counted else [])]
     parts += [count(len(sanity), "sanity check")] if len(sanity) > 1 else []
-    parts += [name_property(group[0]) for group in (safety, liveness, sanity, errors) if len(group) == 1]
-    return ", ".join(parts)
+    parts += [name_property(group[0]) for group in (safety, liveness, sanity) if len(group) == 1]
+    return ", ".join([*parts, *map(name_property, (*derived, *errors))])
 
 
 def describe_timers(protocol: Protocol) -> Iterator[str]:
