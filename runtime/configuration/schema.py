@@ -113,11 +113,17 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
 
 
 KEYS = tuple(field.encode_name for field in msgspec.structs.fields(Config))
+TEST_CLUSTER_KEY = "belongs to a test cluster"
 CHOICES = {"bootstrap": '"quorum", "all" or "command"', "tokens-above": 'a number from 0 to 2^62, or "clock"'}
 
 
 def convert_document(document: dict[str, Any], node: str | None) -> Config:
     """Convert the keys of any source to a `Config`, finding the node's name if necessary. May raise `ConfigError`."""
+    if TEST_CLUSTER_KEY in document:
+        raise ConfigError(
+            "this configuration belongs to a test cluster, and was copied or is from another package; pass the result "
+            "of `cluster.config(name)` unchanged to an election of the same package, and give settings to the cluster"
+        )
     _refuse_misplaced_keys(document)
     if isinstance(document.get("members"), list | tuple):
         document = {**document, "members": name_addresses(document["members"])}
@@ -132,8 +138,9 @@ def convert_document(document: dict[str, Any], node: str | None) -> Config:
             for match in get_close_matches(name, unused_keys, 1)
         ]
         message = re.sub(r"^Object (?:contains (unknown)|(missing required)) field", r"\1\2 key", str(problem))
-        if choices := next((text for key, text in CHOICES.items() if message.endswith(f"`$.{key}`")), None):
-            message += f"; expected {choices}"
+        if key := next((key for key in CHOICES if message.endswith(f"`$.{key}`")), None):
+            message = f"{key}: invalid value `{document[key]}`; expected {CHOICES[key]}"
+        message = re.sub(r"(.*) - at `\$\.(.*)`$", r"\2: \1", message)
         raise ConfigError(f"{message}{f'; did you mean `{matches[0]}`?' if matches else ''}") from None
     if node is None and "node" not in document:
         config = msgspec.structs.replace(config, node=find_own_name(config.members))

@@ -23,6 +23,7 @@ from oneleader.runtime.at_work import run_node, serve_http
 from oneleader.runtime.base.daemon_thread import run_in_daemon_thread
 from oneleader.runtime.cluster.address_reload import read_members
 from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.runtime.configuration.schema import TEST_CLUSTER_KEY
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.persistence.disk_watch import TEST_INTERVAL_SECONDS
@@ -304,10 +305,8 @@ class SimulatedConfig(dict[str, Any]):
     The extra key makes a plain copy invalid, which would otherwise open a real node.
     """
 
-    KEY = "test configuration that was copied or is from another package"
-
     def __init__(self, document: dict[str, Any], create_runner: Callable[[Settings], NodeRunner]) -> None:
-        super().__init__(document | {self.KEY: True})
+        super().__init__(document | {TEST_CLUSTER_KEY: True})
         self.document, self.create_runner = document, create_runner
 
 
