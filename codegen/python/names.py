@@ -73,7 +73,7 @@ EXPORTS = (
 MODULES = frozenset(
     {"messages", "runtime", "main", "run", "sys", "__init__", "__main__", "BaseAsyncElection", "BaseElection", *EXPORTS}
     | {"Any", "Process", "_PROCESSES", "AsyncInputs", "BaseAsyncInputs", "BaseInputs", "Inputs"}
-    | {"Literal", "Mapping", "Set", "dataclass"}
+    | {"Literal", "Mapping", "Set", "annotations", "dataclass"}
 )
 """The names of a package's other modules, and the names that `__init__` and `__main__` use."""
 

@@ -6,6 +6,7 @@ import ast
 import re
 import shutil
 import subprocess
+import symtable
 import sys
 from pathlib import Path
 
@@ -209,6 +210,14 @@ def test_most_python_reserved_names_are_allowed() -> None:
 @pytest.mark.parametrize("kind", ["class", "messages", "messages_", "runtime", "len", "State", "state", "_k"])
 def test_process_type_may_share_a_module_name(kind: str) -> None:
     assert is_right(of_names(kind=kind)) or kind in ("class",)
+
+
+def test_no_process_type_takes_a_name_that_the_package_binds() -> None:
+    texts = texts_of(protocol_of(of_names(kind="host")))
+    tables = [symtable.symtable(texts[file], file, "exec") for file in ("__init__.py", "__main__.py")]
+    bound = {symbol.get_name() for table in tables for symbol in table.get_symbols() if symbol.is_local()}
+    assert "annotations" in bound
+    assert {name for name in bound if module_name(name) == name} == {"host", "__all__"}
 
 
 @pytest.mark.parametrize("name", ["__x", "__init__", "__slots__", "__class__"])
