@@ -457,9 +457,12 @@ def reject_foreign_directory(directory: Path) -> None:
 def add_clauses(protocol: Protocol, file: Path) -> Protocol:
     """Return the spec with the clauses of a file. Raises InputError, SpecError or OSError."""
     try:
-        extended = append_user_clauses(protocol, Source(str(file), read_text(file)))
+        clauses = Source(str(file), read_text(file))
     except TextDecodeError as problem:
         raise InputError(str(problem)) from None
+    if not any(line.partition("#")[0].strip() for line in clauses.lines):
+        raise InputError(f"{file} has no clauses; add an `invariant` declaration, or leave this option out", "clauses")
+    extended = append_user_clauses(protocol, clauses)
     if any(True for _ in verify_only_invariants_added(protocol.source.text, extended)):
         raise InputError(
             f"{file} may contain only `invariant` and `define` declarations, and must not define `quorum`", "clauses"

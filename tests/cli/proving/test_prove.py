@@ -177,6 +177,8 @@ def test_prove_uses_clauses_from_file(tmp_path: Path) -> None:
         ("invariant nobody_leads: forall n in proposer: not n.is_leader", "`nobody_leads` in"),
         ("\ninvariant nobody_leads: forall n in proposer: n.leads", "my.invariant:2:"),
         ("network: reliable", "invariant"),
+        ("", "has no clauses"),
+        ("# To do.\n\n", "has no clauses"),
         ("safety nothing: true", "may contain only `invariant` and `define` declarations"),
     ],
 )
