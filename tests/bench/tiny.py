@@ -80,6 +80,7 @@ RUNS = {
     "handover": TinyRun("--trials 1", saves=False, expected_output="acts as the leader"),
     "inputs": TinyRun("--seconds 1 --trials 1 --sync-ms 1", has_goals=True, saves=False, expected_output="Ratio"),
     "intervals": TinyRun("--parts 2 --jobs 1", {"SETTINGS": intervals.SETTINGS[:1]}, saves=False),
+    "invariants": TinyRun("spec/protocols/raft.elect --sizes 2", saves=False, expected_output="`raft.elect`"),
     "kept": TinyRun("", {"ROW": "3 nodes, term <= 2", "DEPTH": 6}),
     "lateness": TinyRun("--runs 1", {"list_builtin_specs": lambda _: {"tiny": TINY_TIMED_SPEC}}, saves=False),
     "lease_ratio": TinyRun("--renew 2 --retry 1 --delay 1 --tick 1 --drift 0", saves=False),
