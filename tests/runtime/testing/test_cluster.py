@@ -118,7 +118,7 @@ def test_misuse_is_refused():
             cluster.advance(-1)
         with pytest.raises(TypeError):
             cluster.wait_until(lambda: asyncio.sleep(0, False))
-        with pytest.raises(ConfigError):
+        with pytest.raises(ConfigError, match=r"cluster\.config"):
             Election({**cluster.config("node1")})
         with pytest.raises(RuntimeError):
             Election(cluster.config("node1")).start()
