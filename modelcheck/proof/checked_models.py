@@ -7,9 +7,10 @@ from collections.abc import Sequence
 from oneleader.modelcheck.base.budgets import PROOF_BESIDE_SEARCH_SECONDS
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.established import choose_stronger, load_records, summarize_sizes
-from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute
+from oneleader.modelcheck.proof.prove import ProofOptions, prove_or_refute
 from oneleader.modelcheck.proof.purpose import ONLY_SAFETY
 from oneleader.modelcheck.proof.search.inference.clause_source import FIRST_SIZE
+from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.completeness import check_request
 from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.proof.trusted.scope import MAX_SIZE, expand_size, resolve_assumptions

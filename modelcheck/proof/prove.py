@@ -13,7 +13,7 @@ import math
 import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing, suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.base import budgets
@@ -22,10 +22,9 @@ from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.earlier_runs import may_reuse
 from oneleader.modelcheck.base.run import STOP_ERRORS, OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
-from oneleader.modelcheck.proof import established
 from oneleader.modelcheck.proof.diagnosis import Examination, check_own_clauses, find_quick_counterexample, try_clauses
 from oneleader.modelcheck.proof.explain import counterexamples, large_literals
-from oneleader.modelcheck.proof.explain.clause_check import ClauseResult, ClauseStatus
+from oneleader.modelcheck.proof.explain.clause_check import ClauseStatus
 from oneleader.modelcheck.proof.explain.counterexamples import (
     ProofFailure,
     Refutation,
@@ -33,15 +32,13 @@ from oneleader.modelcheck.proof.explain.counterexamples import (
     make_refutation,
 )
 from oneleader.modelcheck.proof.explain.explanations import explain_failed_proof, search_beyond_checks
-from oneleader.modelcheck.proof.explain.findings import Announcement, Diagnosis, Finding, Findings
-from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness, load_violation, save_violation
+from oneleader.modelcheck.proof.explain.findings import Diagnosis, Finding
+from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness, load_violation
 from oneleader.modelcheck.proof.explain.suggestions import suggest_clauses
 from oneleader.modelcheck.proof.explain.walk_violations import refute_by_walks
 from oneleader.modelcheck.proof.handover import Handover
 from oneleader.modelcheck.proof.induction import prove
-from oneleader.modelcheck.proof.larger_checks import LargerChecks
 from oneleader.modelcheck.proof.other_properties import prove_other_properties
-from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import ProofOptions as ProofOptions
 from oneleader.modelcheck.proof.search.attempts import count_proved_sizes, has_only_fixed_sizes, make_unattempted_proof
@@ -54,103 +51,18 @@ from oneleader.modelcheck.proof.search.stored_invariants import (
     save_invariant,
 )
 from oneleader.modelcheck.proof.stored_attempt import StoredAttempt
+from oneleader.modelcheck.proof.task import Conclusion, ProofTask, share_violation
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, format_clauses
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
-from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, list_recovers
-from oneleader.modelcheck.proof.trusted.result import Proof, RecoveryGap
+from oneleader.modelcheck.proof.trusted.recovery.schedule import list_recovers
+from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, require_solvers
-from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import LIVENESS_KINDS, Check, PropertyKind, Protocol
 
-Conclusion = tuple[Proof, ProofFailure | None]
-"""A proof, which may be incomplete, and a counterexample or other reason why it is."""
-
 PREFLIGHT_TIME_SHARE = 0.25
 """The most of the search time that all searches for a counterexample together may take before the proof starts."""
-
-
-@dataclass
-class ProofTask:
-    """A spec to prove or refute, and what the strategies have found so far.
-
-    Attributes:
-        original: The spec as the user wrote it.
-        protocol: The spec with the user's additional clauses.
-        use_stored: Whether to try stored invariants. One that is found is stored in any case.
-        announce: Receives each result as soon as it is proved.
-        show_interim: Called if the proof takes long, when `summarize` has something to show. If it is None, an
-            unfinished proof is not examined.
-        on_clause: Receives the result for each of the user's clauses before the proof. If None, they are not checked.
-        purpose: What the command needs besides the safety proof.
-        seems_inductive: Whether that check has refuted none, so that the proof is tried before the random walks.
-        verdicts: The verdicts of the spec's checks.
-        liveness_failure: A violation of a liveness property, after which only safety is still proved.
-        finished_checks: How many of the spec's checks have run.
-        stored_proof: The proof from a stored invariant, while the spec's other checks still have to run.
-        is_reused: Whether that invariant comes from an earlier run, and not from a built-in spec.
-        stored: The attempt with the stored invariants, if the options allow one.
-        handover: The schedule on which an unfinished proof is examined and shown.
-        proof: The result of the proof by induction, to which the later strategies add.
-        has_failed: Whether the proof by induction has ended without proving everything.
-        failure: The reason why it has failed, if one is known.
-        should_save: Whether it has found an invariant that later runs may reuse.
-        was_thorough: Whether its search has gone at least as far as that of a comparison would.
-        has_walked: Whether the random walks have spent their budget.
-        larger_checks: The searches for a violation that run beside the proof.
-    """
-
-    original: Protocol
-    protocol: Protocol
-    options: ProofOptions
-    use_stored: bool
-    announce: Callable[[Announcement], None] = lambda _: None
-    show_interim: Callable[[], None] | None = None
-    on_clause: Callable[[ClauseResult], None] | None = None
-    purpose: Purpose = field(default_factory=Purpose)
-    seems_inductive: bool = False
-    verdicts: list[Verdict] = field(default_factory=list)
-    liveness_failure: ProofFailure | None = None
-    finished_checks: int = 0
-    stored_proof: Proof | None = None
-    is_reused: bool = False
-    stored: StoredAttempt | None = None
-    handover: Handover | None = None
-    proof: Proof | None = None
-    has_failed: bool = False
-    failure: ProofFailure | None = None
-    should_save: bool = False
-    was_thorough: bool = False
-    has_walked: bool = False
-    larger_checks: LargerChecks = field(default_factory=LargerChecks)
-    findings: Findings = field(init=False)
-
-    def __post_init__(self) -> None:
-        self.findings = Findings(self.protocol, self.options, self.announce)
-        self.options = replace(self.options, observer=self.findings.observer)
-
-    @property
-    def has_own_assumptions(self) -> bool:
-        """Whether the network and the faults are those of the spec."""
-        return self.options.network is None and self.options.faults is None
-
-    @property
-    def is_built_in(self) -> bool:
-        """Whether the invariant of a built-in spec has proved the spec."""
-        return self.stored_proof is not None and not self.is_reused
-
-    @property
-    def violation_sizes(self) -> tuple[int | None, ...]:
-        return self.purpose.violation_sizes or self.options.sizes
-
-    def summarize(self) -> Conclusion:
-        """Return what is known so far. This may be called at any time."""
-        latest = self.findings.summarize()
-        failure = self.liveness_failure or latest.failure
-        if failure is not None and failure.is_real and not latest.proof.proved:
-            return make_unattempted_proof(self.protocol, self.options), failure
-        return latest.proof, failure
 
 
 def _has_new_clauses(task: ProofTask) -> bool:
@@ -295,7 +207,7 @@ def _prove_only_safety(task: ProofTask, run: RunContext) -> Conclusion:
             proof = own_clauses.prove_from_stored(protocol, options, run)
         proof = proof or prove(protocol, options, limited)
     if isinstance(proof, Refutation):
-        _share_violation(task, proof.failure, run)
+        share_violation(task, proof.failure, run)
     return proof if proof and proof.proved else make_unattempted_proof(protocol, options), task.liveness_failure
 
 
@@ -553,36 +465,12 @@ def prove_or_refute(task: ProofTask, run: RunContext) -> Conclusion:
             run = cleanup.enter_context(closing(task.handover)).watch(run)
         conclusion = run_strategies(STRATEGIES, task, run)
     if not isinstance(conclusion, Reason):
-        _share_violation(task, conclusion[1], run)
+        share_violation(task, conclusion[1], run)
         return conclusion
     proof = task.stored_proof or task.proof
     if conclusion is Reason.OUT_OF_TIME or proof is None:
         raise OutOfTimeError
     return proof, task.failure
-
-
-def _share_violation(task: ProofTask, failure: ProofFailure | None, run: RunContext) -> None:
-    if failure is None or failure.trace is None or not failure.is_real or failure.is_liveness:
-        return
-    if task.has_own_assumptions:
-        save_violation(task.original, failure.trace, run)
-
-
-def share_proof(task: ProofTask, proof: Proof, run: RunContext) -> None:
-    """Store the results that a comparison could not improve on. The proof must have passed the checks of a verdict."""
-    options = task.options
-    if not task.has_own_assumptions or options.seconds < ProofOptions().seconds:
-        return
-    is_failure_final = task.was_thorough and options.search and task.use_stored and task.protocol is task.original
-    is_recovery_final = options.search and proof.recovery_gap not in (None, RecoveryGap.OUT_OF_TIME)
-
-    def is_final(record: established.SizeRecord) -> bool:
-        if record.obstacle:
-            return is_failure_final or task.stored_proof is not None
-        return is_recovery_final or any(found.goal in ELECTION_GOALS for found in record.recovery)
-
-    records = established.summarize_sizes(proof, is_built_in=task.is_built_in)
-    established.save_records(task.original, {size: item for size, item in records.items() if is_final(item)}, run)
 
 
 def _refute(

@@ -14,8 +14,9 @@ from functools import partial
 from oneleader.modelcheck.base.budgets import CLAUSE_SEARCH_SECONDS, UPGRADE_PROOF_SECONDS
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute
+from oneleader.modelcheck.proof.prove import ProofOptions, prove_or_refute
 from oneleader.modelcheck.proof.purpose import ONLY_SAFETY
+from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text

@@ -24,9 +24,10 @@ from oneleader.modelcheck.proof.established import (
 from oneleader.modelcheck.proof.explain.counterexamples import describe_violation
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
 from oneleader.modelcheck.proof.explain.walk_violations import refute_by_walks
-from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute, share_proof
+from oneleader.modelcheck.proof.prove import ProofOptions, prove_or_refute
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.recovery.extend import add_recovery, is_election_promising
+from oneleader.modelcheck.proof.task import ProofTask, share_proof
 from oneleader.modelcheck.proof.trusted.completeness import check_request
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.recovery.schedule import (

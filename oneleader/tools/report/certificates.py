@@ -18,9 +18,10 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.established import Records, SizeRecord, load_records
 from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError, replay_violation, write_violation
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
-from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute, share_proof
+from oneleader.modelcheck.proof.prove import ProofOptions, prove_or_refute
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.attempts import list_restricted_groups
+from oneleader.modelcheck.proof.task import ProofTask, share_proof
 from oneleader.modelcheck.proof.trusted.certificate.manifest import (
     CertificateContents,
     InvalidCertificateError,
