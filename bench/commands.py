@@ -1,8 +1,19 @@
 """Time whole commands in this checkout and in another one, and report the ratios.
 
-    python -m bench.commands OTHER_CHECKOUT [--only NAME|GROUP ...] [--runs 3] [--limit 300] [--document]
+    python -m bench.commands OTHER_CHECKOUT [--only NAME|GROUP ...] [--runs 3] [--limit 300]
 
-Each checkout must be installed in its own `.venv`. The two take turns, and every run has a new cache directory.
+Each checkout must be installed in its own `.venv`. The two take turns, so the ratios are less sensitive to the
+machine's load than the times are. A command is timed from the start of Python to its exit, and its CPU time includes
+the C compiler and all other subprocesses. Every run has a new cache directory:
+
+- Edited: the command runs once, two assignments in the spec are swapped, and the second run is timed.
+- Unchanged: the second of two identical runs is timed.
+- Empty cache: the first command after an installation, which also builds the parser's tables and the engine.
+- Otherwise a small unrelated check runs first, so the parser's tables and the engine are cached but the models are not.
+
+The group `first-runs` has realistic specs with an empty cache. `own-spec` and `edits` run the five main commands on
+edits of `production`. `report-check` verifies a report with its author's cache, and `report-check-first` with an empty
+one. Both need `--limit 900`, and the load affects their CPU time, because the short attempts of cvc5 count wall time.
 """
 
 from __future__ import annotations
@@ -19,7 +30,7 @@ from functools import partial
 from pathlib import Path
 
 from bench.measure import ROOT, FinishedProcess, describe_machine, run_interleaved, run_process
-from bench.tables import RESULTS, markdown_table, replace_block
+from bench.tables import markdown_table
 
 COMMAND = "python -m bench.commands"
 TITLES = ("command", "other: CPU s", "this: CPU s", "CPU ratio", "other: wall s", "this: wall s", "wall ratio")
@@ -224,7 +235,6 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--only", nargs="+", choices=[*CASES, *GROUPS], default=list(CASES), help="default: all")
     parser.add_argument("--runs", type=int, default=3, help="runs of each command; default: %(default)s")
     parser.add_argument("--limit", type=float, default=300.0, help="seconds for each run; default: %(default)s")
-    parser.add_argument("--document", action="store_true", help="write the table to bench/results/commands.md")
     options = parser.parse_args(arguments)
     if options.runs < 1 or not options.limit > 0:
         parser.error("--runs and --limit must be positive")
@@ -245,8 +255,6 @@ def main(arguments: Sequence[str] | None = None) -> None:
         "1 means that this checkout is faster; "
         f"`-` means that a run had no answer within {options.limit:g} s.\n\n{markdown_table(TITLES, rows)}"
     )
-    if options.document:
-        replace_block(RESULTS / "commands.md", COMMAND, text)
     print(text, end="")
 
 

@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 
 from bench.measure import FinishedProcess, describe_machine, run_interleaved, run_process
-from bench.tables import document, markdown_table
+from bench.tables import CHECKER_COSTS, markdown_table, replace_block
 
 COMMAND = "python -m bench.compile_tiers"
 SPECS = ("raft", "paxos", "production")
@@ -66,7 +66,7 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     table = markdown_table(titles, [measure(spec, options.runs) for spec in SPECS])
     table = f"{describe_machine()}. Runs of each command: {options.runs}. The figures are medians.\n\n{table}"
     if options.document:
-        document(COMMAND, table)
+        replace_block(CHECKER_COSTS, COMMAND, table)
     notify(table)
     return 0
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import argparse
 import os
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from functools import cache
 from multiprocessing import get_context
@@ -89,20 +89,13 @@ def measure(name: str, fault: Fault) -> DetectionResult:
     return DetectionResult(name, "missed" if difference is None else "caught")
 
 
-def format_tables(results: Sequence[DetectionResult], faults: Mapping[str, Fault]) -> str:
-    """Format the totals, and then a row for each fault."""
-    first = {item.name: item.outcome for item in saved.read(FIRST_TRY, DetectionResult)}
-    columns = [first.get(item.name, "-") for item in results], [item.outcome for item in results]
+def format_tables(results: Sequence[DetectionResult]) -> str:
+    """Format the number of faults with each outcome."""
     totals = [
-        (outcome, *(f"{sum(item == outcome for item in column)} of {len(column)}" for column in columns))
+        (outcome, f"{sum(item.outcome == outcome for item in results)} of {len(results)}")
         for outcome in ("caught", "crashed", "missed")
     ]
-    rows = [
-        (f"`{item.name}`", Path(faults[item.name].spec).stem, str(faults[item.name].size), earlier, item.outcome)
-        for item, earlier in zip(results, columns[0], strict=True)
-    ]
-    titles = ("first try", "now")
-    return f"{markdown_table(('', *titles), totals)}\n{markdown_table(('fault', 'spec', 'size', *titles), rows)}"
+    return markdown_table(("outcome", "after tuning"), totals)
 
 
 def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] = print) -> int:
@@ -125,7 +118,10 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
         results.sort(key=lambda result: list(faults).index(result.name))
         if options.save is not None:
             saved.write(options.save, results)
-    tables = format_tables(results, faults)
+    for result in results:
+        if result.outcome != "caught":
+            print(result, file=sys.stderr)
+    tables = format_tables(results)
     if options.document:
         document(COMMAND, tables)
     notify(tables)

@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from bench.measure import describe_machine, run_process
-from bench.tables import RESULTS, markdown_table, replace_block
+from bench.tables import CHECKER_COSTS, markdown_table, replace_block
 
 COMMAND = "python -m bench.further"
 TITLES = ("spec", "check", "diff", "mutants", "mutate", "per mutant", "`--for` adds", "bounds reached")
@@ -50,7 +50,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("names", nargs="*", metavar="NAME", default=["ring"], help="built-in specs; default: ring")
     parser.add_argument("--seconds", type=float, default=10.0, help="time limit for `--for`; default: %(default)s")
-    parser.add_argument("--document", action="store_true", help="write the table to bench/results/further.md")
+    parser.add_argument("--document", action="store_true", help="write the table to bench/results/checker_costs.md")
     options = parser.parse_args(arguments)
     try:
         table = markdown_table(TITLES, [measure_row(name, options.seconds) for name in options.names])
@@ -58,7 +58,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         parser.error(str(problem))
     text = f"{describe_machine()}; `--for '{options.seconds:g} s'`.\n\n{table}"
     if options.document:
-        replace_block(RESULTS / "further.md", COMMAND, text)
+        replace_block(CHECKER_COSTS, COMMAND, text)
     print(text, end="")
 
 

@@ -18,7 +18,7 @@ from pathlib import Path
 import msgspec
 
 from bench.measure import ROOT, describe_machine
-from bench.tables import document, markdown_table
+from bench.tables import CHECKER_COSTS, markdown_table, replace_block
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.native.bindings.checkpoint import CheckpointedSearch, compile_with_checkpoints
@@ -79,13 +79,13 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--save", type=Path, metavar="FILE", help="save the figures as JSON")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="show saved results without measuring")
-    parser.add_argument("--document", action="store_true", help="write the table to bench/results and docs")
+    parser.add_argument("--document", action="store_true", help="write the table to bench/results/checker_costs.md")
     options = parser.parse_args(arguments)
     results = results_from(options.shown.read_text(encoding="utf-8")) if options.shown is not None else measure()
     if options.save is not None:
         options.save.write_bytes(msgspec.json.format(msgspec.json.encode(results), indent=1) + b"\n")
     if options.document:
-        document(COMMAND, shown(results))
+        replace_block(CHECKER_COSTS, COMMAND, shown(results))
     notify(shown(results))
     return 0
 

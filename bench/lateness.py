@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from bench.measure import describe_machine
-from bench.tables import RESULTS, markdown_table, replace_block
+from bench.tables import CHECKER_COSTS, markdown_table, replace_block
 from oneleader.modelcheck.liveness.results import BoundedResponseResult
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Verdict
@@ -40,13 +40,13 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="NAME", help="the specs to measure; default: all")
     parser.add_argument("--runs", type=int, default=3)
-    parser.add_argument("--document", action="store_true", help="write the table to bench/results/lateness.md")
+    parser.add_argument("--document", action="store_true", help="write the table to bench/results/checker_costs.md")
     options = parser.parse_args(arguments)
     if unknown := sorted(set(options.names) - set(list_builtin_specs(PROTOCOLS))):
         parser.error(f"not a built-in spec that is expected to hold: {', '.join(unknown)}")
     text = f"{describe_machine()}.\n\n{format_table(list(measure_specs(options.names, options.runs)))}"
     if options.document:
-        replace_block(RESULTS / "lateness.md", COMMAND, text)
+        replace_block(CHECKER_COSTS, COMMAND, text)
     print(text, end="")
 
 

@@ -160,8 +160,8 @@ def find_mismatches(results: Sequence[SpecSurvey], given: dict[str, list[Explana
     return sorted(wrong)
 
 
-def shown(results: Sequence[SpecSurvey], given: dict[str, list[Explanation]]) -> str:
-    """Format the counts by outcome and the explanations as Markdown."""
+def shown(results: Sequence[SpecSurvey]) -> str:
+    """Format the counts by outcome as Markdown."""
     counts = [
         (
             survey.name,
@@ -171,23 +171,8 @@ def shown(results: Sequence[SpecSurvey], given: dict[str, list[Explanation]]) ->
         )
         for survey in results
     ]
-    why = [
-        (survey.name, f"`{reason.item}`", reason.mistake, reason.reason)
-        for survey in results
-        for reason in given.get(survey.name, [])
-    ]
     titles = ("spec", "mutants", "killed", "equivalent", "survived", "undecided")
-    return (
-        markdown_table(titles, counts)
-        + "\n"
-        + markdown_table(
-            ("spec", "declaration", "mutation", "explanation"), [tuple(map(_escape_cell, row)) for row in why]
-        )
-    )
-
-
-def _escape_cell(text: str) -> str:
-    return text.replace("|", "\\|")
+    return markdown_table(titles, counts)
 
 
 def _name(survey: SpecSurvey) -> str:
@@ -227,8 +212,8 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
         print("\n".join(wrong), file=sys.stderr)
         return 1
     if options.document:
-        replace_block(PAGE, COMMAND, shown(surveys, explanations))
-    notify(shown(surveys, explanations))
+        replace_block(PAGE, COMMAND, shown(surveys))
+    notify(shown(surveys))
     return 0
 
 

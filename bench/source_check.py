@@ -151,7 +151,7 @@ def measure(name: str, fault: Fault, specs: Mapping[str, Spec]) -> DetectionResu
 
 
 def format_tables(outcomes: Sequence[DetectionResult], faults: Mapping[str, Fault]) -> str:
-    """Format the totals, and then a row for each fault."""
+    """Format the totals of the known faults and of the new ones."""
 
     def list_unexplained(outcome: DetectionResult) -> list[str]:
         return [spec for spec in outcome.missed if spec not in faults[outcome.name].harmless_in]
@@ -170,19 +170,7 @@ def format_tables(outcomes: Sequence[DetectionResult], faults: Mapping[str, Faul
 
     known, new = (count([item for item in outcomes if faults[item.name].is_known is flag]) for flag in (True, False))
     totals = [(title, str(known[title]), str(new[title])) for title in known]
-    rows = [
-        (
-            f"`{item.name}`" + (" (known)" if faults[item.name].is_known else ""),
-            faults[item.name].edits[0].module.rpartition("/")[2],
-            str(item.changed),
-            "yes" if item.is_caught else "no" if item.changed else "-",
-            f"{len(item.caught)} of {len(item.caught) + len(item.missed)}",
-            ", ".join(list_unexplained(item)),
-        )
-        for item in outcomes
-    ]
-    titles = ("fault", "module", "changed specs", "caught", "pairs caught", "missed with another meaning")
-    return f"{markdown_table(('', 'known', 'new'), totals)}\n{markdown_table(titles, rows)}"
+    return markdown_table(("", "known", "new"), totals)
 
 
 def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] = print) -> int:

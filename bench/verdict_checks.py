@@ -26,13 +26,12 @@ import msgspec
 from bench import saved
 from bench.measure import ROOT
 from bench.mutation import Edit, edit_sources
-from bench.tables import RESULTS, document, markdown_table
+from bench.tables import document, markdown_table
 from oneleader import CORE_PACKAGES
 
 COMMAND = "python -m bench.verdict_checks"
 FAULTS = ROOT / "bench" / "verdict_checks.toml"
 SPECS = ROOT / "bench" / "verdict_specs"
-FIRST_TRY = RESULTS / "verdict_checks_first_try.json"
 FOLDER = "modelcheck"
 NO_VERDICT = 3
 TIMEOUT_SECONDS = 600
@@ -133,17 +132,16 @@ def measure(name: str, fault: Fault, scratch: Path) -> DetectionResult:
 
 
 def format_tables(results: Sequence[DetectionResult], faults: Mapping[str, Fault]) -> str:
-    """Format the totals of each area, and then a row for each fault."""
-    first = {item.name: item.outcome for item in saved.read(FIRST_TRY, DetectionResult)}
-    now = {item.name: item.outcome for item in results}
-    areas = {faults[name].area: [other for other in now if faults[other].area == faults[name].area] for name in now}
+    """Format the number of caught faults in each area."""
+    is_caught = {item.name: item.outcome == "caught" for item in results}
+    areas: dict[str, list[str]] = {}
+    for name in is_caught:
+        areas.setdefault(faults[name].area, []).append(name)
     totals = [
-        (area, *(f"{sum(run[name] == 'caught' for name in names)} of {len(names)}" for run in (first, now)))
-        for area, names in (areas | {"all": list(now)}).items()
+        (area, f"{sum(is_caught[name] for name in names)} of {len(names)}")
+        for area, names in (areas | {"all": list(is_caught)}).items()
     ]
-    rows = [(f"`{name}`", faults[name].area, first[name], now[name]) for name in now]
-    summary = markdown_table(("area", "caught at the first try", "caught now"), totals)
-    return f"{summary}\n{markdown_table(('fault', 'area', 'first try', 'now'), rows)}"
+    return markdown_table(("area", "caught after tuning"), totals)
 
 
 def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] = print) -> int:

@@ -34,4 +34,4 @@ def test_page_shows_the_saved_results():
     results = saved.read(RESULTS / "encoding_check.json", DetectionResult)
     assert [item.name for item in results] == list(FAULTS)
     page = (RESULTS / "encoding_check.md").read_text(encoding="utf-8")
-    assert read_block(page, encoding_check.COMMAND) == encoding_check.format_tables(results, FAULTS)
+    assert read_block(page, encoding_check.COMMAND) == encoding_check.format_tables(results)

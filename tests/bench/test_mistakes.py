@@ -52,7 +52,7 @@ def test_mutation_survey_is_parsed() -> None:
     )
     assert found.left == [LEFT, Mutant(LEFT.item, "c")]
     assert found.untried == [Mutant("on start:", "d")]
-    assert "| small |       5 |      1 |          1 |        1 |         2 |" in shown([found], {})
+    assert "| small |       5 |      1 |          1 |        1 |         2 |" in shown([found])
 
 
 def test_unfinished_survey_raises_error() -> None:
@@ -64,7 +64,6 @@ def test_surviving_mutants_and_explanations_must_match() -> None:
     found = [SpecSurvey("small", {"not noticed": 1}, [LEFT])]
     reason = Explanation(LEFT.item, LEFT.mistake, reason="It leads anyway.")
     assert find_mismatches(found, {"small": [reason]}) == []
-    assert "It leads anyway." in shown(found, {"small": [reason]})
     (missing,) = find_mismatches(found, {})
     assert missing.startswith("small: unexplained survivor: remove `leads := true`")
     (idle,) = find_mismatches([SpecSurvey("small", {}, [])], {"small": [reason]})
@@ -88,8 +87,6 @@ def test_explanations_refer_to_existing_spec_lines(name: str, given: list[Explan
 def test_results_page_matches_saved_survey(capsys: pytest.CaptureFixture[str]) -> None:
     saved = RESULTS / "mistakes.json"
     found = msgspec.json.decode(saved.read_bytes(), type=list[SpecSurvey])
-    assert read_block(PAGE.read_text(encoding="utf-8"), COMMAND).strip("\n") == shown(found, load_explanations()).strip(
-        "\n"
-    )
+    assert read_block(PAGE.read_text(encoding="utf-8"), COMMAND).strip("\n") == shown(found).strip("\n")
     assert main(["--shown", str(saved)]) == 0
     assert "| spec" in capsys.readouterr().out

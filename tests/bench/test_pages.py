@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from bench import growth, readme
-from bench.tables import HEADLINES, RESULTS, document, read_block
+from bench.tables import CHECKER_COSTS, HEADLINES, RESULTS, document, read_block
 
 WITH_HEADLINE = ("explorer", "proofs", "failover", "broken_links", "reduction")
 MEASURED = (*WITH_HEADLINE, "kept", "disk", "cluster")
@@ -16,7 +16,8 @@ MEASURED = (*WITH_HEADLINE, "kept", "disk", "cluster")
 def test_results_pages_match_saved_results(name: str) -> None:
     bench = import_module(f"bench.{name}")
     saved = bench.results_from((RESULTS / f"{name}.json").read_text(encoding="utf-8"))
-    assert _read_table(RESULTS / f"{name}.md", bench.COMMAND) == bench.shown(saved).strip("\n")
+    page = CHECKER_COSTS if name in {"kept", "disk"} else RESULTS / f"{name}.md"
+    assert _read_table(page, bench.COMMAND) == bench.shown(saved).strip("\n")
     if name in WITH_HEADLINE:
         assert _read_table(HEADLINES, bench.COMMAND) == bench.headline(saved).strip("\n")
 
@@ -45,7 +46,7 @@ def test_benchmark_updates_results_and_headline_pages(tmp_path: Path, monkeypatc
 def test_index_links_every_results_page() -> None:
     index = (RESULTS.parent / "README.md").read_text(encoding="utf-8")
     for page in RESULTS.glob("*.md"):
-        assert f"[`bench.{page.stem}`](results/{page.name})" in index
+        assert f"](results/{page.name}" in index
 
 
 def _read_table(page: Path, command: str) -> str:
