@@ -10,11 +10,11 @@ from typing import Literal, TypeAlias
 import msgspec
 
 PROTOCOL = "production"
-SPEC_SHA256 = "e821a004c376f5125e0f89e49deee9c9fb864030bf55be21cf3d04736152654d"
+SPEC_SHA256 = "b544ebc26f6c5ea11a4d38b5d8e3e382a8f51c411b0f3ff8c0ea1fefea7dfc0d"
 """The hash of the spec's text."""
 SPEC_NAMES = (
     "1:d184dbaf90e4a98177f0c72556ae69168479f885129977fed4246776df53c9c5",
-    "e821a004c376f5125e0f89e49deee9c9fb864030bf55be21cf3d04736152654d",
+    "b544ebc26f6c5ea11a4d38b5d8e3e382a8f51c411b0f3ff8c0ea1fefea7dfc0d",
 )
 """Identifiers of the spec's behavior. A node rejects peers whose spec has none of them."""
 KINDS = ("node",)
