@@ -124,7 +124,7 @@ def test_restore_a_deleted_state_directory(cluster):
         host.run(f"rm -r {STATE}")
         eventually(lambda host=host: host.read_status()["failure"], "the node to notice")
         cluster.settle(without=host)
-        host.run(quote_guide("systemctl bind", "operate"))
+        host.run(quote_guide("systemctl bind", "replace-a-lost-disk"))
         eventually(lambda host=host: read_property(host, "NRestarts") == "1", "a restart")
         cluster.settle()
         assert "has rejoined" not in host.run(f"journalctl --unit {APP}")
