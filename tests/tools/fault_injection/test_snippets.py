@@ -1,4 +1,4 @@
-"""Run the snippets in `docs/how-to/test-your-elector.md`, and check that each one reports work."""
+"""Run the snippets in `docs/other-tools/test-your-elector.md`, and check that each one reports work."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ TOOLS = {"go": "go", "java": "jdk", "js": "node"}
 def test_documented_snippet_reports_activity(language: str, tmp_path: Path) -> None:
     (snippet,) = [
         block.text
-        for block in blocks(ROOT / "docs" / "how-to" / "test-your-elector.md")
+        for block in blocks(ROOT / "docs" / "other-tools" / "test-your-elector.md")
         if block.language == language and "ONELEADER_WORK" in block.text
     ]
     whole, name, command = RUN[language]
