@@ -19,7 +19,7 @@ def main() -> int:
     parser.add_argument("--runs", type=int, default=1000, help="how often to run each test of the guide")
     options = parser.parse_args()
     names: dict[str, Any] = {}
-    for block in GUIDE.read_text().split("```python")[1:]:
+    for block in GUIDE.read_text().split("```python file=")[1:]:
         exec(block.partition("\n")[2].partition("```")[0], names)
     has_missed = False
     for name in [name for name in names if name.startswith("test_")]:

@@ -46,7 +46,9 @@ def test_public_name_is_documented(name):
     if inspect.isfunction(value):
         parameters = list(inspect.signature(value).parameters)
         assert all(f"    {parameter}: " in inspect.getdoc(value) for parameter in parameters)
-        assert re.search(rf"`{name}\((.*?)\)`", REFERENCE)[1].replace("*, ", "").split(", ") == parameters
+        internal = re.findall(r"(\w+): .* Only the command line uses this", inspect.getdoc(value))
+        public = [parameter for parameter in parameters if parameter not in internal]
+        assert re.search(rf"`{name}\((.*?)\)`", REFERENCE)[1].replace("*, ", "").split(", ") == public
 
 
 def test_reference_example_runs():
