@@ -282,10 +282,6 @@ def shown(results: Results) -> str:
     return f"{results.machine}.\n\n" + markdown_table(("fault", *systems), rows)
 
 
-def headline(results: Results) -> str:
-    return shown(results)
-
-
 def results_from(text: str) -> Results:
     saved = json.loads(text)
     return Results(saved["machine"], tuple(Trial(**result) for result in saved["trials"]))
@@ -298,7 +294,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--trials", type=int, default=1, help="trials per fault and system")
     parser.add_argument("--save", type=Path, metavar="FILE", help="save all figures as JSON")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="show saved results without measuring")
-    parser.add_argument("--document", action="store_true", help="write the table to bench/results and docs")
+    parser.add_argument("--document", action="store_true", help="write the table to bench/results")
     options = parser.parse_args(arguments)
     if options.shown is not None:
         results = results_from(options.shown.read_text(encoding="utf-8"))
@@ -311,7 +307,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if options.save is not None:
         options.save.write_text(json.dumps(asdict(results), indent=1) + "\n", encoding="utf-8")
     if options.document:
-        document(COMMAND, shown(results), headline(results))
+        document(COMMAND, shown(results))
     print(shown(results))
     return 0
 

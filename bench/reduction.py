@@ -46,7 +46,6 @@ ROWS = {
     "production_members": ("production_members", "5 nodes, term <= 1, version <= 0"),
     "zookeeper_election": ("zookeeper_election", "5 servers, round <= 1, accepted_epoch <= 1"),
 }
-HEADLINE_ROWS = ("raft", "raft-nodes", "prevote", "production")
 HASH_COMPACTION_ROW = "raft"
 
 
@@ -146,10 +145,6 @@ def shown(rows: Sequence[Row]) -> str:
     return _format_table(rows) + _format_compaction(rows)
 
 
-def headline(rows: Sequence[Row]) -> str:
-    return shown([result for result in rows if result.name in HEADLINE_ROWS])
-
-
 def results_from(text: str) -> list[Row]:
     return msgspec.json.decode(text, type=list[Row])
 
@@ -160,7 +155,7 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"the rows to measure: {', '.join(ROWS)}")
     parser.add_argument("--save", type=Path, metavar="FILE", help="save the figures as JSON")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="show saved results without measuring")
-    parser.add_argument("--document", action="store_true", help="write the table to bench/results and docs")
+    parser.add_argument("--document", action="store_true", help="write the table to bench/results")
     options = parser.parse_args(arguments)
     if unknown := set(options.names) - set(ROWS):
         parser.error(f"unknown row: {min(unknown)}")
@@ -171,7 +166,7 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     if options.save is not None:
         saved.write(options.save, rows)
     if options.document:
-        document(COMMAND, shown(rows), headline(rows))
+        document(COMMAND, shown(rows))
     notify(shown(rows))
     return 0
 

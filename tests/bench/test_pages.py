@@ -8,8 +8,8 @@ import pytest
 from bench import growth, readme
 from bench.tables import CHECKER_COSTS, HEADLINES, RESULTS, document, read_block
 
-WITH_HEADLINE = ("explorer", "proofs", "failover", "broken_links", "reduction")
-MEASURED = (*WITH_HEADLINE, "kept", "disk", "cluster")
+WITH_HEADLINE = ("explorer", "proofs", "failover")
+MEASURED = (*WITH_HEADLINE, "broken_links", "reduction", "kept", "disk", "cluster")
 
 
 @pytest.mark.parametrize("name", MEASURED)
