@@ -5,8 +5,11 @@ import shutil
 import pytest
 from msgspec.structs import replace
 
+from oneleader import api
+from oneleader.cli.reporting.verify import _is_same_spec
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.traces.shrink import Shrinker
+from oneleader.spec.source import Source
 from oneleader.tools.report import collect
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
@@ -140,6 +143,20 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
 def test_released_report_holds(release, name, tmp_path):
     status, output = check_report(read_report(name, release), tmp_path)
     assert status == 0, output
+
+
+def test_released_report_is_about_a_built_in_spec_whose_comments_have_changed():
+    current = api.load("production")
+    text = (V0_6_0 / "production.elect").read_text(encoding="utf-8")
+    assert text != current.source.text
+
+    def is_accepted(expected, reported):
+        return _is_same_spec(expected, Source("production", reported), "oneleader 0.6.0")
+
+    assert is_accepted(current, text)
+    assert not is_accepted(api.parse(f"# A copy.\n{text}"), text)
+    for old, new in [("durable ", ""), ("term <= 2", "term <= 1"), ("process ", "?")]:
+        assert not is_accepted(current, text.replace(old, new))
 
 
 def test_released_counterexample_is_verified_beyond_the_budget_for_shortening(monkeypatch, tmp_path):

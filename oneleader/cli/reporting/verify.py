@@ -28,10 +28,12 @@ from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.earlier_runs import disable_reuse
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError, replay_violation
+from oneleader.modelcheck.proof.trusted.certificate.consistency import is_about
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.builtin import name_spec
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
@@ -39,6 +41,7 @@ from oneleader.spec.text_file import read_text
 from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.report.archive import InvalidArchiveError
 from oneleader.tools.report.certificates import RecheckSummary, recheck_archive
+from oneleader.tools.report.changes import is_authentic
 from oneleader.tools.report.claims import HASH_DIGITS
 from oneleader.tools.report.collect import ProverResult, ProverViolation
 from oneleader.tools.report.model import (
@@ -46,6 +49,7 @@ from oneleader.tools.report.model import (
     FIRST_FORMAT_WITH_SHARED_EVIDENCE,
     FIRST_FORMAT_WITH_SUBJECT,
     NO_INPUTS,
+    Baseline,
     Report,
 )
 from oneleader.tools.report.properties import TESTED_REMARK
@@ -91,7 +95,7 @@ def check_report(request: ReportOptions) -> NoReturn:
     received = _load_report(request.check)
     stored = received.report
     source = Source(stored.spec.name, stored.spec.text)
-    if expected_spec is not None and expected_spec.source.sha256 != source.sha256:
+    if expected_spec is not None and not _is_same_spec(expected_spec, source, stored.made_by):
         hashes = f"SHA-256 {source.sha256[:HASH_DIGITS]}, not {expected_spec.source.sha256[:HASH_DIGITS]}"
         _reject(stored, [f"the report is about a different spec than {request.spec} ({hashes})"])
     if faults := find_evident_faults(received):
@@ -116,6 +120,21 @@ def check_report(request: ReportOptions) -> NoReturn:
         with handle_output_errors():
             print_prose(*_describe_success(received, computed, rechecked, result.unverified))
         raise Exit(0)
+
+
+def _is_same_spec(expected: Protocol, source: Source, made_by: str) -> bool:
+    """Return whether a report's spec is the expected one. In another release, a built-in spec had other comments."""
+    if expected.source.sha256 == source.sha256:
+        return True
+    if is_this_build(made_by) or not is_authentic(
+        Baseline(name=expected.name, text=expected.source.text, is_built_in=True)
+    ):
+        return False
+    try:
+        earlier = check(source)[0]
+    except SpecError:
+        return False
+    return is_about(earlier, expected) and earlier.checks == expected.checks
 
 
 def _compute_again(
