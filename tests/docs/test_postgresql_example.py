@@ -138,3 +138,59 @@ def test_replica_replaces_a_primary_that_dies_for_good_with_many_open_savepoints
             (data / "postgresql.auto.conf").write_text("no_such_setting = 1\n")
             os.kill(int((data / "postmaster.pid").read_text().split()[0]), signal.SIGQUIT)
             assert cluster.wait_for(lambda: ask(replicas, "UPDATE numbers SET number = number RETURNING *"), 0.5) == "1"
+
+
+@pytest.fixture
+def servers(demo):
+    """Yield a cluster without agents, the primary of term 1, and a server that has no data yet."""
+    demo.find_postgresql()
+    with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
+        cluster = demo.Cluster(Path(directory))
+        one, two = (sys.modules["server"].Server(n, cluster.directory / n, cluster.ports) for n in demo.NAMES[:2])
+        stack.callback(one.stop)
+        stack.callback(two.stop)
+        one.initialize()
+        (one.locate(0) / "postgresql.auto.conf").write_text("max_connections = 5\nsynchronous_commit = local\n")
+        one.link(1, one.locate(0))
+        one.promote(1, lambda: True)
+        yield cluster, one, two
+
+
+@pytest.mark.external("postgresql")
+@pytest.mark.timeout(900)
+def test_copy_can_be_promoted_before_it_has_followed(servers, monkeypatch):
+    cluster, one, two = servers
+    module = sys.modules["server"]
+    spawn = module.spawn
+
+    def spawn_and_write(*command):
+        """Give the copy WAL that takes a while to replay."""
+        process = spawn(*command)
+        if command[0] == "pg_basebackup":
+            while not (two.home / "data.1/backup_label").exists():
+                assert process.poll() is None
+            process.send_signal(signal.SIGSTOP)
+            cluster.query(one.name, "CREATE TABLE numbers AS SELECT generate_series(1, 500000)")
+            process.send_signal(signal.SIGCONT)
+        return process
+
+    monkeypatch.setattr(module, "spawn", spawn_and_write)
+    assert two.copy(one.name, 1, lambda: True)
+    one.stop()
+    two.detach(1)
+    two.link(2, two.locate(1))
+    two.promote(2, lambda: True)
+    assert cluster.query(two.name, "SELECT count(*) FROM numbers") == "500000"
+
+
+@pytest.mark.external("postgresql")
+@pytest.mark.timeout(900)
+def test_primary_can_be_copied_while_clients_hold_every_connection(demo, servers):
+    cluster, one, two = servers
+    command, pipe = ["psql", "-XAtq", demo.format_conninfo(cluster.ports[one.name])], subprocess.PIPE
+    with contextlib.ExitStack() as stack:
+        for _ in range(5):
+            client = stack.enter_context(subprocess.Popen(command, stdin=pipe, stdout=pipe, text=True))
+            print("SELECT 1;", file=client.stdin, flush=True)
+            assert client.stdout.readline() == "1\n"
+        assert two.copy(one.name, 1, lambda: True)

@@ -113,7 +113,7 @@ class Cluster:
 
     def query(self, name: str, sql: str) -> str:
         deadline = time.monotonic() + 60
-        return query(self.ports[name], sql, lambda: time.monotonic() < deadline)
+        return query(format_conninfo(self.ports[name]), sql, lambda: time.monotonic() < deadline)
 
     def ask_primary(self, sql: str) -> list[str]:
         """Wait for a primary with two replicas, and return its name followed by the result of a query."""

@@ -42,8 +42,8 @@ def format_conninfo(port: int) -> str:
     return f"host=127.0.0.1 port={port} user=postgres dbname=postgres connect_timeout=2"
 
 
-def query(port: int, sql: str, is_wanted: Callable[[], bool]) -> str:
-    return run("psql", "-XAtq", "-c", sql, format_conninfo(port), is_wanted=is_wanted).strip()
+def query(conninfo: str, sql: str, is_wanted: Callable[[], bool]) -> str:
+    return run("psql", "-XAtq", "-c", sql, conninfo, is_wanted=is_wanted).strip()
 
 
 def read_last_lsn(data: Path) -> int:
@@ -103,6 +103,10 @@ class Server:
         """
         self._start(epoch, "hot_standby=off")
         self._wait_for_status(epoch, "standby")
+        # Only a standby can complete the recovery of a fresh copy. Until it has, `promote` would fail.
+        while not re.search(r"Backup start location: +0/0\n", run("pg_controldata", self.locate(epoch))):
+            time.sleep(0.1)
+            self._wait_for_status(epoch, "standby")
         self.stop()
         return read_last_lsn(self.locate(epoch))
 
@@ -113,15 +117,15 @@ class Server:
         self._start(term, quorum, is_standby=False)  # Crash recovery replays all of the WAL, and keeps the timeline.
         self._wait_for_status(term, "ready", is_wanted)
         creations = (f"SELECT pg_create_physical_replication_slot('{slot}');" for slot in slots)
-        query(self.ports[self.name], "".join(creations), is_wanted)
+        self._query(self.name, "".join(creations), is_wanted)
 
     def copy(self, primary: str, term: int, is_wanted: Callable[[], bool]) -> bool:
         """Copy the primary of `term` beside the current data, and return False if it is not ready."""
-        port, slot = self.ports[primary], f"{self.name}_{term}"
-        if not query(port, f"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{slot}'", is_wanted):
+        slot = f"{self.name}_{term}"
+        if not self._query(primary, f"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{slot}'", is_wanted):
             return False
         shutil.rmtree(data := self.home / f"data.{term}", ignore_errors=True)
-        source = format_conninfo(port)
+        source = format_conninfo(self.ports[primary])
         run("pg_basebackup", "-D", data, "-d", source, "--slot", slot, "--checkpoint=fast", is_wanted=is_wanted)
         self.link(term, data)
         return True
@@ -141,6 +145,10 @@ class Server:
         for lock in self.home.glob("data.*/postmaster.pid"):
             with contextlib.suppress(subprocess.CalledProcessError):
                 run("pg_ctl", "stop", "-D", lock.parent, "-m", "immediate")
+
+    def _query(self, name: str, sql: str, is_wanted: Callable[[], bool]) -> str:
+        """Run SQL over a replication connection, because clients that wait for a replica can hold all the others."""
+        return query(f"{format_conninfo(self.ports[name])} replication=database", sql, is_wanted)
 
     def _start(self, epoch: int, *settings: str, is_standby: bool = True) -> None:
         self.stop()
