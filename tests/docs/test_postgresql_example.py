@@ -11,6 +11,14 @@ from pathlib import Path
 
 import pytest
 
+from oneleader import api
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.liveness.results import Reason
+from oneleader.modelcheck.liveness.searches.sampled_recovers import sample_recovers
+from oneleader.modelcheck.proof.search.recovery.bounded import prove_recovers
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
+from tests.compiler import needs_compiler
 from tests.paths import ROOT
 from tests.runtime.application.package_support import write_package
 from tests.support.commands import run_cli
@@ -85,6 +93,24 @@ def test_only_the_broken_variant_promotes_a_server_without_a_commit(scenario, tm
 def test_spec_is_proved():
     arguments = EXAMPLE / "failover.elect", "--clauses", EXAMPLE / "failover.invariant", "--no-search", "--nodes", 3
     assert run_cli("prove", *map(str, arguments)).returncode == 0
+
+
+def load_recovery(text):
+    protocol = api.parse(text)
+    (model,) = build_models(protocol, protocol.checks[0], Options())
+    return model, next(claim for claim in protocol.properties if claim.name == "a_live_server_is_elected")
+
+
+def test_recovery_follows_from_the_safety_properties():
+    """Without this proof, `check` would have to search many millions of states."""
+    assert prove_recovers(*load_recovery((EXAMPLE / "failover.elect").read_text()))
+
+
+@needs_compiler
+def test_waiting_for_the_pre_vote_of_a_dead_server_is_a_dead_end():
+    text = (EXAMPLE / "failover.elect").read_text().replace("data.lsn <= 1", "data.lsn <= 0")
+    broken = text.replace("if quorum(backers):\n        term :=", "if backers == node:\n        term :=")
+    assert sample_recovers(*load_recovery(broken), DEFAULT_RUN).reason is Reason.DEAD_END
 
 
 @pytest.mark.external("postgresql")
