@@ -155,7 +155,12 @@ def test_released_report_is_about_a_built_in_spec_whose_comments_have_changed():
 
     assert is_accepted(current, text)
     assert not is_accepted(api.parse(f"# A copy.\n{text}"), text)
-    for old, new in [("durable ", ""), ("term <= 2", "term <= 1"), ("process ", "?")]:
+    for old, new in [
+        ("durable ", ""),
+        ("term <= 2", "term <= 1"),
+        ("process ", "?"),
+        (current.description, "Another."),
+    ]:
         assert not is_accepted(current, text.replace(old, new))
 
 

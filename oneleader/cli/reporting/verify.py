@@ -134,7 +134,10 @@ def _is_same_spec(expected: Protocol, source: Source, made_by: str) -> bool:
         earlier = check(source)[0]
     except SpecError:
         return False
-    return is_about(earlier, expected) and earlier.checks == expected.checks
+    return is_about(earlier, expected) and (earlier.checks, earlier.description) == (
+        expected.checks,
+        expected.description,
+    )
 
 
 def _compute_again(
