@@ -6,7 +6,7 @@ A violation that a walk finds is real, and its trace is shrunk. Finding none is 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 
@@ -86,7 +86,8 @@ class _RandomWalkSearch:
         outcome, trace = recover_trace(result.outcome, partial(reconstruct_trace, self._explorer, result.way))
         if trace is None:
             return outcome
-        search = partial(self._search_breadth_first, announce_violation(watch, outcome.violations[0]), len(trace))
+        watch = announce_violation(watch, outcome.violations[0])
+        search = partial(self._search_breadth_first, outcome, watch, len(trace))
         best, self._trace = shorten_counterexample(outcome, trace, search, self._limits.run)
         status = best.status if best.status is Status.CANCELLED else outcome.status
         return replace(outcome, status=status, hits=(*outcome.witnesses, best.violations[0]))
@@ -94,15 +95,15 @@ class _RandomWalkSearch:
     def trace(self, hit: Hit) -> Trace | None:
         return self._trace
 
-    def _search_breadth_first(self, watch: Watch | None, length: int) -> TracedOutcome:
+    def _search_breadth_first(self, walked: Outcome, watch: Watch | None, length: int) -> TracedOutcome:
         def reconstruct(hit: Hit) -> Trace | None:
             path = search.trace(hit)
             return None if path is None else reconstruct_trace(explorer, path, hit)
 
-        explorer = self._explorer
-        if self._reductions.symmetry:
-            with suppress(CompilerNotFoundError, CompilationError, UnsupportedModelError):
-                explorer = compile_tiered(emit(explorer.model, self._reductions), self._limits.run)
+        try:
+            explorer = compile_tiered(emit(self._explorer.model, self._reductions), self._limits.run)
+        except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
+            return TracedOutcome(walked, None)
         max_states = WALK_SHORTENING_WORDS // explorer.emitted.layout.words
         limits = replace(self._limits, seconds=0.0, max_states=max_states, max_depth=max(length - 1, 0))
         with NativeSearch(explorer, limits) as search:

@@ -185,6 +185,7 @@ def _load(emitted: ModelSource, run: RunContext, *, is_long: bool) -> Explorer:
     library, optimizer = load_tiered(
         emitted.program, run.limit_optimization(QUICKLY_COMPILED), expect_long_search=is_long
     )
+    declare_functions(library, "engine.h")
     declare_functions(library, "search.c")
     declare_functions(library, "liveness.c")
     return Explorer(emitted, library, optimizer)

@@ -123,6 +123,7 @@ def compile_tiered(
 
 
 def _bind(emitted: ModelSource, library: ctypes.CDLL, optimizer: Optimizer) -> Explorer:
+    declare_functions(library, "engine.h")
     declare_functions(library, "search.c")
     return Explorer(emitted, library, optimizer)
 

@@ -53,14 +53,14 @@ class WalkResult:
 
 
 def compile_walker(model: Model, reductions: Reductions, run: RunContext = DEFAULT_RUN) -> Explorer:
-    """Compile an explorer that also supports random walks.
+    """Compile an explorer that supports only random walks.
 
     Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
     """
     emitted, target = _emit_walker(model, reductions, run)
     start = array("Q", emitted.program.start).tobytes() if emitted.program.loads_start else b""
     library = load(finish_build(target, run), start)
-    for source in ("search.c", "walk.c"):
+    for source in ("engine.h", "walk.c"):
         declare_functions(library, source)
     return Explorer(emitted, library, Optimizer(library))
 
@@ -77,7 +77,7 @@ def _emit_walker(model: Model, reductions: Reductions, run: RunContext) -> tuple
     program = emitted.program.specialize("#define MODEL_WALKS").extend(*sources)
     program = replace(program, loads_start=program.has_constants)
     level = clamp_level(min(QUICKLY_COMPILED, run.max_optimization))
-    return replace(emitted, program=program), Target(program.text, level)
+    return replace(emitted, program=program), Target(program.text_without_search, level)
 
 
 def walk(

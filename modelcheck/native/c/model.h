@@ -52,6 +52,11 @@ static int model_levelling = 0; /* whether epochs ignore crashed processes */
  * share one flag; see model_code.h. */
 static int own_overflow_flag, *overflow_flag = &own_overflow_flag;
 
+#ifdef MODEL_WALKS
+/* A walk takes only one successor of each state, so it lists them as rows, and packs only that one. */
+static void list_move(struct worker *w, const uint64_t *rows);
+#endif
+
 /* Queue a successor, which must be packed and canonical, and prefetch its slot in the hash table. */
 static inline void emit(struct worker *w, const uint64_t *state, uint32_t step, int seen)
 {
@@ -62,9 +67,6 @@ static inline void emit(struct worker *w, const uint64_t *state, uint32_t step, 
         step = model_label | model_shifts << SHIFT_BITS;
         model_shifts = 0;
     }
-#endif
-#ifdef MODEL_WALKS
-    step = model_move;
 #endif
     p->step = step;
     p->seen = (uint32_t)seen;

@@ -5,12 +5,7 @@
  * and is touched only as the table grows.
  *
  * Results do not depend on the number of threads or on their scheduling, unless a limit stops the search early. */
-#include <pthread.h>
-#include <stdatomic.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
-#include <time.h>
 
 #ifndef MAP_ANONYMOUS
 #define MAP_ANONYMOUS MAP_ANON
@@ -19,19 +14,15 @@
 #define MAP_NORESERVE 0
 #endif
 
-#define API __attribute__((visibility("default")))
 #define LIKELY(x) __builtin_expect(!!(x), 1)
 #define SLACK 4096       /* extra slots after the last home slot, so that probing need not wrap */
 #define BLOCK_STATES 256 /* number of states that a thread takes at a time */
 #define BEING_WRITTEN UINT64_C(1)
-#define STATE_BYTES (MODEL_WORDS * sizeof(uint64_t))
 #define SLOT_BYTES (SLOT_WORDS * sizeof(uint64_t))
 #define FIRST_SIZE (UINT64_C(1) << 12)
 #define MAX_LOAD 0.8
 #define MAX_THREADS 256
 #define SMALL_PART 4096 /* minimum number of slots per thread for a parallel resize */
-
-enum status { EXHAUSTED = 0, VIOLATION = 1, NO_MEMORY = 2, NO_TIME = 3, CANCELLED = 4, DEPTH_REACHED = 5 };
 
 struct options {
     uint64_t memory_bytes; /* 0: no limit */
@@ -119,13 +110,6 @@ struct search {
 
 enum mode { SEARCH, SCAN, LIST, PASS };
 
-static double now(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
-}
-
 static inline int same_state(const uint64_t *a, const uint64_t *b)
 {
     for (int i = 0; i < MODEL_WORDS; i++)
@@ -140,11 +124,6 @@ static inline int state_less(const uint64_t *a, const uint64_t *b)
         if (a[i] != b[i])
             return a[i] < b[i];
     return 0;
-}
-
-static inline void copy_state(uint64_t *to, const uint64_t *from)
-{
-    copy_words(to, from, MODEL_WORDS);
 }
 
 /* ---- hash table ---- */
@@ -876,7 +855,6 @@ API uint32_t search_levels(struct search *s, uint64_t *sizes, uint32_t room)
 }
 
 API double search_seconds(struct search *s) { return s->finished - s->started; }
-API int search_too_large(void) { return __atomic_load_n(overflow_flag, __ATOMIC_RELAXED); }
 API uint64_t search_bounds(struct search *s) { return s->bounds; }
 API void search_covered(struct search *s, uint64_t *out) { copy_words(out, s->covered, COVER_WORDS); }
 
@@ -911,8 +889,6 @@ API uint64_t search_states(struct search *s, uint64_t *out, uint64_t room)
         }
     return count;
 }
-
-API void search_canonical(const uint64_t *in, uint64_t *out) { model_canonical(in, out); }
 
 /* List the successors of a state, or the initial states if `state` is null. Returns their number, which may exceed
  * `room`, or UINT64_MAX if memory runs out. */

@@ -1,6 +1,6 @@
 /* The interface between a model and the breadth-first search over packed states.
  *
- * A program consists of some macros, this file, the model's code and search.c. It is compiled either as one
+ * A program consists of some macros, this file, the model's code, engine.h and search.c. It is compiled either as one
  * translation unit, or as two so that the engine can be reused (see model_code.h).
  *
  * The macros are:

@@ -1,5 +1,5 @@
 /* Coverage-guided random walks over packed states, for models that are too large for an exhaustive search. This file
- * is compiled after swarm_weights.c.
+ * is compiled after swarm_weights.c, and without search.c.
  *
  * The model must also define:
  *   MODEL_PROCESSES, MODEL_VIEWS   numbers of processes and of views, of which the first is the coarsest
@@ -58,12 +58,13 @@ struct walked {
 };
 
 struct walker {
+    struct worker worker; /* must be first, because the model passes only its address */
     struct walks *all;
-    struct search *lists;
-    uint64_t *listed;
+    uint64_t *listed; /* the rows of each successor of the current state */
     uint32_t *steps;
     uint64_t *sums; /* one per listed successor */
-    uint64_t room;
+    uint64_t count, room;
+    uint64_t padding[LINE_WORDS]; /* keeps `count` out of the next thread's cache line */
 };
 
 struct walks {
@@ -76,7 +77,7 @@ struct walks {
     uint64_t *met, met_mask; /* bit set of the hashes of visited states */
     uint64_t *levels;
     struct walked *round;
-    struct walker walkers[MAX_THREADS];
+    struct walker walkers[ROUND];
     pthread_mutex_t mutex;
     pthread_cond_t wake;
     uint32_t waiting, in_round;
@@ -124,23 +125,30 @@ static void begin_somewhere(struct walks *s, struct walked *l, uint64_t *seed)
     }
 }
 
+static void list_move(struct worker *w, const uint64_t *rows)
+{
+    struct walker *walker = (struct walker *)w;
+    if (walker->count < walker->room) {
+        memcpy(walker->listed + walker->count * ROW_WORDS, rows, ROW_BYTES);
+        walker->steps[walker->count] = model_move;
+    }
+    walker->count++;
+}
+
+/* The model's code refers to this function, although a walk queues no state. */
+static void worker_flush(struct worker *w) { w->count = 0; }
+
 /* List the successors of a state and check the steps to them. Returns their number, or UINT64_MAX if memory runs out. */
 static uint64_t list(struct walker *walker, const uint64_t *state)
 {
-    struct search *s = walker->lists;
-    struct worker *w = s->workers[0];
+    walker->worker.source = state;
     for (;;) {
-        s->listed = walker->listed;
-        s->listed_steps = walker->steps;
-        s->listed_room = walker->room;
-        s->listed_count = 0;
-        w->source = state;
-        model_expand(w, state);
-        worker_flush(w);
-        if (s->listed_count <= walker->room)
+        walker->count = 0;
+        model_expand(&walker->worker, state);
+        if (walker->count <= walker->room)
             break;
-        const uint64_t room = 2 * s->listed_count;
-        uint64_t *listed = realloc(walker->listed, room * STATE_BYTES);
+        const uint64_t room = 2 * walker->count;
+        uint64_t *listed = realloc(walker->listed, room * ROW_BYTES);
         if (listed)
             walker->listed = listed;
         uint32_t *steps = realloc(walker->steps, room * sizeof *steps);
@@ -153,7 +161,7 @@ static uint64_t list(struct walker *walker, const uint64_t *state)
             return UINT64_MAX;
         walker->room = room;
     }
-    return s->listed_count;
+    return walker->count;
 }
 
 /* Return whether the last checks found a violation. Witnessed properties are marked as decided. */
@@ -188,7 +196,7 @@ static void walk(struct walker *walker, struct walked *l, uint64_t number)
     copy_state(l->states, from->state);
     const uint32_t longest = 8u << below(&seed, 4);
     struct bias bias = draw_bias(l->place == UINT32_MAX ? 0 : processes_of_pair(s->places[l->place].pair), &seed);
-    struct worker *w = walker->lists->workers[0];
+    struct worker *w = &walker->worker;
     while (l->length < longest && from->depth + l->length < s->options.max_depth && !atomic_load(&s->stop)) {
         if (atomic_load_explicit(&s->cancel, memory_order_relaxed))
             atomic_store(&s->stop, CANCELLED);
@@ -203,7 +211,8 @@ static void walk(struct walker *walker, struct walked *l, uint64_t number)
         l->steps += count;
         if (is_violated(w, l) || count == 0)
             return;
-        copy_state(next, walker->listed + choose_move(&bias, walker->steps, walker->sums, count, &seed) * MODEL_WORDS);
+        const uint64_t chosen = choose_move(&bias, walker->steps, walker->sums, count, &seed);
+        pack_successor(walker->listed + chosen * ROW_WORDS, next);
         l->length++;
         model_check(w, next);
         if (is_violated(w, l))
@@ -345,8 +354,7 @@ API void walks_free(struct walks *s)
 {
     if (!s)
         return;
-    for (int i = 0; i < MAX_THREADS; i++) {
-        search_free(s->walkers[i].lists);
+    for (int i = 0; i < ROUND; i++) {
         free(s->walkers[i].listed);
         free(s->walkers[i].steps);
         free(s->walkers[i].sums);
@@ -399,17 +407,9 @@ API struct walks *walks_new(const struct walk_options *options)
     s->met = calloc(bits / 64, sizeof *s->met);
     s->levels = calloc(DEEPEST + 1, sizeof *s->levels);
     s->round = calloc(ROUND, sizeof *s->round);
-    int ok = s->nodes && s->places && s->known && s->met && s->levels && s->round;
-    const struct options alone = {.threads = 1, .memory_bytes = 1};
-    for (uint32_t i = 0; ok && i < s->options.threads; i++) {
-        struct walker *w = &s->walkers[i];
-        w->all = s;
-        w->lists = search_new(&alone);
-        ok = w->lists != NULL;
-        if (ok)
-            w->lists->mode = LIST;
-    }
-    if (ok)
+    for (uint32_t i = 0; i < s->options.threads; i++)
+        s->walkers[i].all = s;
+    if (s->nodes && s->places && s->known && s->met && s->levels && s->round)
         return s;
     walks_free(s);
     return NULL;
@@ -421,13 +421,8 @@ API int walks_run(struct walks *s)
     s->started = now();
     /* Generate and check the initial state. */
     struct walker *first = &s->walkers[0];
-    struct worker *w = first->lists->workers[0];
-    uint32_t step;
-    first->lists->listed = s->nodes[ROOT].state;
-    first->lists->listed_steps = &step;
-    first->lists->listed_room = 1;
-    model_initial(w);
-    worker_flush(w);
+    struct worker *w = &first->worker;
+    model_canonical(model_start, s->nodes[ROOT].state);
     model_check(w, s->nodes[ROOT].state);
     forget_all(s);
     meet_state(s, s->nodes[ROOT].state, 0);
@@ -450,7 +445,7 @@ API int walks_run(struct walks *s)
             pthread_join(threads[i], NULL);
     }
     for (uint32_t k = 0; k < s->options.threads; k++) {
-        const struct worker *one = s->walkers[k].lists->workers[0];
+        const struct worker *one = &s->walkers[k].worker;
         s->figures.bounds |= one->bounds;
         for (int i = 0; i < COVER_WORDS; i++)
             s->figures.covered[i] |= one->covered[i];

@@ -87,6 +87,11 @@ class Program:
         )
 
     @property
+    def text_without_search(self) -> str:
+        """As `text`, for extensions that replace the breadth-first search."""
+        return _join(self._specialized_model, read_c_source("engine.h"), *map(specialize, self.extensions))
+
+    @property
     def model_unit(self) -> str:
         """The translation unit of the model, to be linked with `engine_unit`."""
         return _join("#define SEPARATE_ENGINE", _capacities(self.dimensions), self._specialized_model, _exports())
@@ -148,7 +153,7 @@ def _exports() -> str:
 
 def _engine(*, has_liveness: bool) -> str:
     liveness = ("liveness_checkpoint.c", "liveness.c", "bounded_response.c", "random.c", "samples.c", "stays.c")
-    return _join(*map(read_c_source, ("search.c", "probe.c", *(liveness if has_liveness else ()))))
+    return _join(*map(read_c_source, ("engine.h", "search.c", "probe.c", *(liveness if has_liveness else ()))))
 
 
 def _liveness_macros() -> str:

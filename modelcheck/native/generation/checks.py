@@ -41,11 +41,15 @@ def emit_commit_functions(context: EmitContext) -> Iterator[str]:
         if checked.in_step and checked.declared is not None
     ]
     yield (
+        "static inline void pack_successor(uint64_t *rows, uint64_t *state)\n"
+        f"{{\n{_DROP_IF_LEAVING}    rebase(rows);\n    canonical(rows);\n    pack(rows, state);\n}}"
+    )
+    yield (
         "/* Record a transition between two states, given as rows. If `seen`, it may be visible to properties. */\n"
         "static inline void finish(struct worker *w, const uint64_t *from, uint64_t *rows, uint32_t step, int seen)\n"
-        "{\n" + "\n".join(step_checks) + f"\n    uint64_t state[STATE_CAPACITY];\n{_DROP_IF_LEAVING}"
-        "    rebase(rows);\n    canonical(rows);\n    pack(rows, state);\n"
-        "    (void)from;\n    emit(w, state, step, seen);\n}"
+        "{\n" + "\n".join(step_checks) + "\n    (void)from;\n#ifdef MODEL_WALKS\n    list_move(w, rows);\n#else\n"
+        "    uint64_t state[STATE_CAPACITY];\n    pack_successor(rows, state);\n"
+        "    emit(w, state, step, seen);\n#endif\n}"
     )
     for index, kind in enumerate(context.model.protocol.kinds):
         words = emit_number(context.layout.rows[index].words)

@@ -6,7 +6,7 @@ import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Status
-from oneleader.modelcheck.native.bindings.engine import NativeSearch
+from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.native.bindings.random_walk import WalkResult, compile_walker, walk
 from oneleader.modelcheck.native.bindings.trace_reconstruction import without_loops
 from oneleader.modelcheck.native.generation.features import choose_views
@@ -38,7 +38,7 @@ def test_walks_stop_at_count_depth_or_time_limit() -> None:
 
 def test_walks_visit_all_states_of_small_model() -> None:
     explorer = compile_walker(models.model(models.VOTING, (3,), {"term": 1}), Reductions(symmetry=True))
-    with NativeSearch(explorer, Limits()) as search:
+    with NativeSearch(build_explorer(explorer.model, explorer.reductions), Limits()) as search:
         assert walk(explorer, Limits(), 1, 3000).outcome.states == search.run().states
 
 
