@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import groupby, islice
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.reductions import Reductions
@@ -161,13 +162,14 @@ def recall_or_walk(targets: Sequence[WalkTarget], options: Options) -> _Walked:
 
 
 def _precompile(targets: Sequence[WalkTarget], count: int, run: RunContext) -> None:
-    for target in targets[:count] if count > 1 else ():
+    builds = groupby(targets, lambda target: replace(target.model, given=()))
+    for _, alike in islice(builds, count if count > 1 else 0):
         with suppress(*NATIVE_ERRORS):
-            precompile_walker(target.model, Reductions(), run)
+            precompile_walker(next(alike).model, Reductions(), run)
 
 
 def _walk(target: WalkTarget, limits: Limits) -> _Walked:
-    explorer = compile_walker(target.model, Reductions(), limits.run)
+    explorer = compile_walker(target.model, Reductions(), limits.run, is_brief=True)
     steps = target.steps * ORDINARY_STATE_WORDS // max(explorer.emitted.layout.words, ORDINARY_STATE_WORDS)
     result = walk(explorer, limits, SEED, steps=max(steps, 1))
     outcome, trace = recover_trace(result.outcome, partial(reconstruct_trace, explorer, result.way))

@@ -20,8 +20,8 @@ from oneleader.modelcheck.native.bindings.engine import (
 )
 from oneleader.modelcheck.native.bindings.trace_reconstruction import without_loops
 from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED, Target, clamp_level, load
-from oneleader.modelcheck.native.compilation.precompile import finish_build, start_build
-from oneleader.modelcheck.native.compilation.tiers import Optimizer
+from oneleader.modelcheck.native.compilation.precompile import finish_build, prepare, start_build, take_prepared
+from oneleader.modelcheck.native.compilation.tiers import PRECOMPILED_LEVEL, Optimizer
 from oneleader.modelcheck.native.generation.emit import ModelSource, emit
 from oneleader.modelcheck.native.generation.features import emit_features
 from oneleader.modelcheck.native.source import declare_functions, read_c_source
@@ -52,32 +52,40 @@ class WalkResult:
     way: tuple[Words, ...]
 
 
-def compile_walker(model: Model, reductions: Reductions, run: RunContext = DEFAULT_RUN) -> Explorer:
-    """Compile an explorer that supports only random walks.
+def compile_walker(
+    model: Model, reductions: Reductions, run: RunContext = DEFAULT_RUN, *, is_brief: bool = False
+) -> Explorer:
+    """Compile an explorer that supports only random walks. One that `is_brief` is optimized less.
 
     Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
     """
-    emitted, target = _emit_walker(model, reductions, run)
+    emitted = take_prepared(("walker", model, reductions), partial(_emit_walker, model, reductions), run)
     start = array("Q", emitted.program.start).tobytes() if emitted.program.loads_start else b""
-    library = load(finish_build(target, run), start)
+    library = load(finish_build(_make_target(emitted, run, is_brief=is_brief), run), start)
     for source in ("engine.h", "walk.c"):
         declare_functions(library, source)
     return Explorer(emitted, library, Optimizer(library))
 
 
 def precompile_walker(model: Model, reductions: Reductions, run: RunContext) -> None:
-    """Start the build of a later `compile_walker`. Raises UnsupportedModelError or CompilerNotFoundError."""
-    start_build(_emit_walker(model, reductions, run)[1], run)
+    """Start the build of a later, brief `compile_walker`. Raises UnsupportedModelError or CompilerNotFoundError."""
+    emitted = prepare(("walker", model, reductions), partial(_emit_walker, model, reductions), run)
+    start_build(_make_target(emitted, run, is_brief=True), run)
 
 
-def _emit_walker(model: Model, reductions: Reductions, run: RunContext) -> tuple[ModelSource, Target]:
-    """Return the code and its library, which serves all assignments of the constants."""
+def _emit_walker(model: Model, reductions: Reductions) -> ModelSource:
+    """Return code whose library serves all assignments of the constants."""
     emitted = emit(model, reductions)
     sources = emit_features(emitted.layout), *map(read_c_source, ("random.c", "swarm_weights.c", "walk.c"))
     program = emitted.program.specialize("#define MODEL_WALKS").extend(*sources)
-    program = replace(program, loads_start=program.has_constants)
+    return replace(emitted, program=replace(program, loads_start=program.has_constants))
+
+
+def _make_target(emitted: ModelSource, run: RunContext, *, is_brief: bool) -> Target:
     level = clamp_level(min(QUICKLY_COMPILED, run.max_optimization))
-    return replace(emitted, program=program), Target(program.text_without_search, level)
+    if is_brief and level == QUICKLY_COMPILED:  # A few million steps take less time than the compiler does.
+        level = PRECOMPILED_LEVEL
+    return Target(emitted.program.text_without_search, level)
 
 
 def walk(

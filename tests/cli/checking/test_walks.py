@@ -121,7 +121,7 @@ def test_ctrl_c_during_the_walks_leaves_later_checks_unknown(tmp_path, monkeypat
 
 @pytest.mark.parametrize("error", [KeyboardInterrupt, OutOfTimeError])
 def test_unfinished_walks_make_only_a_strict_check_unknown(tmp_path, monkeypatch, error):
-    def stop(*_):
+    def stop(*_, **_options):
         raise error
 
     monkeypatch.setattr(walks, "compile_walker", stop)
