@@ -12,7 +12,7 @@ from importlib import import_module
 from itertools import chain
 from typing import Any
 
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import Definition, Handler, Procedure, Property, Protocol
 from oneleader.spec.source import Source, Span
 
 TRANSIENT = {"transient": True}
@@ -29,9 +29,13 @@ _CONSTRUCTORS: dict[str, Callable[[list[Any]], object]] = {
     "range": lambda parts: range(*parts),
     "bytes": lambda parts: b64decode(*parts),
 }
-MAX_REMEMBERED_SPECS = 32
+MAX_REMEMBERED_PARTS = 2_000
+_REMEMBERED_TYPES = (Protocol, Handler, Procedure, Definition, Property)
 _spec_digests: dict[bool, dict[int, tuple[str, object]]] = {False: {}, True: {}}
-"""The digests of recent specs, which nearly every key contains. Equality ignores spans, so the key is the `id`."""
+"""The digests of recent specs, which nearly every key contains, and of the declarations that their variants share.
+
+Equality ignores spans, so the key is the `id`.
+"""
 
 
 def _is_scalar(value: object) -> bool:
@@ -126,7 +130,7 @@ def digest(value: object, *, ignores_layout: bool = False) -> str:
     Raises TypeError if the value is not serializable.
     """
     memo: dict[int, tuple[str, object]] = {}
-    if len(specs := _spec_digests[ignores_layout]) > MAX_REMEMBERED_SPECS:
+    if len(specs := _spec_digests[ignores_layout]) > MAX_REMEMBERED_PARTS:
         specs.clear()
 
     def digest_of(item: object) -> str:
@@ -134,7 +138,7 @@ def digest(value: object, *, ignores_layout: bool = False) -> str:
             return repr(item)
         if ignores_layout and isinstance(item, Source | Span):
             return "#written" if isinstance(item, Span) and item.line else "#"
-        known = specs if isinstance(item, Protocol) else memo
+        known = specs if isinstance(item, _REMEMBERED_TYPES) else memo
         if (entry := known.get(id(item))) is None:
             name, parts = _decompose(item)
             part_digests = sorted(map(digest_of, parts)) if isinstance(item, set | frozenset) else map(digest_of, parts)
