@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.base.run import RunContext, wait_briefly
+from oneleader.modelcheck.base.run import Lookahead, RunContext, wait_briefly
 from oneleader.modelcheck.checkpoint.serialization import read, serialize
 from oneleader.modelcheck.liveness.check import can_use_second_process
 from oneleader.modelcheck.search.models import describe_sizes
@@ -51,6 +51,8 @@ class BackgroundExplorer:
         self._claims = mmap.mmap(-1, len(self._models) + 1)
         self._progress = mmap.mmap(-1, (len(self._models) + 1) * PROGRESS_BYTES)
         self._futures: dict[int, Future[Any]] = {}
+        self._analyses: list[tuple[object, Any]] = []
+        """What a worker has prepared for one model, and needs again for other values of its constants."""
         self._is_started = False
         self._pool: ProcessPool | None = None
 
@@ -150,9 +152,11 @@ class BackgroundExplorer:
             if self._claims[index] == CLAIMED:
                 return None
             self._claims[index] = CLAIMED
-            run = replace(self._options.run, report=report, lookahead=None)
+            run = replace(self._options.run, report=report)
             model = self._models[index]
-            exploration = self._explore(model, self._options.with_limits(run=run, memory_bytes=memory_bytes))
+            with ExitStack() as cleanup:
+                run = replace(run, lookahead=Lookahead(cleanup, results=self._analyses))
+                exploration = self._explore(model, self._options.with_limits(run=run, memory_bytes=memory_bytes))
             signal.signal(signal.SIGINT, signal.SIG_IGN)
             is_useful = _is_final(exploration) or exploration.answer is Answer.VIOLATED
             return serialize(exploration, _list_shared(model)) if is_useful else None
