@@ -70,13 +70,16 @@ def search_safety(model: Model, options: Options, on_remark: RemarkCallback) -> 
     except OutOfTimeError:
         if not race.is_proved(model):
             raise
-    return _search_witnesses(model, options, on_remark)
+    return search_witnesses(model, options, on_remark, race.count_assignments(model))
 
 
-def _search_witnesses(model: Model, options: Options, on_remark: RemarkCallback) -> Exploration:
-    """Return the result of a model whose safety is proved. Its figures do not depend on when the proof has ended."""
+def search_witnesses(model: Model, options: Options, on_remark: RemarkCallback, model_count: int = 1) -> Exploration:
+    """Return the result of a model whose safety is proved. Its figures do not depend on when the proof has ended.
+
+    The search shares its budget with other models if `model_count` is more than 1.
+    """
     plain = replace(options, race=None, choice=replace(options.choice, reduced_after=None))
-    brief = _search_states(model, plain.with_limits(max_states=WITNESS_SEARCH_STATES), on_remark)
+    brief = _search_states(model, plain.with_limits(max_states=max(WITNESS_SEARCH_STATES // model_count, 1)), on_remark)
     outcome = brief.outcome
     if (
         outcome is None

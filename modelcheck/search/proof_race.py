@@ -36,13 +36,17 @@ class ProofRace:
     def is_proved(self, model: Model) -> bool:
         return model in self._models and bool(self._flags[self._models.index(model)])
 
+    def count_assignments(self, model: Model) -> int:
+        """Return for how many values of the constants the size of a model is checked."""
+        return len({other.given for other in (model, *self._models) if other.sizes == model.sizes})
+
     def enter(self, model: Model, run: RunContext, watch: Watch) -> tuple[RunContext, Watch]:
         """Return a context that expires once a model is proved, and a callback that counts the work of its search."""
         if model not in self._models:
             return run, watch
         index, before, cpu_start, start = self._models.index(model), self._spent, time.process_time(), time.monotonic()
         # The searches with other values of the constants will take about as long.
-        alike_count = len({other.given for other in self._models if other.sizes == model.sizes})
+        alike_count = self.count_assignments(model)
 
         def count(progress: Progress) -> None:
             own = min(time.process_time() - cpu_start, MAX_COUNTED_CORES * (time.monotonic() - start))

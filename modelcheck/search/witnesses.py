@@ -18,7 +18,7 @@ from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.search.answers import add_liveness_answers, iter_property_results
 from oneleader.modelcheck.search.checks import ends_check
 from oneleader.modelcheck.search.combine import build_verdict
-from oneleader.modelcheck.search.exploration import search_safety
+from oneleader.modelcheck.search.exploration import search_safety, search_witnesses
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.reuse import recall, remember
@@ -71,6 +71,9 @@ def _plan_attempts(verdict: Verdict, check: Check, options: Options) -> Iterator
         yield index, partial(_walk, replace(target, steps=target.steps or budgets.BRIEF_WITNESS_WALK_STEPS))
     for index, target in targets:
         yield index, partial(_walk, replace(target, steps=budgets.WITNESS_WALK_STEPS // len(targets)))
+    for index, model in models.items():
+        if model.given and verdict.explorations[index].is_proved:  # Its search had only a share of the budget.
+            yield index, _search_briefly
     if not options.given:  # Chosen constants may rule out a part of the spec.
         yield from ((index, _search_exactly) for index in sorted(models, key=lambda index: sum(models[index].sizes)))
 
@@ -82,6 +85,14 @@ def _walk(target: WalkTarget, known: Exploration, options: Options) -> Explorati
         assert not outcome.violations, "a random walk violates a property that was shown to hold"
         return _add_runs(known, outcome)
     return known
+
+
+def _search_briefly(known: Exploration, options: Options) -> Exploration:
+    brief = search_witnesses(known.model, options, lambda _: None)
+    assert brief.outcome is not None
+    if brief.is_interrupted:
+        raise KeyboardInterrupt
+    return brief if brief.answer is Answer.VIOLATED else _add_runs(known, brief.outcome)
 
 
 def _add_runs(known: Exploration, real: Outcome) -> Exploration:

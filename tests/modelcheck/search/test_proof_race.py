@@ -1,6 +1,7 @@
 """A proof may replace a long safety search, but hides neither a violation nor dead code."""
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -55,6 +56,17 @@ def test_proved_models_still_need_witnesses_and_liveness(addition, status, metho
     result = api.check(api.parse(text.replace("add:", "add if count < 2:")), jobs=1)
     assert (result.exit_status, [search.is_proved for search in result.verdicts[0].explorations]) == (status, methods)
     assert "--depth" not in result.to_text()
+
+
+@pytest.mark.parametrize(("count", "has_second_search"), [(1, False), (4, True)])
+def test_assignments_share_the_search_for_witnesses(count, has_second_search, monkeypatch):
+    monkeypatch.setattr(proof_race.ProofRace, "is_proved", lambda *_: True)
+    monkeypatch.setattr(exploration, "WITNESS_SEARCH_STATES", 20)
+    monkeypatch.setattr(witnesses, "search_witnesses", second := Mock(wraps=witnesses.search_witnesses))
+    text = COUNTERS.replace("node:", "node:\n    given fast: bool") + f"reachable high: fast and count == {count}\n"
+    result = api.check(api.parse(text + "check large: 4 nodes, count <= 4, copy <= 4\n"), jobs=1)
+    assert (result.exit_status, second.called) == (0, has_second_search)
+    assert all(search.is_proved for search in result.verdicts[0].explorations)
 
 
 def test_proof_covers_neither_a_violated_size_nor_other_faults(monkeypatch):
