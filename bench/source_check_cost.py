@@ -22,15 +22,16 @@ SPECS = ("production", "raft", "ring")
 WITH_CHECK = "from oneleader.__main__ import main; main()"
 WITH_SOURCE_CHECK_ONLY = f"""
 from oneleader.modelcheck.source_check import background
-background.run_check_once = lambda key, check: None
-background.has_passed = lambda key: True
+recall = background._recall
+background._recall = lambda key: "[]" if " " in key.partition("[")[0] else recall(key)  # A fingerprint is one word.
 {WITH_CHECK}
 """
 WITHOUT_CHECKS = f"""
 from oneleader.modelcheck.source_check import background, result
 background.fingerprint = lambda protocol: ""
-background._recall = lambda key: result.SourceCheck(0, 0, 0, 0, ())
-{WITH_SOURCE_CHECK_ONLY}
+background.check_source = lambda *_, **__: result.SourceCheck(0, 0, 0, 0, ())
+background._recall = lambda key: "[]"
+{WITH_CHECK}
 """
 """The product has no option that turns a check off, so these programs pretend that it has passed."""
 

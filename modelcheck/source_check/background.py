@@ -1,34 +1,30 @@
-"""Run the source check beside other work, and remember that a typed form has passed it."""
+"""Run each check of a translation only once, and anticipate such checks in another process. See also `pending`."""
 
 from __future__ import annotations
 
 import json
 import sys
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, replace
 from itertools import islice
 from typing import Any
 
 from oneleader.build_id import build_id
-from oneleader.modelcheck.base.earlier_runs import RESULTS, Store, is_reuse_enabled
-from oneleader.modelcheck.base.jobs import can_fork, start_job
+from oneleader.modelcheck.base.earlier_runs import Store, is_reuse_enabled
+from oneleader.modelcheck.base.jobs import Job, can_fork, start_job
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.source_check.result import TYPED_FORM, SourceCheck
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import renumber_locals
 
-MIN_FORKED_CHARACTERS = 1_500
-"""The length of a spec from which its check takes longer than starting a process."""
 MAX_REMEMBERED = 1_000
-FURTHER_CHECKS = Store("encoding-checks", max_entries=2_000)
+PASSED_CHECKS = Store("encoding-checks", max_entries=2_000)
 
-_passed: dict[str, SourceCheck] = {}
-"""The results of this process, by `fingerprint`."""
-_passed_keys: set[str] = set()
-"""The keys with which `run_check_once` has succeeded in this process."""
+_passed: dict[str, str] = {}
+"""The results of the checks that this process knows to have passed, as JSON."""
 
 
 def fingerprint(protocol: Protocol) -> str:
@@ -39,79 +35,67 @@ def fingerprint(protocol: Protocol) -> str:
 def check_source(protocol: Protocol, form_name: str = TYPED_FORM, lines: frozenset[int] | None = None) -> SourceCheck:
     """Call `compare_with_text`, unless this build has done that before. Raises SourceMismatchError."""
     key = fingerprint(protocol) + ("" if lines is None else str(sorted(lines)))
-    return _recall(key) or _remember(key, _import_comparison()(protocol, form_name, lines))
+    result = SourceCheck(**run_check_once(key, lambda: asdict(_import_comparison()(protocol, form_name, lines))))
+    return replace(result, one_way_lines=tuple(result.one_way_lines), rewrites=tuple(result.rewrites))
 
 
 def has_passed(key: str) -> bool:
     """Return whether `run_check_once` has succeeded with a key in this build."""
-    return key in _passed_keys or (is_reuse_enabled() and bool(FURTHER_CHECKS.load(_name_entry(key))))
+    return _recall(key) is not None
 
 
-def run_check_once(key: str, check: Callable[[], None]) -> None:
-    """Run a further check, which raises if it fails, unless one with this key has passed in this build."""
-    if not has_passed(key):
-        check()
-    mark_passed(key)
+def run_check_once(key: str, check: Callable[[], object]) -> Any:
+    """Run a check, which raises if it fails, unless one with this key has passed in this build.
+
+    Return its result, from now or then, after a round trip through JSON.
+    """
+    if (text := _recall(key)) is None:
+        _remember(key, text := json.dumps(check()))
+        if is_reuse_enabled():
+            PASSED_CHECKS.save(_name_entry(key), text)
+    return json.loads(text)
 
 
-def mark_passed(key: str) -> None:
-    """Record that a further check has passed, possibly in another process."""
-    if is_reuse_enabled() and not has_passed(key):
-        FURTHER_CHECKS.save(_name_entry(key), "passed")
-    if len(_passed_keys) >= MAX_REMEMBERED:
-        _passed_keys.clear()
-    _passed_keys.add(key)
+class Anticipation:
+    """A process that calls some functions in order, and hands over the checks that pass in them.
+
+    It decides nothing. Its parent still calls `run_check_once`, which raises the error of a check that has not passed.
+    """
+
+    def __init__(self, job: Job[dict[str, str]] | None) -> None:
+        self._job = job
+        self._finished_count = 0
+
+    def poll(self) -> None:
+        """Take over the results so far."""
+        if self._job is not None:
+            self._adopt(self._job.take())
+
+    def wait(self, count: int, run: RunContext) -> None:
+        """Wait until `count` functions have returned or the process has ended, even after the deadline."""
+        if self._job is not None and self._finished_count < count:
+            self._adopt(islice(self._job.follow(run.without_deadline()), count - self._finished_count))
+
+    def _adopt(self, results: Iterable[dict[str, str]]) -> None:
+        for passed in results:
+            self._finished_count += 1
+            for key, text in passed.items():
+                _remember(key, text)
 
 
 @contextmanager
-def check_source_beside(
-    protocol: Protocol, run: RunContext, further: Sequence[Callable[[], None]] = ()
-) -> Iterator[Callable[..., SourceCheck]]:
-    """Start `check_source`, and provide a function that waits for it. Call that before showing any verdict.
+def anticipate(functions: Sequence[Callable[[], object]], run: RunContext) -> Iterator[Anticipation]:
+    """Call functions that use `run_check_once` in a job, and ignore their errors. Test `may_fork` first."""
 
-    The block also waits when it ends, even with an error, which a wrong typed form may have caused.
-
-    The `further` functions anticipate calls of `run_check_once`. They run afterwards if there is a second process, and
-    their errors are ignored. The provided function also waits for those of them that it is given.
-    """
-    key = fingerprint(protocol)
-    if (_recall(key) is not None and not further) or not _may_fork(protocol, run):
-        result = check_source(protocol)
-        yield lambda *_: result
-        return
-
-    def work(emit: Callable[[Any], None], _: RunContext) -> None:
-        emit(check_source(protocol))
-        for function in further:
-            known = set(_passed_keys)
+    def work(emit: Callable[[dict[str, str]], None], _: RunContext) -> None:
+        for function in functions:
+            known = set(_passed)
             with suppress(Exception):
                 function()
-            emit(_passed_keys - known)
+            emit({key: text for key, text in _passed.items() if key not in known})
 
     with start_job(work, run) as job:
-        results: list[Any] = []
-
-        def read_result(index: int) -> Any:
-            if job is not None and len(results) <= index:
-                results.extend(islice(job.follow(run.without_deadline()), index + 1 - len(results)))
-            return results[index] if index < len(results) else None
-
-        def wait(*needed: Callable[[], None]) -> SourceCheck:
-            if key not in _passed and (passed := read_result(0)) is not None:
-                _remember(key, passed)
-            # Without a result from the job, this finds the difference again and raises it.
-            result = _passed.get(key) or check_source(protocol)
-            for function in needed:
-                _passed_keys.update(read_result(1 + further.index(function)) or ())
-            return result
-
-        try:
-            yield wait
-        except Exception:
-            wait()
-            raise
-        if not run.is_cancelled:
-            wait()
+        yield Anticipation(job)
 
 
 def _import_comparison() -> Callable[..., SourceCheck]:
@@ -125,28 +109,17 @@ def may_fork(run: RunContext) -> bool:
     return sys.platform == "linux" and threading.current_thread() is threading.main_thread() and can_fork(run)
 
 
-def _may_fork(protocol: Protocol, run: RunContext) -> bool:
-    return len(protocol.source.text) >= MIN_FORKED_CHARACTERS and may_fork(run)
+def _recall(key: str) -> str | None:
+    text = _passed.get(key)
+    if text is None and is_reuse_enabled() and (text := PASSED_CHECKS.load(_name_entry(key))) is not None:
+        _remember(key, text)
+    return text
 
 
-def _recall(key: str) -> SourceCheck | None:
-    if key not in _passed and is_reuse_enabled() and (stored := RESULTS.load(_name_entry(key))) is not None:
-        _passed[key] = _decode(stored)
-    return _passed.get(key)
-
-
-def _decode(text: str) -> SourceCheck:
-    result = SourceCheck(**json.loads(text))
-    return replace(result, one_way_lines=tuple(result.one_way_lines), rewrites=tuple(result.rewrites))
-
-
-def _remember(key: str, result: SourceCheck) -> SourceCheck:
+def _remember(key: str, text: str) -> None:
     if len(_passed) >= MAX_REMEMBERED:
         _passed.clear()
-    _passed[key] = result
-    if is_reuse_enabled():
-        RESULTS.save(_name_entry(key), json.dumps(asdict(result)))
-    return result
+    _passed[key] = text
 
 
 def _name_entry(key: str) -> str:

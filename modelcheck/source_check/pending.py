@@ -7,15 +7,25 @@ it. A caller that may not need the check, because it may find a counterexample, 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 
-from oneleader.modelcheck.base.jobs import start_job
 from oneleader.modelcheck.base.run import OutOfTimeError, PendingChecks, RunContext
-from oneleader.modelcheck.source_check.background import has_passed, mark_passed, may_fork, run_check_once
-from oneleader.modelcheck.source_check.result import SourceMismatchError
+from oneleader.modelcheck.source_check.background import (
+    anticipate,
+    check_source,
+    fingerprint,
+    has_passed,
+    may_fork,
+    run_check_once,
+)
+from oneleader.modelcheck.source_check.result import SourceCheck, SourceMismatchError
+from oneleader.spec.protocol import Protocol
+
+MIN_FORKED_CHARACTERS = 1_500
+"""The length of a spec from which its source check takes longer than starting a process."""
 
 
 def is_deferring(run: RunContext) -> bool:
@@ -41,6 +51,37 @@ def defer_checks(run: RunContext) -> Iterator[RunContext]:
         except Exception:
             wait_for_checks(deferring)
             raise
+
+
+@contextmanager
+def check_source_beside(
+    protocol: Protocol, run: RunContext, further: Sequence[Callable[[], None]] = ()
+) -> Iterator[Callable[..., SourceCheck]]:
+    """Start `check_source`, and provide a function that waits for it. Call that before showing any verdict.
+
+    Even a counterexample depends on the typed form, so the block also waits when it ends, with or without an error.
+    The `further` functions are passed to `anticipate`. The provided function also waits for those that it is given.
+    """
+    check = cache(partial(check_source, protocol))
+    has_work = further or not has_passed(fingerprint(protocol))
+    if not (has_work and len(protocol.source.text) >= MIN_FORKED_CHARACTERS and may_fork(run)):
+        check()
+        yield lambda *_: check()
+        return
+    functions = [check, *further]
+    with anticipate(functions, run) as child:
+
+        def wait(*needed: Callable[[], None]) -> SourceCheck:
+            child.wait(1 + max(map(functions.index, needed), default=0), run)
+            return check()
+
+        try:
+            yield wait
+        except Exception:
+            wait()
+            raise
+        if not run.is_cancelled:
+            wait()
 
 
 def require_check(key: str, check: Callable[[], None], run: RunContext, *, is_long: bool) -> None:
@@ -82,26 +123,20 @@ def _get_pending(run: RunContext) -> PendingChecks | None:
 def _start_children(pending: PendingChecks, run: RunContext, reserved: str | None = None) -> None:
     """Collect the children that have succeeded, and give each free core a check other than the `reserved` one."""
     for key, (child, _) in list(pending.children.items()):
-        if any(child.take()):
-            mark_passed(key)
+        child.poll()
+        if has_passed(key):
             _finish(pending, key, run)
     for key, check in pending.checks.items():
         if key != reserved and key not in pending.children and len(pending.children) < run.jobs and may_fork(run):
             cleanup = pending.cleanup.enter_context(ExitStack())
-            if (job := cleanup.enter_context(start_job(partial(_run_check, check), run))) is not None:
-                pending.children[key] = job, cleanup
-
-
-def _run_check(check: Callable[[], None], emit: Callable[[bool], None], _: RunContext) -> None:
-    check()
-    emit(True)
+            child = cleanup.enter_context(anticipate([partial(run_check_once, key, check)], run))
+            pending.children[key] = child, cleanup
 
 
 def _finish(pending: PendingChecks, key: str, run: RunContext) -> None:
     if key in pending.children:
         child, cleanup = pending.children.pop(key)
         with cleanup:
-            if any(child.follow(run.without_deadline())):
-                mark_passed(key)
+            child.wait(1, run)
     run_check_once(key, pending.checks[key])  # Unless a child has passed it, this finds the difference and raises it.
     del pending.checks[key]

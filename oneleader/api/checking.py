@@ -47,7 +47,7 @@ from oneleader.modelcheck.search.walks import WalkViolation
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS, QUORUMS_INTERSECT, property_names
-from oneleader.modelcheck.source_check.background import check_source_beside
+from oneleader.modelcheck.source_check.pending import check_source_beside
 from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.diagnostics import suggest_name
 from oneleader.spec.immutable import immutable

@@ -20,7 +20,7 @@ from oneleader.modelcheck.search.goal import Goal, GoalSearch, parse_goal, searc
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions, Options
 from oneleader.modelcheck.semantics.initial_states import Beginning
-from oneleader.modelcheck.source_check.background import check_source_beside
+from oneleader.modelcheck.source_check.pending import check_source_beside
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import Protocol
 

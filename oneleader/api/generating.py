@@ -27,7 +27,7 @@ from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.scope import describe_sizes, make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, z3_version
-from oneleader.modelcheck.source_check.background import check_source_beside
+from oneleader.modelcheck.source_check.pending import check_source_beside
 from oneleader.modelcheck.translation_validation.validate import SIZES, Difference, find_differences
 from oneleader.modelcheck.translation_validation.wiring import Names
 from oneleader.spec.immutable import immutable

@@ -58,7 +58,8 @@ from oneleader.modelcheck.proof.trusted.scope import ANY, MAX_SIZE, expand_size,
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.render.layout import COLUMNS
 from oneleader.modelcheck.semantics.timed import with_time
-from oneleader.modelcheck.source_check.background import check_source, check_source_beside
+from oneleader.modelcheck.source_check.background import check_source
+from oneleader.modelcheck.source_check.pending import check_source_beside
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source

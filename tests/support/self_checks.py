@@ -28,14 +28,12 @@ CHECKED_IN_FULL = (
 
 # A brief check must not count as passed in a module that needs the full one.
 _brief_results = {}
-_brief_keys = set()
 
 
 def shorten_self_checks(patch: pytest.MonkeyPatch) -> None:
     name_entry = background._name_entry
     patch.setattr(background, "_import_comparison", lambda: _compare_declarations)
     patch.setattr(background, "_passed", _brief_results)
-    patch.setattr(background, "_passed_keys", _brief_keys)
     patch.setattr(background, "_name_entry", lambda key: f"brief {name_entry(key)}")
     patch.setattr(encoding, "compare_with_reference", lambda *_: set())
 

@@ -10,5 +10,5 @@ from oneleader.modelcheck.source_check import background
 def _check_in_full(monkeypatch, quickly_compiled):
     """Use the real budget, and forget what other tests have checked."""
     monkeypatch.setattr(requests, "BUDGET_STEPS", requests.DEFAULT_BUDGET_STEPS)
-    monkeypatch.setattr(background, "_passed_keys", set())
+    monkeypatch.setattr(background, "_passed", {})
     requests._get_first_key.cache_clear()

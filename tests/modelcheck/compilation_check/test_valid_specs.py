@@ -57,7 +57,7 @@ def test_later_command_finds_the_comparison_in_the_cache(budgets, tmp_path, monk
     monkeypatch.setattr("oneleader.modelcheck.base.earlier_runs.cache_directory", lambda: tmp_path)
     protocol = api.load(SPECS / "sliced.elect")
     for _ in range(2):
-        background._passed_keys.clear()
+        background._passed.clear()
         compare_all(choose_model(protocol))
         assert len(budgets) == 1
 

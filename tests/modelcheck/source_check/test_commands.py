@@ -16,7 +16,7 @@ from oneleader.modelcheck.proof.trusted import rewrite_checks
 from oneleader.modelcheck.proof.trusted.encode import expressions as encoding
 from oneleader.modelcheck.proof.trusted.rewrites import counter_sets, lockstep, majorities
 from oneleader.modelcheck.proof.trusted.rewrites.vote_counters import find_counters
-from oneleader.modelcheck.source_check import background, compare
+from oneleader.modelcheck.source_check import background, compare, pending
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import Comparison, Local, Variable
 from oneleader.spec.source import Source
@@ -132,17 +132,31 @@ def test_fingerprint_ignores_only_the_file_name_and_the_numbers_of_locals():
 @pytest.fixture
 def long_protocol(spec, monkeypatch):
     monkeypatch.setattr(background, "_passed", {})
-    monkeypatch.setattr(background, "_may_fork", lambda *_: True)
+    monkeypatch.setattr(pending, "may_fork", lambda _: True)
+    monkeypatch.setattr(pending, "MIN_FORKED_CHARACTERS", 0)
     return api.load(spec)
 
 
 def test_second_process_starts_no_thread(long_protocol, monkeypatch):
     """The engines fork their own workers only while there is no other thread."""
     expected, threads = compare.compare_with_text(long_protocol), set(threading.enumerate())
-    with background.check_source_beside(long_protocol, RunContext()) as wait:
+    with pending.check_source_beside(long_protocol, RunContext()) as wait:
         monkeypatch.delattr(compare, "compare_with_text")
         assert set(threading.enumerate()) <= threads
         assert wait() == expected
+
+
+def test_second_process_hands_over_only_the_checks_that_pass(long_protocol):
+    def fail():
+        background.run_check_once("failing", Mock(side_effect=ValueError))
+
+    def succeed():
+        background.run_check_once("passing", lambda: ["skipped"])
+
+    with pending.check_source_beside(long_protocol, RunContext(), [fail, succeed]) as wait:
+        wait(succeed)
+    assert not background.has_passed("failing")
+    assert background.run_check_once("passing", pytest.fail) == ["skipped"]
 
 
 @pytest.mark.parametrize("failure", ["refused", "killed"])
@@ -151,7 +165,7 @@ def test_check_runs_in_this_process_if_the_second_one_fails(failure, long_protoc
         monkeypatch.setattr(os, "fork", Mock(side_effect=BlockingIOError))
     else:
         monkeypatch.setattr(jobs, "_run_child", lambda *_: os.kill(os.getpid(), signal.SIGKILL))
-    with background.check_source_beside(long_protocol, RunContext()) as wait:
+    with pending.check_source_beside(long_protocol, RunContext()) as wait:
         assert wait() == compare.compare_with_text(long_protocol)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from enum import Enum
 
-from oneleader.modelcheck.source_check.background import has_passed, run_check_once
+from oneleader.modelcheck.source_check.background import run_check_once
 
 
 class Skip(Enum):
@@ -19,13 +19,7 @@ class Skip(Enum):
 
 def compare_once(key: str, compare: Callable[[], Collection[Skip]]) -> set[Skip]:
     """Run a comparison unless it has passed before, and return what it skipped, now or then."""
-
-    def check() -> None:
-        for skip in compare():  # Keys are all that reaches the cache and the parent process.
-            run_check_once(f"{key} {skip}", lambda: None)
-
-    run_check_once(key, check)
-    return {skip for skip in Skip if has_passed(f"{key} {skip}")}
+    return {Skip[name] for name in run_check_once(key, lambda: [skip.name for skip in compare()])}
 
 
 def describe_skips(skips: Collection[Skip]) -> tuple[str, ...]:

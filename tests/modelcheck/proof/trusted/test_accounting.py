@@ -164,7 +164,7 @@ def test_commands_say_what_the_encoding_check_skipped(prove_flag, tmp_path, monk
     def give_up(*_):
         raise TooMuchWorkError
 
-    monkeypatch.setattr(background, "_passed_keys", set())
+    monkeypatch.setattr(background, "_passed", {})
     monkeypatch.setattr(compare, "compare_initial_state", give_up)
     for result in (prove_flag("--verbose", "--out", "proof"), run_cli("recheck", tmp_path / "proof", "--jobs", "1")):
         assert result.returncode == 0

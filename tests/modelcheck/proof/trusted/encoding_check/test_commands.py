@@ -17,7 +17,7 @@ from oneleader.modelcheck.proof.trusted.recovery.rounds import SymbolicRounds
 from oneleader.modelcheck.proof.trusted.recovery.rounds_check import compare_rounds
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, Round, Strategy
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
-from oneleader.modelcheck.source_check import background
+from oneleader.modelcheck.source_check import background, pending
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from tests.released.places import V0_4_0, extract
 from tests.support.commands import run_cli
@@ -29,7 +29,7 @@ ZONES = Path(__file__).with_name("zones.elect")
 
 @pytest.fixture(autouse=True)
 def forget_earlier_checks(monkeypatch):
-    monkeypatch.setattr(background, "_passed_keys", set())
+    monkeypatch.setattr(background, "_passed", {})
 
 
 @pytest.fixture
@@ -53,8 +53,9 @@ def assert_no_verdict(*arguments):
 
 
 def test_quorum_with_own_and_other_constants_is_encoded_correctly():
-    skips = [skip for size in (6, None) for skip in check_encoding(make_untimed_setting(api.load(ZONES), size))]
-    assert len(background._passed_keys) == 2 + len(skips)
+    for size in (6, None):
+        check_encoding(make_untimed_setting(api.load(ZONES), size))
+    assert len(background._passed) == 2
 
 
 def test_prove_gives_no_verdict_and_no_certificate(misread_constants, tmp_path):
@@ -68,7 +69,7 @@ def test_recheck_gives_no_verdict(misread_constants):
 
 
 def test_difference_that_the_second_process_finds_is_reported(lose_all_messages, monkeypatch):
-    monkeypatch.setattr(background, "MIN_FORKED_CHARACTERS", 0)
+    monkeypatch.setattr(pending, "MIN_FORKED_CHARACTERS", 0)
     assert_no_verdict("prove", ZONES, "--sizes", "3", "--no-search", "--jobs", "2")
 
 
@@ -109,7 +110,7 @@ def test_result_is_stored_for_each_setting(monkeypatch, tmp_path):
     compared = []
     monkeypatch.setattr(compare, "compare_with_reference", lambda setting, _: compared.append(setting) or set())
     for _ in range(2):
-        background._passed_keys.clear()
+        background._passed.clear()
         for size, faults in ((3, None), (4, None), (3, ())):
             check_encoding(make_untimed_setting(api.load("raft"), size, faults=faults))
     assert len(compared) == 3

@@ -38,10 +38,10 @@ def test_difference_or_large_number_in_a_message_raises_no_alarm(value):
 
 
 def test_guarantee_is_checked_without_the_properties_about_time(monkeypatch):
-    monkeypatch.setattr(background, "_passed_keys", set())
+    monkeypatch.setattr(background, "_passed", {})
     setting = make_setting("timed: tick 1 s", "safety is_punctual: elapsed(retry) <= 2")
     check_guarantee_encoding(setting.protocol, None)
-    assert len(background._passed_keys) == 1
+    assert len(background._passed) == 1
 
 
 def test_faults_are_compared_if_the_assumptions_exclude_small_clusters(monkeypatch):
