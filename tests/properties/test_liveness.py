@@ -14,7 +14,8 @@ from oneleader.modelcheck.analysis.reductions import ALL, REBASED, Reductions, c
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.graphs.arrays import read_recovery_flags
-from oneleader.modelcheck.liveness.graphs.packed_graph import compile_with_goals, open_graph
+from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
+from oneleader.modelcheck.liveness.graphs.packed_graph import open_graph
 from oneleader.modelcheck.liveness.models.model_preparation import LEADS_TO_REDUCTIONS, prepare_model
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis

@@ -13,7 +13,8 @@ from oneleader.modelcheck.analysis.reductions import ALL, DEAD_MESSAGES, REBASED
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.liveness.graphs.arrays import copy_edges, evaluate_goal
-from oneleader.modelcheck.liveness.graphs.packed_graph import compile_with_goals, open_graph
+from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
+from oneleader.modelcheck.liveness.graphs.packed_graph import open_graph
 from oneleader.modelcheck.liveness.models.model_preparation import prepare_model
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, compile_tiered

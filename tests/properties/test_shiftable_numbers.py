@@ -13,8 +13,9 @@ from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch, find_epochs, lower_epochs
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.graphs.arrays import copy_edges
+from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.graphs.fair_scc import BEYOND
-from oneleader.modelcheck.liveness.graphs.packed_graph import compile_with_goals, open_graph
+from oneleader.modelcheck.liveness.graphs.packed_graph import open_graph
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.native.generation.emit_context import Goals
 from oneleader.modelcheck.native.states.labels import Action, action_of, list_actions

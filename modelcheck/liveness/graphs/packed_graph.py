@@ -13,8 +13,7 @@ from functools import cached_property, partial
 from oneleader.modelcheck.analysis.reductions import SYMMETRY, Reductions
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.base.outcome import Limits, Status
-from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.compilation_check.requests import request_check
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.graphs.checkpoint import get_tape
 from oneleader.modelcheck.liveness.models.model_preparation import (
     get_leads_to_increment,
@@ -33,17 +32,15 @@ from oneleader.modelcheck.native.bindings.engine import (
     run_cancellable,
 )
 from oneleader.modelcheck.native.bindings.trace_reconstruction import follow_path
-from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
 from oneleader.modelcheck.native.compilation.precompile import find_reductions
-from oneleader.modelcheck.native.compilation.tiers import load_tiered, precompile_specialized
-from oneleader.modelcheck.native.generation.emit import ModelSource, emit
-from oneleader.modelcheck.native.generation.emit_context import Goals, goals_of
-from oneleader.modelcheck.native.source import declare_functions
+from oneleader.modelcheck.native.compilation.tiers import precompile_specialized
+from oneleader.modelcheck.native.generation.emit import emit
+from oneleader.modelcheck.native.generation.emit_context import goals_of
 from oneleader.modelcheck.native.states.labels import Action, ActionKind, list_actions
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import OnInput, Property, PropertyKind, Protocol
+from oneleader.spec.protocol import OnInput, Property, PropertyKind
 
 NO_STATE = 2**32 - 1
 APART, PROMPT = 1, 2
@@ -156,39 +153,6 @@ def precompile_leads_to(model: Model, claim: Property, requested: frozenset[str]
     prepared = prepare_model(model, claim, get_leads_to_increment(model))
     reductions = find_reductions(prepared, select_leads_to_reductions(requested), 0.0, run, covers=False, is_early=True)
     precompile_specialized(emit(prepared, reductions, goals_of(claim), model.protocol).program, run)
-
-
-def compile_with_goals(
-    model: Model,
-    goals: Goals,
-    reductions: Reductions,
-    spec: Protocol | None = None,
-    run: RunContext = DEFAULT_RUN,
-    *,
-    is_long: bool = False,
-) -> CompiledModel:
-    """Compile a prepared model. If `spec` is the protocol before its preparation, their searches share a library.
-
-    Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
-    """
-    from oneleader.modelcheck.liveness.graphs.comparison import GraphComparison  # It imports this module.
-
-    def compile_with(chosen: Reductions, context: RunContext) -> Explorer:
-        return _load(emit(model, chosen, goals, spec), context, is_long=is_long)
-
-    explorer = compile_with(reductions, run)
-    request_check(explorer, partial(GraphComparison, goals=goals), compile_with, run)
-    return CompiledModel(explorer)
-
-
-def _load(emitted: ModelSource, run: RunContext, *, is_long: bool) -> Explorer:
-    library, optimizer = load_tiered(
-        emitted.program, run.limit_optimization(QUICKLY_COMPILED), expect_long_search=is_long
-    )
-    declare_functions(library, "engine.h")
-    declare_functions(library, "search.c")
-    declare_functions(library, "liveness.c")
-    return Explorer(emitted, library, optimizer)
 
 
 @immutable

@@ -21,12 +21,12 @@ from functools import cache, partial
 from oneleader.modelcheck.analysis.reductions import SYMMETRY, compute_reductions
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext
+from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
     Graph,
     SearchStoppedError,
     build_process_mask,
-    compile_with_goals,
     open_graph,
 )
 from oneleader.modelcheck.liveness.models.model_preparation import reads_messages

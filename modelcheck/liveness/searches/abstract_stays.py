@@ -20,11 +20,11 @@ from oneleader.modelcheck.liveness.graphs.arrays import (
     evaluate_goal,
     read_recovery_flags,
 )
+from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.graphs.fair_scc import compute_components
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     Graph,
     SearchStoppedError,
-    compile_with_goals,
     compute_liveness_reductions,
     open_graph,
 )

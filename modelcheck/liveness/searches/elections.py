@@ -12,11 +12,11 @@ from numpy.typing import NDArray
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.graphs.arrays import evaluate_goal, map_seeds, read_recovery_flags
+from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
     Graph,
     build_process_mask,
-    compile_with_goals,
     compute_liveness_reductions,
     open_graph,
 )

@@ -14,10 +14,10 @@ from typing import Any, Generic, TypeVar
 
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs.checkpoint import seconds_left
+from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
     SearchStoppedError,
-    compile_with_goals,
     compute_liveness_reductions,
 )
 from oneleader.modelcheck.liveness.models.preparation_check import check_preparation, check_survivors

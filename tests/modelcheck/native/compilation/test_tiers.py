@@ -14,6 +14,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.liveness.graphs import packed_graph
 from oneleader.modelcheck.liveness.graphs.arrays import copy_edges
+from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, NumberOverflowError, compile_model, compile_tiered
 from oneleader.modelcheck.native.compilation import build, tiers
@@ -154,7 +155,7 @@ def test_switch_during_a_reduced_search_keeps_the_outcome():
 def test_switch_during_a_liveness_search_keeps_the_graph():
     emitted = with_goals(oracle(3, 1))
     goals = Goals((emitted.layout.model.protocol.properties[0].expression,) * 2)
-    model = packed_graph.compile_with_goals(emitted.layout.model, goals, emitted.reductions, run=UNOPTIMISED_RUN)
+    model = compile_with_goals(emitted.layout.model, goals, emitted.reductions, run=UNOPTIMISED_RUN)
 
     def edges(halfway):
         with (
