@@ -18,6 +18,7 @@ from oneleader.modelcheck.compilation_check.bounds import check_inferred_bounds
 from oneleader.modelcheck.compilation_check.states import StateMutator
 from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import FAILURE, is_hit_in_state, is_hit_in_step, list_checked_properties
+from oneleader.modelcheck.semantics.random_runs import walk
 from oneleader.modelcheck.semantics.reference import CandidateStep, iter_candidate_steps, take_initial_step
 from oneleader.modelcheck.traces.state_diff import describe_changes
 from oneleader.modelcheck.traces.step_text import describe_step
@@ -142,11 +143,12 @@ class Comparison(ABC):
                     corpus.pool.extend([each for each in (state, changed) if self._visit(corpus, each)])
                 state = changed
 
-    def _walk(self, state: State) -> Iterator[State]:
-        """Yield the states of a random run that prefers deliveries and ticks, without which nobody is elected."""
+    def _walk(self, start: State) -> Iterator[State]:
+        """Return the states of a random run that prefers deliveries and ticks, without which nobody is elected."""
         weights = {kind: self.rng.choice((1, 2, 4)) for kind in StepKind}
         weights |= {StepKind.DELIVER: self.rng.choice((8, 32)), StepKind.TICK: self.rng.choice((4, 64))}
-        for _ in range(WALK_LENGTH):
+
+        def propose(state: State) -> Iterator[Successor]:
             offers: dict[StepKind, list[CandidateStep]] = defaultdict(list)
             for offer in islice(iter_candidate_steps(self.model, state), MAX_STEPS):
                 offers[offer.step.kind].append(offer)
@@ -156,12 +158,9 @@ class Comparison(ABC):
                 self.work += 1
                 step = offer.taken()
                 check_inferred_bounds(self.model, state, step)
-                if step.state is not None and step.state != state and step.beyond is None:
-                    state = step.state
-                    break
-            else:
-                return
-            yield state
+                yield step
+
+        return islice(walk(start, propose), WALK_LENGTH)
 
     def take_steps(self, model: Model, state: State) -> list[Successor]:
         """Return up to `MAX_STEPS` steps of the reference semantics, including those that change nothing."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import chain
 from random import Random
-from typing import assert_never
 
 from oneleader.modelcheck.native.states.state_layout import Layout
 from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, ProcessState, State, packet_order
 from oneleader.modelcheck.semantics.properties import iter_leaders
+from oneleader.modelcheck.semantics.random_runs import draw_value
 from oneleader.modelcheck.semantics.reference import crash_process, process_state
 from oneleader.spec import types
 from oneleader.spec.environment import may_be_down, may_be_split
@@ -165,27 +165,10 @@ class StateMutator:
         return self._draw_value(variable.type, self._model.caps.variables.get((name.kind, variable.name), 0))
 
     def _draw_value(self, type_: types.Type, cap: int) -> types.Value:
-        rng = self._rng
-        match type_:
-            case types.BoolType():
-                return rng.random() < 0.5
-            case types.EnumType(values):
-                return rng.choice(values)
-            case types.IntType(low, high):
-                return self._draw_number(low, high)
-            case types.NatType() | types.NumberType():
-                return self._draw_number(0, cap)
-            case types.ProcessType(kind):
-                return rng.randrange(self._model.size(kind))
-            case types.OptionType(inner):
-                return None if rng.random() < 0.3 else self._draw_value(inner, cap)
-            case types.SetType():
-                size = self._model.size(type_.of.kind)
-                return frozenset(rng.sample(range(size), rng.randint(0, size)))
-            case types.MapType(key, inner):
-                return tuple(self._draw_value(inner, cap) for _ in range(self._model.size(key.kind)))
-            case _:
-                assert_never(type_)
+        def draw_number(limits: types.IntType | None) -> int:
+            return self._draw_number(0, cap) if limits is None else self._draw_number(limits.low, limits.high)
+
+        return draw_value(self._model, type_, self._rng, draw_number, none_share=0.3)
 
     def _draw_number(self, low: int, high: int) -> int:
         rng = self._rng

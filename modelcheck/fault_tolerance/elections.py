@@ -17,6 +17,7 @@ from random import Random
 from oneleader.modelcheck.semantics import reference
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import iter_leaders
+from oneleader.modelcheck.semantics.random_runs import walk
 from oneleader.modelcheck.semantics.reference import CandidateStep
 from oneleader.spec.protocol import OnInput
 from oneleader.spec.types import Value
@@ -164,17 +165,14 @@ def _sample_steps(rng: Random, model: Model, state: State) -> Iterator[Candidate
 def iter_reachable_states(model: Model, start: State, walks: int) -> Iterator[State]:
     """Yield three states of each random walk within the bounds: the first with a leader, any one, and the last."""
     rng = Random(0)
+
+    def propose(weights: dict[StepKind, int], state: State) -> Iterator[Successor]:
+        offers = sorted(_sample_steps(rng, model, state), key=lambda offer: rng.random() / weights[offer.step.kind])
+        return (offer.taken() for offer in offers)
+
     for _ in range(walks):
-        run, weights = [start], {kind: rng.choice((1, 4)) for kind in StepKind}
+        weights = {kind: rng.choice((1, 4)) for kind in StepKind}
         weights[StepKind.DELIVER] = rng.choice((2, 30, 30))
-        for _ in range(rng.choice((1, 4, 10)) * sum(model.sizes)):
-            offers = list(_sample_steps(rng, model, run[-1]))
-            offers.sort(key=lambda offer: rng.random() / weights[offer.step.kind])
-            results = (offer.taken() for offer in offers)
-            state = next(
-                (item.state for item in results if not item.beyond and item.state not in (None, run[-1])), None
-            )
-            if state is None:
-                break
-            run.append(state)
+        length = rng.choice((1, 4, 10)) * sum(model.sizes)
+        run = [start, *islice(walk(start, partial(propose, weights)), length)]
         yield from (next((state for state in run if state.led), run[-1]), rng.choice(run), run[-1])

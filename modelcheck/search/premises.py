@@ -24,8 +24,9 @@ from oneleader.modelcheck.search.options import EngineOptions, Options
 from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.modelcheck.search.verdict import Answer, UnmetPremise, Verdict
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
-from oneleader.modelcheck.semantics.model import Model, State
+from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.properties import CheckedProperty, is_hit_in_state
+from oneleader.modelcheck.semantics.random_runs import walk
 from oneleader.modelcheck.semantics.reference import iter_candidate_steps, iter_deliveries, take_initial_step
 from oneleader.modelcheck.source_check.pending import defer_checks
 from oneleader.spec.protocol import Property
@@ -85,13 +86,15 @@ def _drop_easy_premises(goals: _Goals) -> list[Premise]:
 
 
 def _walk(model: Model, chance: random.Random) -> Iterator[State]:
-    successors = iter([take_initial_step(model)])
-    state = None
-    while state := next((s.state for s in successors if s.beyond is None and s.state not in (None, state)), None):
-        yield state
+    def propose(state: State) -> Iterator[Successor]:
         preferred = iter_deliveries(model, state) if chance.random() < DELIVERY_CHANCE else iter(())
         groups = map(list, (preferred, iter_candidate_steps(model, state)))
-        successors = (offer.taken() for group in groups for offer in chance.sample(group, len(group)))
+        return (offer.taken() for group in groups for offer in chance.sample(group, len(group)))
+
+    start = take_initial_step(model)
+    if start.state is not None and start.beyond is None:
+        yield start.state
+        yield from walk(start.state, propose)
 
 
 def _search_models(premise: Premise, goals: _Goals, options: Options) -> UnmetPremise | None:

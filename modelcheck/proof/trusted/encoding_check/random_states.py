@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from random import Random
-from typing import NamedTuple, assert_never
+from typing import NamedTuple
 
-from oneleader.modelcheck.semantics import reference
+from oneleader.modelcheck.semantics import random_runs, reference
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import (
     Link,
@@ -17,6 +17,7 @@ from oneleader.modelcheck.semantics.model import (
     ProcessState,
     State,
     StepKind,
+    Successor,
     link_order,
     packet_order,
 )
@@ -70,26 +71,15 @@ def draw_selection(model: Model, kinds: Collection[StepKind], actors: Sequence[N
 
 
 def draw_value(model: Model, type_: types.Type, rng: Random) -> types.Value:
-    match type_:
-        case types.BoolType():
-            return rng.random() < 0.5
-        case types.EnumType(values):
-            return rng.choice(values)
-        case types.NatType() | types.NumberType():
+    """Return a random value in which a `nat` is small, and an `int` is often at an end of its range."""
+
+    def draw_number(limits: types.IntType | None) -> int:
+        if limits is None:
             return rng.randint(0, 3)
-        case types.IntType(low, high):
-            return rng.choice((low, high, max(high - 1, low), rng.randint(low, high), rng.randint(low, high)))
-        case types.ProcessType(kind):
-            return rng.randrange(model.size(kind))
-        case types.OptionType(inner):
-            return None if rng.random() < 0.4 else draw_value(model, inner, rng)
-        case types.SetType(member):
-            size = model.size(member.kind)
-            return frozenset(rng.sample(range(size), rng.randint(0, size)))
-        case types.MapType(key, inner):
-            return tuple(draw_value(model, inner, rng) for _ in range(model.size(key.kind)))
-        case _:
-            assert_never(type_)
+        low, high = limits.low, limits.high
+        return rng.choice((low, high, max(high - 1, low), rng.randint(low, high), rng.randint(low, high)))
+
+    return random_runs.draw_value(model, type_, rng, draw_number, none_share=0.4)
 
 
 def draw_founders(model: Model, rng: Random) -> Model:
@@ -116,18 +106,20 @@ def make_blank_state(model: Model) -> State:
 def walk(model: Model, rng: Random, length: int) -> list[State]:
     """Return the states of a random run, in which faults are rare. There are none if the initial step fails."""
     start = reference.take_initial_step(model).state
-    states = [] if start is None else [start]
     everyone = [name for names in model.names for name in names]
-    for _ in range(length - 1 if states else 0):
-        kinds = {StepKind.DELIVER, *LOCAL_STEPS, *([StepKind.TICK] if model.protocol.clocks else [])}
-        selection = draw_selection(model, set(StepKind) if rng.random() < 0.2 else kinds, everyone, rng)
-        offers = list(iter_selected_steps(model, states[-1], selection))
-        rng.shuffle(offers)
-        for after in filter(None, (offer.taken().state for offer in offers)):
-            if after != states[-1] and len(list_packets(after)) <= max(MAX_MESSAGES, len(list_packets(states[-1]))):
-                states.append(after)
-                break
-    return states
+    kinds = {StepKind.DELIVER, *LOCAL_STEPS, *([StepKind.TICK] if model.protocol.clocks else [])}
+
+    def propose(state: State) -> Iterator[Successor]:
+        for _ in turns:  # Another selection may have a step if this one has none.
+            selection = draw_selection(model, set(StepKind) if rng.random() < 0.2 else kinds, everyone, rng)
+            offers = list(iter_selected_steps(model, state, selection))
+            rng.shuffle(offers)
+            for step in (offer.taken() for offer in offers):
+                if step.state and len(list_packets(step.state)) <= max(MAX_MESSAGES, len(list_packets(state))):
+                    yield step._replace(beyond=None)  # A proof has no bounds.
+
+    turns = iter(range(length - 1))
+    return [] if start is None else [start, *random_runs.walk(start, propose)]
 
 
 def perturb(model: Model, state: State, rng: Random, share: float = 0.4) -> State:
