@@ -7,6 +7,7 @@ without their build.
 
 import os
 import re
+import signal
 import statistics
 import subprocess
 import sys
@@ -15,8 +16,9 @@ import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import tee
 from pathlib import Path
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 
 from oneleader.cli.output.status_line import LOGGED_STATUS
 
@@ -24,6 +26,7 @@ ResultT = TypeVar("ResultT")
 
 ROOT = Path(__file__).parents[1]
 """The root of the repository."""
+ONELEADER = (sys.executable, "-m", "oneleader")
 
 
 @dataclass(frozen=True)
@@ -102,6 +105,51 @@ def run_process(
             wall,
             usage.ru_maxrss * (1 if sys.platform == "darwin" else 1024),
         )
+
+
+class Timing(NamedTuple):
+    """The time until a command answered, ended or was stopped. In the last two cases, `answer` is empty."""
+
+    answer: str
+    wall_seconds: float
+    cpu_seconds: float
+
+
+def wait_for_answer(command: Sequence[str], text: str, read: Callable[[str], str], limit_seconds: float) -> Timing:
+    """Run a command on a spec with an empty cache, until `read` finds an answer in a line. Exit if the spec is invalid.
+
+    SIGTERM lets the command collect its children, whose CPU time then counts too.
+    """
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "my.elect").write_text(text, encoding="utf-8")
+        python = {"PYTHONUNBUFFERED": "1", "PYTHONUTF8": "1", "PYTHONPATH": "", "PYTHONDONTWRITEBYTECODE": ""}
+        start = time.perf_counter()
+        with subprocess.Popen(
+            [*command, "my.elect"],
+            cwd=folder,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            encoding="utf-8",
+            env={**os.environ, **python, "ONELEADER_CACHE": f"{folder}/cache", "ONELEADER_REUSE": "1"},
+        ) as process:
+            assert process.stdout is not None
+            lines, output = tee(process.stdout)
+            limit = threading.Timer(limit_seconds, os.kill, (process.pid, signal.SIGTERM))
+            limit.start()
+            try:
+                answer = next(filter(None, map(read, lines)), "")
+                seconds = time.perf_counter() - start
+            finally:
+                limit.cancel()
+                os.kill(process.pid, signal.SIGTERM)
+            printed = "".join(output)
+            _, status, usage = os.wait4(process.pid, 0)
+            process.returncode = os.waitstatus_to_exitcode(status)
+    if process.returncode == 2:
+        sys.exit(printed)
+    cpu_seconds = usage.ru_utime + usage.ru_stime
+    return Timing(answer if seconds < limit_seconds else "", round(seconds, 1), round(cpu_seconds, 1))
 
 
 def median_of(runs: Sequence[Measurement]) -> Measurement:

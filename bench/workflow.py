@@ -1,8 +1,8 @@
-"""Measure `check`, `prove`, `compare`, `report` and `generate` in a row, and again after a change to a comment.
+"""Measure `check`, `prove`, `compare`, `report` and `generate` in a row.
 
-    python -m bench.workflow [SPEC ...] [--other CHECKOUT] [--commands COMMAND ...] [--limit 300]
+    python -m bench.workflow [SPEC ...] [--other CHECKOUT] [--commands COMMAND ...] [--repeat] [--document]
 
-A SPEC is a file, or the name of a recipe in the manual. Each starts with an empty cache, which its commands share.
+A SPEC is as in `bench.answers`. Each starts with an empty cache, which its commands share.
 """
 
 from __future__ import annotations
@@ -12,22 +12,22 @@ import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from bench.answers import iter_specs
 from bench.measure import ROOT, FinishedProcess, describe_machine, run_process
-from bench.tables import markdown_table
-from tests.recipes.recipes_support import RECIPES, edit_production
+from bench.tables import RESULTS, markdown_table, replace_block
 
 COMMANDS = {"check": (), "prove": (), "compare": (), "report": (), "generate": ("--out", "elector")}
 PREFIXES = {"first": "", "after a comment": "# This comment moves every line.\n"}
 
 
 def measure_workflow(
-    checkout: Path, text: str, commands: Sequence[str], limit: float
+    checkout: Path, text: str, commands: Sequence[str], rounds: Sequence[str], limit: float
 ) -> Iterator[tuple[tuple[str, str], FinishedProcess]]:
     """Yield the result of each command in each round."""
     with tempfile.TemporaryDirectory() as directory:
         environment = {"ONELEADER_CACHE": f"{directory}/cache", "ONELEADER_REUSE": "1", "PYTHONPATH": ""}
-        for title, prefix in PREFIXES.items():
-            Path(directory, "my.elect").write_text(prefix + text, encoding="utf-8")
+        for title in rounds:
+            Path(directory, "my.elect").write_text(PREFIXES[title] + text, encoding="utf-8")
             for command in commands:
                 words = [str(checkout.resolve() / ".venv/bin/oneleader"), command, "my.elect", *COMMANDS[command]]
                 yield (title, command), run_process(words, Path(directory), environment, limit)
@@ -46,26 +46,36 @@ def format_cells(results: Sequence[Sequence[FinishedProcess]]) -> list[str]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("specs", nargs="*", default=RECIPES, metavar="SPEC")
+    parser.add_argument("specs", nargs="*", default=["recipes"], metavar="SPEC")
     parser.add_argument("--other", type=Path, help="another checkout, with its own .venv")
     parser.add_argument("--commands", nargs="+", choices=list(COMMANDS), default=list(COMMANDS))
     parser.add_argument("--limit", type=float, default=300.0, help="the seconds after which a command is stopped")
+    parser.add_argument("--repeat", action="store_true", help="run the commands again after a change to a comment")
+    parser.add_argument("--document", action="store_true", help="write the table into the results page")
     arguments = parser.parse_args()
-    if unknown := [spec for spec in arguments.specs if spec not in RECIPES and not Path(spec).is_file()]:
-        parser.error(f"{unknown[0]} is neither a file nor one of the recipes {', '.join(RECIPES)}")
+    try:
+        specs = [spec for name in arguments.specs for spec in iter_specs(name)]
+    except OSError as error:
+        parser.error(str(error))
+    rounds = list(PREFIXES) if arguments.repeat else ["first"]
     checkouts = [ROOT, *filter(None, [arguments.other])]
-    totals: dict[str, list[list[FinishedProcess]]] = {title: [[] for _ in checkouts] for title in PREFIXES}
+    totals: dict[str, list[list[FinishedProcess]]] = {title: [[] for _ in checkouts] for title in rounds}
     rows = []
-    for spec in arguments.specs:
-        text = edit_production(spec) if spec in RECIPES else Path(spec).read_text(encoding="utf-8")
-        runs = [dict(measure_workflow(checkout, text, arguments.commands, arguments.limit)) for checkout in checkouts]
+    for spec, text in specs:
+        runs = [
+            dict(measure_workflow(checkout, text, arguments.commands, rounds, arguments.limit))
+            for checkout in checkouts
+        ]
         for title, command in runs[0]:
-            rows.append([Path(spec).stem, title, command, *format_cells([[run[title, command]] for run in runs])])
+            rows.append([spec, title, command, *format_cells([[run[title, command]] for run in runs])])
             for total, run in zip(totals[title], runs, strict=True):
                 total.append(run[title, command])
     rows += [["all", title, "all", *format_cells(results)] for title, results in totals.items()]
     header = ["spec", "round", "command", "this, CPU / wall s", *(["other", "speedup"] if arguments.other else [])]
-    print(markdown_table(header, rows), describe_machine(), sep="\n\n")
+    table = f"{markdown_table(header, rows)}\nOne run on {describe_machine()}.\n"
+    if arguments.document:
+        replace_block(RESULTS / "answers.md", "python -m bench.workflow", table)
+    print(table, end="")
 
 
 if __name__ == "__main__":

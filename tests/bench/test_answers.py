@@ -1,25 +1,38 @@
-"""Only an answer within the limit counts, and a size that holds is not yet a verdict."""
+"""Only a verdict or a table within the limit counts as an answer."""
 
-from bench.answers import Cell, find_announcement, read_answer
+import sys
 
-LINES = [
-    (5, "oneleader: [5 s] 3 nodes, term <= 2: holds"),
-    (6, "oneleader: [6 s] 2 nodes, term <= 2: holds"),
-    (70, "production (my.elect): holds within bounds"),
-]
+import pytest
 
-
-def test_verdict_within_the_limit_is_the_answer():
-    assert read_answer("check", LINES, 100) == ("holds", 70)
+from bench.answers import Cell, format_table, merge_cells, read_answer
+from bench.measure import wait_for_answer
 
 
-def test_late_verdict_leaves_the_largest_announced_size():
-    evidence, seconds = read_answer("check", LINES, 60)
-    assert (evidence, seconds) == ("only up to 3 nodes", 5)
-    assert not Cell("my", "check", "this", evidence, seconds, 0).is_answered
+@pytest.mark.parametrize(
+    ("command", "line", "answer"),
+    [
+        ("check", "oneleader: [5 s] 3 nodes, term <= 2: holds", ""),
+        ("check", "  Decided:  2 and 3 nodes, term <= 2: holds", ""),
+        ("check", "production: unknown", ""),
+        ("check", "production (my.elect): holds within bounds", "holds"),
+        ("compare", "oneleader: [25 s] 3 nodes: failures tolerated: 1 (tested)", ""),
+        ("compare", "failures tolerated    1    unknown", ""),
+        ("compare", "  failures tolerated    1    2", "preliminary"),
+        ("compare", "failures tolerated    1    2", "final"),
+    ],
+)
+def test_progress_is_not_an_answer(command, line, answer):
+    assert read_answer(command, line) == answer
 
 
-def test_announcement_needs_a_number_for_every_size_within_the_limit():
-    results = [(3, "1"), (3, "1"), (4, "at least 1"), (5, "unknown"), (5, "2")]
-    lines = list(enumerate(f"oneleader: [1 s] {size} nodes: failures tolerated: {text}" for size, text in results))
-    assert (find_announcement(lines, 60), find_announcement(lines, 4)) == (4, None)
+def test_output_after_the_limit_is_not_an_answer():
+    program = "import signal, sys; signal.signal(signal.SIGTERM, lambda *_: sys.exit('late')); signal.pause()"
+    assert wait_for_answer([sys.executable, "-c", program], "", str.strip, 0.3).answer == ""
+
+
+def test_new_measurement_replaces_only_its_own_cell():
+    old, late, new = (
+        Cell(name, "check", "", "holds", seconds, 0) for name, seconds in (("a", 70), ("b", 61), ("a", 5))
+    )
+    assert merge_cells([old, late, new]) == [new, late]
+    assert "1 of 2" in format_table([new, late])

@@ -47,7 +47,7 @@ class TinyRun:
 
 
 RUNS = {
-    "answers": TinyRun("paxos_phase1 --commands check --limit 600", expected_output="1 of 1"),
+    "answers": TinyRun(f"{TINY_SPEC} --limit 600 --disable proof", has_goals=True, expected_output="proof | holds"),
     "applications": TinyRun("--example consumer --rounds 1", has_goals=True, saves=False, expected_output="records"),
     "broken_links": TinyRun("--system raft --fault 'one link cut'", {"HOLDS": 0.2, "SETTLES": 0.1, "HEALS": 0.1}),
     # CPU time is read in ticks of 10 ms, so the search must not be much smaller.
@@ -71,7 +71,6 @@ RUNS = {
         {"SETUPS": ((Timers(150, 300, 50), ""),)},
         has_goals=True,
     ),
-    "finishing": TinyRun(f"{TINY_SPEC} --limit 600 --disable proof", saves=False, expected_output="proof | holds"),
     "further": TinyRun(f"{TINY_SPEC} --seconds 1", saves=False),
     "generality": TinyRun("38", expected_output="zen2"),
     "growth": TinyRun(
@@ -118,7 +117,7 @@ RUNS = {
     ),
     "source_check_cost": TinyRun("--runs 1", {"SPECS": ("raft",)}, saves=False),
     "verdict_checks": TinyRun("nat_too_narrow", expected_output="1 of 1"),
-    "workflow": TinyRun(f"{TINY_SPEC} --commands check --other .", saves=False, expected_output="(exit 0)"),
+    "workflow": TinyRun(f"{TINY_SPEC} --commands check --other . --repeat", saves=False, expected_output="(exit 0)"),
 }
 
 
