@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from itertools import combinations
+from pathlib import Path
 
 import pytest
 from hypothesis import assume, given, settings
@@ -37,6 +38,8 @@ pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly
 FOLDERS = ("spec/broken", "bench/bugs", "bench/*/broken", "docs/examples/*/broken")
 BROKEN = sorted(str(path.relative_to(ROOT)) for folder in FOLDERS for path in ROOT.glob(f"{folder}/*.elect"))
 IN_GATE = ("spec/broken/vote_forgotten.elect", "spec/broken/stale_vote_counted.elect", "spec/broken/wiped_disk.elect")
+NOT_FLOODED = Path(__file__).with_name("not_flooded.txt").read_text(encoding="utf-8").splitlines()[1:]
+ONLY_LIVENESS_BUGS = ("spec/broken/split_vote_retried.elect",)
 MAX_STATES = 10_000
 DEEP_BUG_WALK_STEPS = 8_000_000
 
@@ -66,11 +69,14 @@ def test_broken_spec_never_holds_with_a_flooded_type(path, monkeypatch) -> None:
     monkeypatch.setattr(budgets, "WALK_STEPS", DEEP_BUG_WALK_STEPS)
     monkeypatch.setattr(build, "FLAGS", build.FLAGS if path in IN_GATE else (*build.FLAGS, "-Og"))
     protocol = api.load(ROOT / path)
-    if not any(can_flood(model) for check in protocol.checks for model in plan_models(protocol, check, Options())):
-        pytest.skip("flooding does not apply")
+    models = [model for check in protocol.checks for model in plan_models(protocol, check, Options())]
+    assert any(map(can_flood, models)) == (path not in NOT_FLOODED)
+    if path in NOT_FLOODED:
+        return
     trace = find_violation(protocol)
-    if trace is None or not can_flood(trace.model):
-        pytest.skip("no safety violation is in reach")
+    assert (trace is None) == (path in ONLY_LIVENESS_BUGS)
+    if trace is None:
+        return
     source = emit_floodable(trace.model, DEFAULT_RUN)
     for name in trace.model.messages:
         outcome = search_flooded(source, Limits(), frozenset({name}), MAX_STATES // 10)
