@@ -18,6 +18,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import lru_cache
 from typing import TypeVar, assert_never
 
 from oneleader.modelcheck.analysis.argument_thresholds import Thresholds, find_argument_thresholds, list_values_around
@@ -79,6 +80,11 @@ def compute_caps(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bo
     Raises:
         SpecError: A `nat` variable or message argument is unbounded, or an initial value exceeds its bound.
     """
+    return _compute_caps(protocol, id(protocol), tuple(sizes), tuple(bounds))
+
+
+@lru_cache(maxsize=64)  # A comparison asks for each scenario. Equality ignores some fields of a spec, so `id` counts.
+def _compute_caps(protocol: Protocol, _identity: int, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...]) -> Caps:
     ranges = _infer_ranges(protocol, sizes, bounds)
     token = 0
     if protocol.leader is not None:
