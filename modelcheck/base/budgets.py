@@ -70,7 +70,7 @@ SUGGESTION_CHECK_SECONDS = 5.0
 # `check`
 
 SEARCH_SECONDS_BEFORE_PROOF = 25.0
-"""The safety searches of large clusters after which a proof starts beside them. `production` needs about half.
+"""The safety searches of large clusters after which a proof starts beside them.
 
 This is not a number of states, because a state costs a hundred times more with partial-order reduction than without.
 """
