@@ -2,7 +2,7 @@
 
 The crashes come first, and give an early answer. If a size turns out to be too large for a search, the comparison takes
 its whole result from here. The job uses the same engines in the same order, so that changes only the time.
-Finally it checks safety briefly, which completes a preliminary table. No final result depends on that.
+A second job checks safety briefly, which completes a preliminary table. No final result depends on that.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.spec.protocol import Protocol
+from oneleader.tools.compare.check_results import CheckSummary
 from oneleader.tools.compare.number_format import format_crashes
 from oneleader.tools.compare.result import PROVED, Assumptions, Comparison, ProofStatus, SizeResult
 from oneleader.tools.compare.safety import preview_safety
@@ -166,6 +167,7 @@ class Preview:
                 return partial(self._ask_unless_skipped, nodes, replayed)
 
             engines = {}
+            checks: Job[tuple[int, CheckSummary]] | None = None
             for nodes in sorted(sizes):
                 search.rule_out(counts := sizes_of(protocol, nodes))  # Only this process's copy is changed.
                 with suppress(_SkippedError):
@@ -175,23 +177,29 @@ class Preview:
                     # A result can depend on the scenarios before it.
                     is_in_order = list(known) == list(iter_crash_scenarios(protocol, counts))[: len(known)]
                     engines[nodes] = partial(_continue_after, known, engine) if is_in_order else open_engine(nodes)
+                if checks is None and self._show_table is not None:  # A quick proof has ended by now.
+                    checks = cleanup.enter_context(start_job(partial(self._check_safety, sizes), run, unwinds=True))
             for nodes, engine in reversed(engines.items()):  # A search is the most likely to decide the smallest size.
                 with suppress(_SkippedError):
                     complete = evaluate_tolerance(protocol, sizes_of(protocol, nodes), engine, is_brief=self._is_brief)
                     if not any(result.is_interrupted for result in complete.unknown):
                         emit(_Sample(nodes, complete, is_complete=True))
                         self._complete[nodes] = complete
-            for nodes, complete in sorted(self._complete.items()) if self._show_table is not None else ():
-                if not self._is_skipped[nodes]:
-                    options = Options().with_run(run)
-                    evidence = (
-                        ProofStatus(),
-                        preview_safety(protocol, search.row, sizes_of(protocol, nodes), options),
-                        complete,
-                    )
+            options = Options().with_run(run)
+            for nodes, summary in () if checks is None else checks.follow(run):
+                if nodes in self._complete and not self._is_skipped[nodes]:
+                    evidence = ProofStatus(), summary, self._complete[nodes]
                     emit(
                         analyze_size(protocol, search.row, nodes, self._assumptions, engines[nodes], options, *evidence)
                     )
+
+    def _check_safety(
+        self, sizes: Sequence[int], emit: Callable[[tuple[int, CheckSummary]], None], run: RunContext
+    ) -> None:
+        protocol, options = self._search.protocol, Options().with_run(run)
+        for nodes in sorted(sizes):
+            if not self._is_skipped[nodes]:
+                emit((nodes, preview_safety(protocol, self._search.row, sizes_of(protocol, nodes), options)))
 
     def _ask_unless_skipped(
         self, nodes: int, engine: Survives, protocol: Protocol, sizes: tuple[int, ...], scenario: Scenario
