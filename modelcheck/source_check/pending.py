@@ -68,7 +68,7 @@ def check_source_beside(
         check()
         yield lambda *_: check()
         return
-    functions = [check, *further]
+    functions: list[Callable[[], object]] = [check, *further]
     with anticipate(functions, run) as child:
 
         def wait(*needed: Callable[[], None]) -> SourceCheck:
