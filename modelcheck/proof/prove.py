@@ -52,7 +52,7 @@ from oneleader.modelcheck.proof.search.stored_invariants import (
 )
 from oneleader.modelcheck.proof.stored_attempt import StoredAttempt
 from oneleader.modelcheck.proof.task import Conclusion, ProofTask, share_violation
-from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, format_clauses
+from oneleader.modelcheck.proof.trusted.clauses import extract_clause, format_clauses
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.recovery.schedule import list_recovers
@@ -335,7 +335,7 @@ def _save_invariant(task: ProofTask, _: RunContext) -> Reason:
     own = {claim.name for claim in task.original.properties}
     given = (claim for claim in task.protocol.properties if claim.name not in own)
     clauses = (
-        *(ClauseDeclaration(claim.name, claim.description, claim.expression) for claim in given),
+        *(extract_clause(task.protocol, claim) for claim in given),
         *proof.inferred,
     )
     # The clauses of the theorem are no invariant by themselves.

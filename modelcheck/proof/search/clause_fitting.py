@@ -6,7 +6,7 @@ import re
 from functools import lru_cache
 from itertools import count
 
-from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
+from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, extract_clause
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import Protocol
@@ -18,6 +18,13 @@ MIN_FITTING_SHARE = 0.7
 """If fewer clauses fit, they were written for another election, and trying them would only delay the search."""
 _MESSAGE_PATTERN = re.compile(r"\b(forall|exists|before|beside) (\w+)\(([^()]*)\)")
 _DECLARATION_START = re.compile(r"^(?=invariant )", re.MULTILINE)
+
+
+def has_enough_messages(protocol: Protocol, text: str) -> bool:
+    """Return whether enough clauses name only messages of a spec. This is much cheaper than fitting them."""
+    known = {message.name for message in protocol.messages}
+    named = [{match[2] for match in _MESSAGE_PATTERN.finditer(part)} for part in _DECLARATION_START.split(text)[1:]]
+    return sum(names <= known for names in named) >= MIN_FITTING_SHARE * len(named)
 
 
 def parse_clauses(protocol: Protocol, text: str) -> tuple[ClauseDeclaration, ...]:
@@ -64,4 +71,4 @@ def _check_clauses(protocol: Protocol, text: str) -> tuple[tuple[ClauseDeclarati
         return (), frozenset(problem.span.line - prefix.count("\n") for problem in error.diagnostics)
     own_names = {claim.name for claim in protocol.properties}
     clauses = (claim for claim in extended.properties if claim.name not in own_names)
-    return tuple(ClauseDeclaration(claim.name, claim.description, claim.expression) for claim in clauses), frozenset()
+    return tuple(extract_clause(extended, claim) for claim in clauses), frozenset()

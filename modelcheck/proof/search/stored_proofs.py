@@ -19,7 +19,7 @@ from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.proof.search.attempts import ONLY_FIXED_SIZES, Attempts, list_unfinished_sizes, make_proof
 from oneleader.modelcheck.proof.trusted.clauses import (
     INFERRED_HEADING,
-    ClauseDeclaration,
+    extract_clause,
     format_clause_prefix,
     format_clauses,
     list_omitted_properties,
@@ -89,7 +89,7 @@ def _repeat(outline: _Outline, attempts: Attempts, run: RunContext) -> Proof:
     extended = check(Source(original.source.name, text))[0] if outline.text else original
     own = {claim.name for claim in original.properties}
     added = (claim for claim in extended.properties if claim.name not in own)
-    inferred = tuple(ClauseDeclaration(claim.name, claim.description, claim.expression) for claim in added)
+    inferred = tuple(extract_clause(extended, claim) for claim in added)
     proof = make_proof(extended, outline.clauses, (), replace(attempts.assumptions, network=Network(*outline.network)))
     sizes = (
         discharge({size: proof.setting(size)}, outline.clauses, attempts.options.seconds, run, known_uses=uses)[0]

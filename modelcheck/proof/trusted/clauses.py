@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import replace
+from dataclasses import field, replace
 from functools import cached_property
 
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.format import format_source
+from oneleader.spec.formatting.quote import quote
 from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
 from oneleader.spec.parsing.parser import parse
 from oneleader.spec.parsing.tokens import list_code_tokens
-from oneleader.spec.protocol import Expression, FaultKind, Protocol
+from oneleader.spec.protocol import Expression, FaultKind, Property, Protocol
 from oneleader.spec.source import Source, Span
 from oneleader.spec.typechecking.typecheck import check
 
@@ -27,13 +28,20 @@ class ClauseDeclaration:
     expression: Expression
     without: frozenset[FaultKind] = frozenset()
     """The faults under which the clause is not claimed to hold."""
+    written: str = field(default="", compare=False)
+    """The text that the expression was read from, if any."""
 
     @cached_property
     def text(self) -> str:
         """The declaration in canonical format, ending in a newline."""
         header = f' "{self.role}"' if self.role else ""
         header += f" without {', '.join(sorted(kind.value for kind in self.without))}" if self.without else ""
-        return format_source(Source("", f"invariant {self.name}{header}: {show(self.expression)}\n"))
+        return format_source(Source("", f"invariant {self.name}{header}: {self.written or show(self.expression)}\n"))
+
+
+def extract_clause(protocol: Protocol, claim: Property) -> ClauseDeclaration:
+    """Return a property as a clause. It keeps its records whole, because a definition does not accept their parts."""
+    return ClauseDeclaration(claim.name, claim.description, claim.expression, written=quote(protocol, claim.expression))
 
 
 USER_CLAUSES_HEADING = "# Clauses of an invariant, given by hand."
