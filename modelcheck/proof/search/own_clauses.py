@@ -107,7 +107,8 @@ def prove_with_own_clauses(attempts: Attempts, run: RunContext, hints: SolverHin
     `hints` are given for a stored invariant.
     """
     clauses = _list_own_clauses(attempts)
-    if hints is None:
+    # Without an earlier proof, the test is worth its time only for a stored invariant about replicated data.
+    if hints is None or (not hints.clauses and _has_quorums_of_messages(attempts)):
         implied = _find_implied_properties(attempts, run)
     else:
         implied = {name for name in clauses if IMPLIED_PREFIX + name in hints.uses}
@@ -117,6 +118,11 @@ def prove_with_own_clauses(attempts: Attempts, run: RunContext, hints: SolverHin
         # The solver may need these properties as lemmas.
         return max(proof, _prove_from_clauses(attempts, clauses, hints, run), key=count_proved_sizes)
     return proof
+
+
+def _has_quorums_of_messages(attempts: Attempts) -> bool:
+    setting = make_setting(attempts.protocol, FIRST_SIZE, attempts.assumptions)
+    return SizeProblem(FIRST_SIZE, setting, _list_own_clauses(attempts)).has_quorums_of_messages
 
 
 def _find_implied_properties(attempts: Attempts, run: RunContext) -> set[str]:
@@ -241,7 +247,7 @@ def _are_own_clauses_inductive(attempts: Attempts, run: RunContext) -> bool:
     trial = replace(attempts.options, sizes=(FIRST_SIZE,), seconds=min(attempts.options.seconds, 1.0))
     clauses = _list_own_clauses(attempts)
     setting = make_setting(protocol, FIRST_SIZE, assumptions)
-    if SizeProblem(FIRST_SIZE, setting, clauses).has_quorums_of_messages:  # Only the proof itself would confirm them.
+    if _has_quorums_of_messages(attempts):  # Only the proof itself would confirm them.
         return guess_inductive(setting, clauses, trial.seconds / 2, run) is not False
     guess = guess_inductive(setting, clauses, trial.seconds, run)
     if guess is not None:
