@@ -22,6 +22,7 @@ SMALLER_ROWS = {
     "etcd_raft": "2 nodes, term <= 2",
     "hashicorp_raft": "2 nodes, term <= 2",
     "nats_raft": "2 nodes, term <= 1",
+    "production_register": "2 nodes, term <= 1, stored.version <= 1, stored.value <= 0",
     "zookeeper_epochs": "2 servers, accepted_epoch <= 2",
     "redis_sentinel": "2 sentinels, epoch <= 1",
     "members": "2 nodes, 1 founders, term <= 1, version <= 2",

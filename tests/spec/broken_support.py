@@ -49,6 +49,7 @@ FIXES: dict[str, Fix] = {
     "lock_token_reused": (("    last_token: nat = 0", "    durable last_token: nat = 0"),),
     "lock_until_by_clock": (("timer lock_until: 7 s .. 12 s", "timer lock_until: 10 s"),),
     "lock_without_fence": (("from writer:", "from writer if with_token >= written:"),),
+    "new_leader_reads_early": (("votes := {}\n        serves := true", "votes := {}\n        serves := false"),),
     "prevotes_counted": (
         ("message vote(term: nat)", "message vote(term: nat, asked: bool)"),
         ("            send vote(t) to candidate\n    else:", "            send vote(t, true) to candidate\n    else:"),
@@ -65,6 +66,7 @@ FIXES: dict[str, Fix] = {
         ("waiting and in_epoch == epoch:", "waiting and in_epoch == epoch and epoch == failover_epoch:"),
     ),
     "split_vote_retried": (("    elif t == term and role == candidate:\n        stand()", ""),),
+    "stale_candidate_wins": (("candidate if t > term:", "candidate if t > term and k >= stored:"),),
     "stale_vote_counted": (("if role == candidate:", "if role == candidate and t == term:"),),
     "takeover": (("    voted_for := self\n    term := term + 1\n    lead()", "    stand()"),),
     "term_forgotten": (("    term: nat = 0", "    durable term: nat = 0"),),

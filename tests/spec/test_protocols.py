@@ -30,7 +30,7 @@ PROTOCOLS = ROOT / "spec" / "protocols"
 QUICK_ONLY = {
     *("bully_timed", "client_go", "consul_lock", "curator_latch", "curator_selector", "etcd_election", "members"),
     *("patroni", "production", "redis_lock", "shedlock", "viewstamped", "zookeeper_election"),
-    *("etcd_raft", "hashicorp_raft", "nats_raft", "priority", "zookeeper_epochs"),
+    *("etcd_raft", "hashicorp_raft", "nats_raft", "priority", "production_register", "zookeeper_epochs"),
 }
 """Those with no larger check."""
 RECOVERY_IS_PROVED = {"paxos", "prevote", "production_members"}
@@ -72,7 +72,7 @@ def test_readme_table_lists_every_builtin_spec() -> None:
     table = (PROTOCOLS / "README.md").read_text(encoding="utf-8")
     rows = re.findall(r"^\| \[(\w+)\]\((\w+)\.elect\) \| .+ \| (.+) \|$", table, re.MULTILINE)
     assert [(name, file) for name, file, _ in rows] == [(name, name) for name in names()]
-    assert {name for name, _, proved in rows if proved == "any number"} == set(PROVED)
+    assert {name for name, _, proved in rows if proved == "any number"} == {*PROVED, "production_register"}
 
 
 @pytest.mark.parametrize("name", names())

@@ -10,14 +10,14 @@ from itertools import islice
 from pathlib import Path
 
 from oneleader.modelcheck.base.earlier_runs import RESULTS
-from oneleader.modelcheck.proof.search.clause_fitting import fit_clauses, parse_clauses
+from oneleader.modelcheck.proof.search.clause_fitting import fit_clauses, has_enough_messages, parse_clauses
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.trusted.encode.obligations import Uses
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
-TEMPLATES = ("production", "raft", "prevote")
+TEMPLATES = ("production", "raft", "prevote", "production_register")
 """The specs that users copy and edit. Their invariants are also tried for a spec with another name."""
 
 
@@ -25,8 +25,9 @@ def list_stored_invariants(protocol: Protocol) -> Iterator[tuple[str, tuple[Clau
     """Yield each stored invariant that is well-typed for a spec, or else one that nearly is, with its spec's name."""
     names = sorted(TEMPLATES, key=lambda template: template != protocol.name)
     texts = {name: _locate(name).read_text(encoding="utf-8") for name in names}
+    names = [name for name in names if has_enough_messages(protocol, texts[name])]
     yield from ((name, clauses) for name in names if (clauses := parse_clauses(protocol, texts[name])))
-    if not any(parse_clauses(protocol, text) for text in texts.values()):
+    if not any(parse_clauses(protocol, texts[name]) for name in names):
         yield from islice(((name, clauses) for name in names if (clauses := fit_clauses(protocol, texts[name]))), 1)
 
 

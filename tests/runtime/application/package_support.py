@@ -45,10 +45,10 @@ def write_spec(directory):
     return path
 
 
-def write_package(spec, directory):
+def write_package(spec, directory, support=None):
     """Generate a package without the proofs, which other tests cover."""
     directory.mkdir()
-    for module in generate_package(load(spec)[0], support=RuntimeSupport("")):
+    for module in generate_package(load(spec)[0], support=support or RuntimeSupport("")):
         (directory / module.name).write_text(module.text)
 
 
