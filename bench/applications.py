@@ -10,7 +10,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from itertools import pairwise
 from pathlib import Path
 from random import Random
@@ -30,13 +30,15 @@ def generate_example(example: str, directory: Path) -> None:
 
 
 class Cluster:
-    """Three processes of an example, which append their output to one file and are restarted when they exit."""
+    """The processes of an application, which append their output to one file and are restarted when they exit."""
 
-    def __init__(self, example: str, directory: Path, settings: str) -> None:
+    def __init__(self, program: Path, directory: Path, settings: str, size: int = len(NAMES)) -> None:
         self.directory = directory
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
-        self._program = EXAMPLES / example / "app.py"
-        members = "".join(f'{name} = "127.0.0.1:{port}"\n' for name, port in zip(NAMES, free_ports(3), strict=True))
+        self._program = program
+        ports = {f"node{number}": port for number, port in enumerate(free_ports(size), 1)}
+        self.names = tuple(ports)
+        members = "".join(f'{name} = "127.0.0.1:{port}"\n' for name, port in ports.items())
         config = f'cluster = "example"\nstate = "{{node}}.state"\nbootstrap = "all"\n{settings}\n[members]\n{members}'
         (directory / "node.toml").write_text(config)
 
@@ -60,8 +62,11 @@ class Cluster:
         for name in names:
             self.processes[name].wait()
 
+    def close(self) -> None:
+        self.kill(*self.processes)
+
     def _start_missing(self) -> None:
-        for name in NAMES:
+        for name in self.names:
             if name not in self.processes or self.processes[name].poll() is not None:
                 with (self.directory / "events").open("a") as out, (self.directory / "errors").open("a") as errors:
                     self.processes[name] = subprocess.Popen(
@@ -73,13 +78,8 @@ class Cluster:
                     )
 
 
-@contextlib.contextmanager
-def open_cluster(example: str, directory: Path, settings: str = "") -> Iterator[Cluster]:
-    cluster = Cluster(example, directory, settings)
-    try:
-        yield cluster
-    finally:
-        cluster.kill(*cluster.processes)
+def open_cluster(example: str, directory: Path, settings: str = "") -> contextlib.closing[Cluster]:
+    return contextlib.closing(Cluster(EXAMPLES / example / "app.py", directory, settings))
 
 
 def run_log_store(cluster: Cluster, rounds: int) -> dict[str, int]:

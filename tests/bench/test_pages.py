@@ -9,7 +9,7 @@ from bench import growth, readme
 from bench.tables import CHECKER_COSTS, HEADLINES, RESULTS, document, read_block
 
 WITH_HEADLINE = ("explorer", "proofs", "failover")
-MEASURED = (*WITH_HEADLINE, "broken_links", "reduction", "kept", "disk", "cluster")
+MEASURED = (*WITH_HEADLINE, "broken_links", "reduction", "kept", "disk", "cluster", "register")
 
 
 @pytest.mark.parametrize("name", MEASURED)

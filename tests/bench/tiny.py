@@ -105,6 +105,8 @@ RUNS = {
         has_goals=True,
     ),
     "reduction": TinyRun("", {"ROWS": {"raft": ("raft", "2 nodes, term <= 1")}}),
+    "register": TinyRun("--nodes 3 --writes 5 --runs 1", has_goals=True),
+    "register_faults": TinyRun("--faults 1", saves=False, expected_output="Linearizable"),
     "regressions": TinyRun("murphi_drops_conjuncts", expected_output="test_murphi_text.py"),
     "search_floor": TinyRun("--terms 2 --runs 1", saves=False, expected_output="the whole search"),
     "service_tests": TinyRun("--runs 1", has_goals=True, saves=False, expected_output="0 of 1 failed"),

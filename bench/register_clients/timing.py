@@ -1,0 +1,33 @@
+"""Time as many sequential writes as the file `writes` says, if this node leads. Usage: timing.py CONFIG NODE"""
+
+import asyncio
+import sys
+import time
+from pathlib import Path
+
+from elector import AsyncElection
+
+SETTLE_SECONDS = 0.5
+
+
+async def time_write(election):
+    start = time.perf_counter()
+    version = election.snapshot().outputs.committed_version
+    if not await election.inputs.write(version, version):
+        raise RuntimeError("the leader has refused a write")
+    await election.wait_for(lambda now: now.outputs.committed_version > version)
+    return time.perf_counter() - start
+
+
+async def main(config, me, count):
+    async with AsyncElection(config, node=me) as election:
+        async for term in election.leadership():
+            async with term:
+                await asyncio.sleep(SETTLE_SECONDS)
+                await election.wait_for(lambda now: now.outputs.committed_term == now.token)
+                print("seconds", *[await time_write(election) for _ in range(count)], flush=True)
+                await asyncio.Event().wait()
+
+
+if __name__ == "__main__":
+    asyncio.run(main(*sys.argv[1:], int(Path("writes").read_text())))
