@@ -72,7 +72,8 @@ def _inject(cluster: Cluster, fault: str, random: Random) -> None:
 
 def parse_history(lines: Iterable[str]) -> list[Operation]:
     """Return the operations that the clients have recorded. A refused write is left out, so nobody may read it."""
-    reads, writes = [], {}
+    reads = []
+    writes: dict[int, Operation] = {}
     for kind, *numbers in map(str.split, lines):
         version, value, start, end = map(int, numbers)
         if kind == "read":

@@ -7,16 +7,17 @@ import asyncio
 import random
 import signal
 import sys
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from time import monotonic_ns
 
-from elector import AsyncElection
+from elector import AsyncElection  # type: ignore[import-not-found]
 
 MAX_IDLE_SECONDS = 0.01
 
 
-async def keep_reading(election, record):
+async def keep_reading(election: AsyncElection, record: Callable[..., None]) -> None:
     while True:
         start, outputs = monotonic_ns(), election.snapshot().outputs
         if outputs.committed_term == election.token():
@@ -24,7 +25,7 @@ async def keep_reading(election, record):
         await asyncio.sleep(random.uniform(0, MAX_IDLE_SECONDS))
 
 
-async def write(election, token, record):
+async def write(election: AsyncElection, token: int, record: Callable[..., None]) -> bool:
     now = await election.wait_for(lambda now: now.outputs.committed_term == token)
     version, value, start = now.outputs.committed_version, random.getrandbits(62), monotonic_ns()
     record("invoked", version + 1, value, start, start)
@@ -33,10 +34,10 @@ async def write(election, token, record):
             lambda now: now.outputs.committed_term == token and now.outputs.committed_version > version
         )
     record("committed" if is_taken else "refused", version + 1, value, start, monotonic_ns())
-    return is_taken
+    return bool(is_taken)
 
 
-async def keep_writing(election, me, record):
+async def keep_writing(election: AsyncElection, me: str, record: Callable[..., None]) -> None:
     async for term in election.leadership():
         async with term as token:
             count = 0
@@ -48,7 +49,7 @@ async def keep_writing(election, me, record):
                 await asyncio.sleep(random.uniform(0, MAX_IDLE_SECONDS))
 
 
-async def main(config, me, record):
+async def main(config: str, me: str, record: Callable[..., None]) -> None:
     async with AsyncElection(config, node=me) as election:
         asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, election.node.resign)
         await election.wait_for()
@@ -57,4 +58,4 @@ async def main(config, me, record):
 
 if __name__ == "__main__":
     with Path(f"{sys.argv[2]}.history").open("a") as history:
-        asyncio.run(main(*sys.argv[1:], partial(print, file=history, flush=True)))
+        asyncio.run(main(sys.argv[1], sys.argv[2], partial(print, file=history, flush=True)))

@@ -5,12 +5,12 @@ import sys
 import time
 from pathlib import Path
 
-from elector import AsyncElection
+from elector import AsyncElection  # type: ignore[import-not-found]
 
 SETTLE_SECONDS = 0.5
 
 
-async def time_write(election):
+async def time_write(election: AsyncElection) -> float:
     start = time.perf_counter()
     version = election.snapshot().outputs.committed_version
     if not await election.inputs.write(version, version):
@@ -19,7 +19,7 @@ async def time_write(election):
     return time.perf_counter() - start
 
 
-async def main(config, me, count):
+async def main(config: str, me: str, count: int) -> None:
     async with AsyncElection(config, node=me) as election:
         async for term in election.leadership():
             async with term:
@@ -30,4 +30,4 @@ async def main(config, me, count):
 
 
 if __name__ == "__main__":
-    asyncio.run(main(*sys.argv[1:], int(Path("writes").read_text())))
+    asyncio.run(main(sys.argv[1], sys.argv[2], int(Path("writes").read_text())))

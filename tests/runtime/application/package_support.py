@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+from pathlib import Path
 
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.template_values import RuntimeSupport
@@ -45,7 +46,7 @@ def write_spec(directory):
     return path
 
 
-def write_package(spec, directory, support=None):
+def write_package(spec: Path, directory: Path, support: RuntimeSupport | None = None) -> None:
     """Generate a package without the proofs, which other tests cover."""
     directory.mkdir()
     for module in generate_package(load(spec)[0], support=support or RuntimeSupport("")):
