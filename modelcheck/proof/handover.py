@@ -57,6 +57,8 @@ class Handover:
         self._cleanup = ExitStack()
         self._is_started = self._is_finished = self._is_shown = self._is_closed = False
         self._shown: Diagnosis | None = None
+        self.awaits_stored_attempt = False
+        """Whether a stored invariant is still being tried. An examination would repeat that work."""
 
     def watch(self, run: RunContext) -> RunContext:
         """Return the context for the work that may take long."""
@@ -110,7 +112,7 @@ class Handover:
         sizes = [size for part in self._findings.proof.parts for size in part.sizes]
         has_failed = any(size.answers and not size.proved for size in sizes)
         is_promising = any(size.proved for size in sizes) and not has_failed and time.monotonic() < self._show_at
-        return is_only_thread() and not is_promising
+        return is_only_thread() and not is_promising and not self.awaits_stored_attempt
 
     def _start(self, may_block: bool) -> None:
         def examine(emit: Callable[[Finding], None], run: RunContext) -> None:

@@ -131,6 +131,8 @@ def _try_stored_invariants(task: ProofTask, run: RunContext) -> Reason:
     assert task.stored is not None
     with closing(task.stored):
         task.stored_proof = proof = task.stored.finish(run)
+    if task.handover is not None:
+        task.handover.awaits_stored_attempt = False
     previous = task.stored.previous
     task.is_reused = proof is not None and bool(previous) and proof.inferred[: len(previous)] == previous
     return Reason.INCONCLUSIVE
@@ -410,7 +412,7 @@ STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
         applies=lambda task: task.use_stored and task.has_own_assumptions and not task.liveness_failure,
     ),
     Strategy(
-        "looking for a stored invariant",
+        "trying the stored invariants",
         _try_stored_invariants,
         applies=lambda task: task.stored is not None and not task.liveness_failure,
     ),
@@ -462,6 +464,7 @@ def prove_or_refute(task: ProofTask, run: RunContext) -> Conclusion:
         if task.show_interim is not None:
             seconds = task.options.search_seconds
             task.handover = Handover(task.findings, partial(_examine, task), task.show_interim, seconds, run)
+            task.handover.awaits_stored_attempt = task.stored is not None
             run = cleanup.enter_context(closing(task.handover)).watch(run)
         conclusion = run_strategies(STRATEGIES, task, run)
     if not isinstance(conclusion, Reason):

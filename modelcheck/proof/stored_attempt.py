@@ -48,7 +48,7 @@ class StoredAttempt:
 
         def prove_ahead(emit: Callable[[_News], None], ahead: RunContext) -> None:
             options = replace(self._options, observer=Observer(lambda proof: emit((proof, False))))
-            emit((self._prove(options, ahead, safety_jobs=run.jobs - 1), True))  # The check needs a core meanwhile.
+            emit((self._prove(options, ahead), True))
 
         if has_free_core(run) and (self.previous or any(list_stored_invariants(self._protocol))):
             self._job = self._cleanup.enter_context(start_on_free_core(prove_ahead, run))
@@ -60,17 +60,15 @@ class StoredAttempt:
                 if is_final or proof is None:
                     return proof
                 self._options.observer.on_proof(proof)
-        return self._prove(self._options, run, run.jobs)  # If the job has failed, this raises its error again.
+        return self._prove(self._options, run)  # If the job has failed, this raises its error again.
 
     def close(self) -> None:
         self._cleanup.close()
 
-    def _prove(self, options: ProofOptions, run: RunContext, safety_jobs: int) -> Proof | None:
+    def _prove(self, options: ProofOptions, run: RunContext) -> Proof | None:
         require_solvers()
         notify = options.observer.on_proof
-        proof = own_clauses.prove_from_stored(
-            self._protocol, options, replace(run, jobs=safety_jobs), self.previous, notify
-        )
+        proof = own_clauses.prove_from_stored(self._protocol, options, run, self.previous, notify)
         if proof is None:
             return None
         notify(proof)

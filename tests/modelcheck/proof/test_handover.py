@@ -320,3 +320,19 @@ def test_examination_gives_its_core_to_the_search_without_templates(monkeypatch)
             findings.observer.on_side_search(is_wanted)
             schedule.watch(run).check()
             assert has_free_core(run) == is_wanted
+
+
+def test_proof_is_not_examined_while_a_stored_invariant_is_tried(monkeypatch, tmp_path):
+    events = []
+
+    def try_stored(_, run):
+        run.check()
+        events.append("stored")
+
+    monkeypatch.setattr(handover, "EXAMINE_AFTER_SECONDS", 0.0)
+    monkeypatch.setattr(handover, "POLL_SECONDS", 0.0)
+    monkeypatch.setattr(driver.StoredAttempt, "finish", try_stored)
+    monkeypatch.setattr(driver, "_examine", lambda *_: events.append("examined"))
+    replace_search(monkeypatch, RELAY, lambda run: interrupt(run.check()))
+    run_prove(tmp_path, RELAY, "--jobs", "1")
+    assert events == ["stored", "examined"]
