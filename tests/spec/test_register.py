@@ -98,6 +98,19 @@ def test_newest_entry_of_a_quorum_can_lack_a_commit(tmp_path):
     assert result.returncode == 1 and "no_commit_is_lost" in json.loads(result.stdout)["reason"]
 
 
+@pytest.mark.parametrize(
+    ("old", "new", "name"),
+    [
+        ("durable stored", "stored", "entries_only_advance"),
+        ("stored_term := term", "stored := (term, stored.version + 1, 0)", "a_new_leader_keeps_its_value"),
+    ],
+    ids=["restart", "election"],
+)
+def test_edit_that_discards_the_value_is_refuted(old, new, name, tmp_path):
+    result = run_on(TEXT.replace(old, new), tmp_path, "check", "--property", name, "--nodes", "1", "--json")
+    assert result.returncode == 1 and name in json.loads(result.stdout)["reason"]
+
+
 def test_small_clusters_can_always_accept_another_write(tmp_path):
     """The spec omits this property, because `check` would need minutes for it with three nodes."""
     text = f"{TEXT}recovers can_write: exists n in node: n.role == leader and n.committed == n.stored\n"
