@@ -95,9 +95,9 @@ def main() -> int:
         with tempfile.TemporaryDirectory() as directory:
             history = record_history(Path(directory), islice(cycle(FAULTS), count), is_broken=is_broken)
         violation = find_violation(history)
-        is_expected &= is_broken == (violation is not None)
         reads = sum(not operation.is_write for operation in history)
         unknown = sum(operation.end == math.inf for operation in history)
+        is_expected &= is_broken == (violation is not None) and 0 < reads < len(history) - unknown
         figures = [f"{number:,}" for number in (count, reads, len(history) - reads - unknown, unknown)]
         name = "The broken variant" if is_broken else f"`{SPEC.stem}`"
         rows.append([name, *figures, "yes" if violation is None else f"no: {violation}"])
