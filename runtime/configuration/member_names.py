@@ -158,7 +158,7 @@ def find_own_name(members: Mapping[str, str]) -> str:
         except AddressError as problem:
             raise ConfigError(f"members.{name}: {problem}") from None
     reason = f", and the host name {own!r} does not identify one of {', '.join(members)}" if members else ""
-    raise ConfigError(f"missing required key `node`{reason}; set `node` or ONELEADER_NODE")
+    raise ConfigError(f"missing required key `node`{reason}; set `node` or ONELEADER_NODE, or pass --node")
 
 
 def _parse_host(address: str) -> str:
