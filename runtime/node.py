@@ -596,16 +596,20 @@ async def open_node(
             yield node
         finally:
             disk_watcher.cancel()
-            try:
+            async with contextlib.AsyncExitStack() as closing:  # These run even after an error or a cancellation.
+                closing.push_async_callback(wiring.close)
+                closing.push_async_callback(_store_last_changes, wiring, disk)
                 node.exchange.queue.flush()
                 await leave_cluster(
                     replica, node.handover, node.blocks, node.check_leadership, lambda: bool(node.announcer.leader())
                 )
-                if not replica.away:
-                    wiring.ages.remember()
-                    await disk.flush()
-            finally:  # even if a callback raises
-                await wiring.close()
+
+
+async def _store_last_changes(wiring: Wiring, disk: NodeDisk) -> None:
+    """Finish the queued writes. One of them may keep the next run from releasing a block that is still running."""
+    if not wiring.replica.away:
+        wiring.ages.remember()
+        await disk.flush()
 
 
 def _add_administration(

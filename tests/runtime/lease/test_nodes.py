@@ -4,12 +4,14 @@ import asyncio
 import contextlib
 import logging
 import threading
+from concurrent.futures import Future
 
 import pytest
 
 from oneleader import Election, Node
 from oneleader.runtime.lease import layer
 from oneleader.runtime.metrics import metrics_of
+from oneleader.runtime.persistence import write_queue
 from oneleader.runtime.supervision.command import Command, allow_for_grace, run_while_leading
 from tests.runtime.lease.cluster_support import Cluster, open_cluster, wait_until_confirmed
 from tests.support.waiting import eventually, eventually_async
@@ -221,15 +223,20 @@ def test_standby_worker_does_not_act_while_the_block_that_closed_the_election_cl
         assert standby.token() is None
 
 
-def test_next_run_does_not_release_a_block_that_outlived_a_cancelled_shutdown(tmp_path):
+@pytest.mark.parametrize("is_disk_busy", [False, True])
+def test_next_run_does_not_release_a_block_that_outlived_a_cancelled_shutdown(is_disk_busy, tmp_path):
     async def main():
         async with open_cluster(tmp_path, cleanup=LONG_CLEANUP) as cluster:
             await cluster.start_all()
             await eventually_async(lambda: cluster.events)
             name, token = await cluster.wait_for_leader()
             cluster.may_end[name] = False
+            writes = cluster.nodes[name].disk.writes
             stopping = asyncio.create_task(cluster.stop(name))
             await eventually_async(lambda: has_won(cluster.nodes.values(), token))
+            if is_disk_busy:
+                writes._batches.append(write_queue._Batch({}, write=(slow := Future())))
+                asyncio.get_running_loop().call_later(0.2, lambda: (slow.set_result(None), writes.advance()))
             stopping.cancel()
             await asyncio.wait((stopping,))
             node = (await cluster.start(name)).node
