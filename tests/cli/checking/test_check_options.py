@@ -5,7 +5,7 @@ import json
 import pytest
 
 from oneleader.cli.checking.check import REDUCTIONS
-from oneleader.modelcheck.liveness.graphs import packed_graph
+from oneleader.modelcheck.liveness.graphs import compilation, packed_graph
 from oneleader.modelcheck.native.compilation import precompile
 from oneleader.modelcheck.search import engines
 from oneleader.spec.protocol import FaultKind, PropertyKind
@@ -74,7 +74,7 @@ def test_spec_has_every_kind_of_property():
 def test_options_reach_the_native_search(name, check, monkeypatch):
     analyses = record_calls(monkeypatch, precompile, "compute_reductions")
     graphs = record_calls(monkeypatch, packed_graph, "byref")  # each graph passes its limits to C
-    monkeypatch.setattr(packed_graph, "request_check", lambda *_: None)  # Its graphs of one state are no searches.
+    monkeypatch.setattr(compilation, "request_check", lambda *_: None)  # Its graphs of one state are no searches.
     without = [word for reduction in REDUCTIONS for word in ("--without", reduction)]
     model_options = ("--network", "reliable", "--faults", "restart", "--fairness", "weak timeout, weak delivery")
     check(name, *without, *model_options, "--timed", "rest 2 s", "--memory", "300M", "--time", "500")
@@ -93,10 +93,10 @@ def test_options_reach_the_native_search(name, check, monkeypatch):
 
 @pytest.mark.parametrize("name", PROPERTIES)
 def test_python_engine_compiles_nothing(name, check, monkeypatch):
-    compiled = [record_calls(monkeypatch, module, "emit") for module in (packed_graph, engines)]
+    compiled = [record_calls(monkeypatch, module, "emit") for module in (compilation, packed_graph, engines)]
     exploration = check(name, "--engine", "python")
     assert (exploration["engine"], len(exploration["future"])) == ("python", int(name in LIVENESS))
-    assert compiled == [[], []]
+    assert compiled == [[], [], []]
 
 
 def test_leads_to_explores_more_states_without_reductions(monkeypatch):
