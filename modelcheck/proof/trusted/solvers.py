@@ -324,8 +324,8 @@ CVC5_OPTIONS: tuple[dict[str, str], ...] = (
 )
 CVC5_STRATEGIES: tuple[tuple[float, dict[str, str]], ...] = (
     *((0.005, options) for options in CVC5_OPTIONS),
-    (0.02, {"cond-var-split-quant": "off"}),  # Splitting a clause at `x == y` can leave it without a pattern to match.
     (0.01, {"pre-skolem-quant": "on"}),  # This gives a pattern to a clause that says that a message exists.
+    (0.16, {"cond-var-split-quant": "off"}),  # Splitting a clause at `x == y` can leave it without a pattern to match.
     (0.195, {**CVC5_OPTIONS[0], "enum-inst": "true"}),  # Enumeration supplies the witnesses that no pattern matches.
     *((0.195, options) for options in CVC5_OPTIONS[1:]),
 )
