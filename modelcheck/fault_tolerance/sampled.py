@@ -166,10 +166,7 @@ class _ElectionTest:
     def _judge_uncached(self, number: int, side: Side, withheld: Aids) -> Answer:
         """Return the answer for one side in one state."""
         samples, gone = self._samples, self._list_gone(side)
-        is_doubtful = number == INITIAL and not self._elects_quickly(number, side, withheld)
-        if is_doubtful and self._reference.never_elects(
-            self._model.sizes, Scenario(frozenset(gone), (side,)), withheld
-        ):
+        if number == INITIAL and self._cannot_start(side, withheld):
             return Answer.DOES_NOT
         # Failing to replace a leader is slow, and once is enough to weaken the answer.
         if (side, withheld) in self._keeping and samples.satisfies(number, gone, withheld, IN_OFFICE):
@@ -189,6 +186,12 @@ class _ElectionTest:
         is_dead_end = reach is Reach.DEAD_END and not self._reference.omits_arguments(self._model.sizes)
         return Answer.DOES_NOT if is_dead_end else Answer.UNKNOWN
 
+    def _cannot_start(self, side: Side, withheld: Aids) -> bool:
+        """Return whether a side certainly never elects from the initial state. Runs that fail take much longer."""
+        scenario = Scenario(frozenset(self._list_gone(side)), (side,))
+        is_doubtful = not self._elects_quickly(INITIAL, side, withheld)
+        return is_doubtful and self._reference.never_elects(self._model.sizes, scenario, withheld)
+
     def _elects_quickly_uncached(self, number: int, side: Side, withheld: Aids) -> bool:
         return self._samples.try_runs(number, self._list_gone(side), withheld)
 
@@ -198,6 +201,8 @@ class _ElectionTest:
         Its elections are also those of the side, whose other members may stay idle unless the spec is timed. Many
         sides have the same core, and its runs are shorter.
         """
+        if self._cannot_start(side, self._inputs):
+            return None
         if not self._samples.try_runs(INITIAL, self._list_gone(side), self._inputs, THOROUGH_RUNS):
             return None
         parts = () if self._model.protocol.timed else (side - {name} for name in sorted(side, reverse=True))
