@@ -273,11 +273,13 @@ def report_bad_initial_state(model: Model) -> Exploration | None:
 
 
 def report_unstarted(model: Model, status: Status = Status.CANCELLED, run: RunContext = DEFAULT_RUN) -> Exploration:
-    """Return a placeholder for a model that was stopped before its search, so that earlier results are reported."""
+    """Return a placeholder for a model that was stopped without a result, so that earlier results are reported."""
     outcome = Outcome(
         status, states=0, steps=0, levels=(0,), hits=(), covered=frozenset(), reached=frozenset(), seconds=0.0, bytes=0
     )
-    placeholder = _report_no_search(model, Answer.UNKNOWN, f"{describe_stop(status, run)} before the search")
+    placeholder = _report_no_search(
+        model, Answer.UNKNOWN, f"{describe_stop(status, run)} before the search had a result"
+    )
     return replace(placeholder, outcome=outcome, properties=tuple(iter_property_results(model, outcome, False, ())))
 
 
