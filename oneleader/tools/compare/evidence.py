@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from oneleader.spec.analysis.founders import find_founder_variables
+from oneleader.tools.compare.check_results import SafetyScope
 from oneleader.tools.compare.number_format import join_words
 from oneleader.tools.compare.result import PROVED, Comparison, SizeResult
 
@@ -20,14 +21,17 @@ def describe_tolerance_evidence(comparison: Comparison) -> str:
 
 def describe_safety_evidence(comparison: Comparison) -> str:
     def describe(size: SizeResult) -> str:
-        scope = size.explored.safety
         if size.proof.status == PROVED:
             return PROVED
-        if scope is not None and scope.steps is not None:
-            return f"checked up to {scope.steps} steps"
-        return _describe_check((scope is not None and scope.lower_bounds) or comparison.assumptions.within)
+        return describe_scope(size.explored.safety or SafetyScope(), comparison.assumptions.within)
 
     return _merge(comparison, describe)
+
+
+def describe_scope(scope: SafetyScope, within: str) -> str:
+    """Say in which runs safety was checked. `within` has the bounds of the comparison."""
+    checked = _describe_check(scope.lower_bounds or within)
+    return checked if scope.steps is None else f"{checked}, up to {scope.steps} steps"
 
 
 def list_evidence_notes(comparison: Comparison) -> Iterator[str]:

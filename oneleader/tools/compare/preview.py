@@ -30,7 +30,8 @@ from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.spec.protocol import Protocol
-from oneleader.tools.compare.check_results import CheckSummary
+from oneleader.tools.compare.check_results import CheckSummary, SafetyScope
+from oneleader.tools.compare.evidence import describe_scope
 from oneleader.tools.compare.number_format import format_crashes
 from oneleader.tools.compare.result import PROVED, Assumptions, Comparison, ProofStatus, SizeResult
 from oneleader.tools.compare.safety import preview_safety
@@ -120,7 +121,7 @@ class Preview:
 
     def conclude(self, size: SizeResult) -> None:
         """Announce the final result of a size."""
-        self._describe(size.nodes, size.tolerance, _name_safety(size))
+        self._describe(size.nodes, size.tolerance, _name_safety(size, self._assumptions))
         self._results[size.nodes] = size
         self._open_sizes.remove(size.nodes)
         self.skip(size.nodes)
@@ -136,7 +137,7 @@ class Preview:
             for result in self._job.take():
                 if isinstance(result, SizeResult):
                     self._results.setdefault(result.nodes, result)
-                    self._describe(result.nodes, result.tolerance, _name_safety(result))
+                    self._describe(result.nodes, result.tolerance, _name_safety(result, self._assumptions))
                 elif result.is_complete:
                     self._complete[result.nodes] = result.tolerance
                 else:
@@ -209,13 +210,13 @@ class Preview:
         return engine(protocol, sizes, scenario)
 
 
-def _name_safety(size: SizeResult) -> str:
+def _name_safety(size: SizeResult, assumptions: Assumptions) -> str:
     if size.explored.answer is Answer.VIOLATED:
         return "a property is violated"
     if size.proof.status == PROVED:
         return PROVED
-    if not size.has_safety_answer and (scope := size.explored.safety) is not None:
-        return f"checked up to {scope.steps} steps"
+    if (scope := size.explored.safety) is not None and scope != SafetyScope():
+        return describe_scope(scope, assumptions.within)
     return Answer.HOLDS.value if size.has_safety_answer else Answer.UNKNOWN.value
 
 

@@ -24,6 +24,7 @@ from oneleader.modelcheck.search.options import (
     build_default_options,
 )
 from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol, Row
 from oneleader.tools.compare.check_results import CheckSummary, SafetyScope
@@ -59,6 +60,7 @@ def add_safety(
     safety_only = drop_liveness(protocol)
     choice = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES, floods=floods)
     reducing = replace(options, choice=choice, checkpoint_directory=None)
+    other_restrictions = format_restrictions(protocol, replace(row, bounds=(), channel=None))
     for lower in _list_rising_rows(protocol, row) if widest.steps is None else ():
         searches = _search(safety_only, lower, reducing, must_finish=True)
         if searches[-1].outcome is None and lower != row:
@@ -67,7 +69,8 @@ def add_safety(
             break
         if searches[-1].answer is Answer.VIOLATED:
             return _report_violation(summary, searches[-1])
-        summary = replace(summary, safety=SafetyScope("" if lower == row else describe_bounds(searches[0].model)))
+        lower_bounds = ", ".join((describe_bounds(searches[0].model), *other_restrictions))
+        summary = replace(summary, safety=SafetyScope("" if lower == row else lower_bounds))
         if summary.safety == widest:
             break
     if summary.safety is not None:

@@ -170,6 +170,26 @@ def test_compare_keeps_tests_apart_from_its_other_results(monkeypatch: pytest.Mo
     assert_golden(ROOT / "tests" / "cli" / "golden" / "compare_tested.txt", result.to_text())
 
 
+@pytest.mark.parametrize(
+    ("states", "bounds"),
+    [(200, "term <= 1, without restart"), (5, "term <= 3, without restart")],
+    ids=["lower bounds", "few steps"],
+)
+def test_partial_safety_check_names_all_its_restrictions(states, bounds, monkeypatch):
+    monkeypatch.setattr(run, "DEFAULT_STATES", 5)
+    monkeypatch.setattr(safety, "MAX_STATES", 1)
+    monkeypatch.setattr(safety, "MIN_STATES", states)
+    monkeypatch.setattr(safety, "CHECK_THRESHOLD_STATES", None)
+    lines = {}
+    result = api.compare(
+        api.load("raft"), nodes=[3], bounds="term <= 3, without restart", on_size=lines.__setitem__, **QUICK
+    )
+    scope = result.to_json()["sizes"][0]["check"]["safety"]
+    assert scope["lower_bounds"] == (None if scope["steps"] else bounds)
+    assert bounds in lines[3]
+    assert bounds in result.to_text()
+
+
 def test_compare_is_unknown_if_safety_is_checked_only_for_some_steps(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(run, "DEFAULT_STATES", 5)
     monkeypatch.setattr(safety, "MAX_STATES", 1)
