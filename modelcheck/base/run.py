@@ -10,8 +10,8 @@ import math
 import os
 import threading
 import time
-from collections.abc import Callable, Collection, Hashable, Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Collection, Hashable
+from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -222,6 +222,11 @@ class RunContext:
 DEFAULT_RUN = RunContext()
 
 
+def make_plain_run(jobs: int | None) -> RunContext:
+    """Return a context for work that shares only the number of jobs with its caller. None stands for all cores."""
+    return DEFAULT_RUN if jobs is None else RunContext(jobs=jobs)
+
+
 def _restore_limits(seconds_left: float, max_optimization: str) -> RunContext:
     return RunContext(max_optimization=max_optimization).within(seconds_left)
 
@@ -255,14 +260,3 @@ def is_only_thread() -> bool:
     The searches and the status line use daemon threads, which do not count.
     """
     return all(thread.daemon or thread is threading.current_thread() for thread in threading.enumerate())
-
-
-@contextmanager
-def limit_default_jobs(jobs: int) -> Iterator[None]:
-    """Apply a command's `--jobs` to the work that takes no context. Only the owner of the process may call this."""
-    previous = DEFAULT_RUN.jobs
-    object.__setattr__(DEFAULT_RUN, "jobs", jobs)
-    try:
-        yield
-    finally:
-        object.__setattr__(DEFAULT_RUN, "jobs", previous)

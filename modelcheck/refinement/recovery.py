@@ -48,7 +48,7 @@ def prove_recovery(pair: Pair, sizes: Sequence[int], seconds: float, run: RunCon
     def instantiate(size: int | None) -> tuple[Setting, Sequence[StatePredicate]]:
         if size not in instances:
             run.report(f"proving that {size} nodes can recover")
-            instances[size] = _build_invariant(make_untimed_setting(protocol, size), inherited)
+            instances[size] = _build_invariant(make_untimed_setting(protocol, size), inherited, run.jobs)
         return instances[size]
 
     results = []
@@ -61,12 +61,12 @@ def prove_recovery(pair: Pair, sizes: Sequence[int], seconds: float, run: RunCon
     return tuple(results)
 
 
-def _build_invariant(setting: Setting, inherited: list[str]) -> tuple[Setting, Sequence[StatePredicate]]:
+def _build_invariant(setting: Setting, inherited: list[str], jobs: int) -> tuple[Setting, Sequence[StatePredicate]]:
     """Return the inherited invariants, and those of the others that are inductive."""
     quantified = replace(setting, quantified=True)
     others = [claim.name for claim in setting.protocol.properties if claim.name not in inherited]
     candidates = build_invariant(quantified, others).clauses
-    inductive = select_inductive(quantified, build_invariant(quantified, inherited), candidates)
+    inductive = select_inductive(quantified, build_invariant(quantified, inherited), candidates, jobs)
     return setting, build_invariant(setting, [*inherited, *(claim.name for claim in inductive)]).claims
 
 

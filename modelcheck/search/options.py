@@ -137,10 +137,10 @@ class Options:
         return replace(self, limits=replace(self.limits, **changes))
 
 
-def build_default_options(prover: RecoveryProver) -> Options:
-    """Return the settings of a `check` without any option, under which other commands look for its results."""
+def build_default_options(prover: RecoveryProver, jobs: int | None = None) -> Options:
+    """Return the settings of a `check` with no option but `--jobs`, under which other commands find its results."""
     return Options(
-        limits=Limits(threads=DEFAULT_RUN.jobs),
+        limits=Limits(threads=jobs or DEFAULT_RUN.jobs),
         choice=CHECK_ENGINE,
         recovery_prover=prover,
         recovery_budget=RECOVERY_BUDGET_STATES,

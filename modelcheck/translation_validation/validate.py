@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 
+from oneleader.modelcheck.base.run import make_plain_run
 from oneleader.modelcheck.proof.trusted.encode.logic import TRUE
 from oneleader.modelcheck.proof.trusted.encode.obligations import render_obligation
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
@@ -60,7 +61,7 @@ def find_differences(
     """
     if mismatches := [*check_package(protocol, texts, names, runtime)]:
         return tuple(Difference("package", "", 0, what) for what in mismatches)
-    with open_z3_pool() as aside:  # Run the solver on the side, or it would intercept Ctrl-C.
+    with open_z3_pool(make_plain_run(jobs=1)) as aside:  # Run the solver on the side, or it would intercept Ctrl-C.
 
         def solve(text: str) -> list[SolverResponse]:
             return aside.call(ask, text, seconds)

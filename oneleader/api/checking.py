@@ -238,9 +238,9 @@ def _add_default_engine(options: Options, run: RunContext) -> Options:
     return replace(options, choice=CHECK_ENGINE).with_limits(threads=run.jobs)
 
 
-def recall_explorations(protocol: Protocol, check: Check) -> tuple[Exploration, ...] | None:
+def recall_explorations(protocol: Protocol, check: Check, jobs: int | None) -> tuple[Exploration, ...] | None:
     """Return the results of a check if it held in an earlier run with the default options. Raises SpecError."""
-    return recall_check(protocol, check, build_default_options(ScheduleProver()))
+    return recall_check(protocol, check, build_default_options(ScheduleProver(), jobs))
 
 
 @immutable
@@ -408,7 +408,7 @@ def _choose_prover(plan: CheckPlan, run: RunContext) -> SafetyProver | None:
 
         return prove_models(plan.protocol, models, own)
 
-    default = build_default_options(ScheduleProver()).with_limits(threads=plan.options.limits.threads)
+    default = build_default_options(ScheduleProver(), plan.options.limits.threads)
     is_own = plan.whole is None and all(check in plan.protocol.checks for check in plan.checks)
     return prove if is_own and plan.options == default and not plan.beyond_seconds and not run.cache.is_active else None
 

@@ -225,7 +225,7 @@ def compare(
             return CompareResult(
                 run_comparison(
                     request,
-                    lambda: _generate_node(protocol),
+                    lambda: _generate_node(protocol, run.jobs),
                     run,
                     report_tolerance,
                     on_size,
@@ -236,12 +236,12 @@ def compare(
         raise InputError(str(problem)) from None
 
 
-def _generate_node(protocol: Protocol) -> Mapping[str, str] | str:
+def _generate_node(protocol: Protocol, jobs: int) -> Mapping[str, str] | str:
     """Return the files of the node whose failover is simulated, or the reason why there is none."""
     # No trial loses a disk, so only the lease layer depends on the slow proofs of the guarantees.
     support = UNCHECKED if choose_default_lease(protocol) is None else None
     try:
-        return build_package(protocol, PACKAGE, "oneleader.runtime", support=support).files
+        return build_package(protocol, PACKAGE, "oneleader.runtime", support=support, jobs=jobs).files
     except InputError as problem:
         return str(problem).removeprefix(f"{protocol.source.name}: ")
 

@@ -22,7 +22,7 @@ from oneleader.codegen.python.names import is_reserved
 from oneleader.codegen.python.package import Follows, generate_package
 from oneleader.codegen.python.template_values import RuntimeSupport
 from oneleader.codegen.python.vendored import vendor_runtime
-from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.base.run import make_plain_run
 from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.scope import describe_sizes, make_untimed_setting
@@ -125,12 +125,13 @@ def build_package(
     runtime_from: str | None = None,
     follows: Follows | None = None,
     support: RuntimeSupport | None = None,
+    jobs: int | None = None,
 ) -> GeneratedPackage:
     """Return the validated files of a package, including the runtime unless it is imported from elsewhere."""
     if runtime_from is not None and not all(part.isidentifier() for part in runtime_from.lstrip(".").split(".")):
         raise InputError(f"{runtime_from!r} is not a module name", "runtime_from")
     try:
-        emitted = generate_and_validate(protocol, runtime_from, follows, support)
+        emitted = generate_and_validate(protocol, runtime_from, follows, support, jobs)
     except UnsupportedConstructError as problem:
         raise InputError(f"{protocol.source.name}: code generation does not support {problem}") from None
     except MissingSolverError as problem:
@@ -148,6 +149,7 @@ def generate_and_validate(
     runtime_from: str | None = None,
     follows: Follows | None = None,
     support: RuntimeSupport | None = None,
+    jobs: int | None = None,
 ) -> GeneratedPackage:
     """Generate and validate the modules of a package, excluding the runtime.
 
@@ -160,8 +162,8 @@ def generate_and_validate(
         CodeValidationError: The code differs from the spec.
         SourceMismatchError: The typed form, from which the code is generated, differs from the spec's text.
     """
-    with check_source_beside(protocol, DEFAULT_RUN):
-        support = support or check_runtime_support(protocol, is_upgrade=follows is not None)
+    with check_source_beside(protocol, make_plain_run(jobs)):
+        support = support or check_runtime_support(protocol, is_upgrade=follows is not None, jobs=jobs)
         return _generate_from_typed_form(protocol, runtime_from, follows, support)
 
 

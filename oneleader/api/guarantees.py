@@ -68,16 +68,18 @@ def _find_optional_variables(protocol: Protocol) -> set[str]:
     return optional - required
 
 
-def prove_node_guarantees(protocol: Protocol) -> tuple[GuaranteeResult, ...]:
+def prove_node_guarantees(protocol: Protocol, jobs: int | None = None) -> tuple[GuaranteeResult, ...]:
     """Prove the guarantees of the nodes that are generated from a spec. Raises MissingSolverError."""
-    results = prove_guarantees(protocol)
+    results = prove_guarantees(protocol, jobs=jobs)
     if all(result.unmet for result in results) or (obstacle := find_generation_obstacle(protocol)) is None:
         return results
     unmet = f"a node can be generated from the spec ({obstacle})"
     return tuple(replace(result, unmet=unmet, obstacle=obstacle, line=0, remedy="") for result in results)
 
 
-def check_spec_obligations(protocol: Protocol, *, is_upgrade: bool = False) -> tuple[GuaranteeResult, ...]:
+def check_spec_obligations(
+    protocol: Protocol, *, is_upgrade: bool = False, jobs: int | None = None
+) -> tuple[GuaranteeResult, ...]:
     """Return whether a spec meets the obligations of each guarantee. Raises MissingSolverError.
 
     In an upgrade, a node starts from the durable variables of another spec, which need not satisfy an invariant.
@@ -86,15 +88,17 @@ def check_spec_obligations(protocol: Protocol, *, is_upgrade: bool = False) -> t
         replace(result, unmet=UPGRADE_UNMET, remedy=UPGRADE_REMEDY)
         if is_upgrade and result.basis.needs_disk
         else result
-        for result in prove_guarantees(protocol, with_models=False)
+        for result in prove_guarantees(protocol, with_models=False, jobs=jobs)
     )
 
 
-def check_runtime_support(protocol: Protocol, *, is_upgrade: bool = False) -> RuntimeSupport:
+def check_runtime_support(protocol: Protocol, *, is_upgrade: bool = False, jobs: int | None = None) -> RuntimeSupport:
     """Return what a generated node must know about the proofs of its guarantees. Raises MissingSolverError."""
     from oneleader.codegen.python.template_values import RuntimeSupport
 
-    results = {result.guarantee: result for result in check_spec_obligations(protocol, is_upgrade=is_upgrade)}
+    results = {
+        result.guarantee: result for result in check_spec_obligations(protocol, is_upgrade=is_upgrade, jobs=jobs)
+    }
     support = RuntimeSupport("")
     if (lease := results.get(Guarantee.EXCLUSIVE)) is not None:
         term = (lease.basis.term or find_token_variable(protocol)) if lease.basis.has_refusals else ""

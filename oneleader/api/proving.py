@@ -343,7 +343,7 @@ class _ProofSession:
                 if failure is None or not failure.is_real:
                     run.check()
                     self._wait_for_source_check(*further)
-                    proof = replace(proof, guarantees=prove_node_guarantees(self._plan.protocol))
+                    proof = replace(proof, guarantees=prove_node_guarantees(self._plan.protocol, run.jobs))
         except KeyboardInterrupt:
             if self._listener.on_interrupt is not None:
                 # Its process has been stopped.

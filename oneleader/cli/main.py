@@ -13,7 +13,7 @@ import signal
 import sys
 import traceback
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext
 from functools import cache
 from importlib import import_module
 from io import TextIOWrapper
@@ -106,10 +106,10 @@ def _make_runner(name: str) -> Callable[[Any], None]:
         if name not in INTERACTIVE_COMMANDS:  # Those pass their environment on to the user's programs.
             # NumPy would start one spinning thread per core, although our matrices are too small to benefit.
             os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+        _validate_jobs(options)
         is_silent = name not in ACTIVITIES or options.progress is False or getattr(options, "quiet", False)
         with (
             nullcontext() if name in INTERACTIVE_COMMANDS else _unwind_on_signals(),
-            nullcontext() if getattr(options, "jobs", None) is None else _limit_jobs(options),
             nullcontext() if is_silent else show_status_when_slow(ACTIVITIES[name]),
         ):
             try:
@@ -131,11 +131,12 @@ def _exit_if_mistranslated(error: Exception) -> None:
             raise error
 
 
-def _limit_jobs(options: Any) -> AbstractContextManager[None]:
-    from oneleader.cli.shared.resume import read_jobs
-    from oneleader.modelcheck.base.run import limit_default_jobs
+def _validate_jobs(options: Any) -> None:
+    """Reject an invalid `--jobs` at once, because some commands work before they open their run."""
+    if getattr(options, "jobs", None) is not None:
+        from oneleader.cli.shared.resume import read_jobs
 
-    return limit_default_jobs(read_jobs(options))
+        read_jobs(options)
 
 
 @contextmanager

@@ -8,17 +8,14 @@ import shlex
 import shutil
 import subprocess
 import sys
-from importlib import import_module
 from pathlib import Path
 
 import pytest
 
-from oneleader.cli import main as main_module
 from oneleader.cli.checking.check import REDUCTIONS
 from oneleader.cli.main import COMMANDS, app, main
 from oneleader.cli.options import checking
 from oneleader.cli.options.groups import COMMON_FLAGS
-from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.search.options import EngineKind
 from oneleader.spec.builtin import list_builtin_specs
 from tests.paths import PYTHONPATH
@@ -208,16 +205,6 @@ main()
 def test_interrupt_during_imports_prints_no_traceback():
     result = subprocess.run([sys.executable, "-c", INTERRUPT_IMPORT], capture_output=True, text=True, check=False)
     assert (result.returncode, result.stderr) == (130, "")
-
-
-@pytest.mark.parametrize("command", ["check", "prove", "recheck", "generate", "bundle", "compare", "report"])
-def test_jobs_limits_all_work_of_a_command(command, monkeypatch):
-    seen, before = [], DEFAULT_RUN.jobs
-    module = import_module(f"oneleader.cli.{main_module.COMMANDS[command].module}")
-    monkeypatch.setattr(module, "run", lambda _: seen.append(DEFAULT_RUN.jobs))
-    arguments = (command, "raft", *(("--out", "unused") if command in ("generate", "bundle") else ()), "--jobs")
-    assert [run_cli(*arguments, jobs).returncode for jobs in ("77", "0")] == [0, 2]
-    assert (seen, DEFAULT_RUN.jobs) == ([77], before)
 
 
 @pytest.mark.parametrize("command", COMMON_FLAGS)

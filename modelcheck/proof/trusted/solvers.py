@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import contextmanager, nullcontext, suppress
-from dataclasses import field
+from dataclasses import field, replace
 from functools import cache, partial
 from types import SimpleNamespace
 from typing import Any, TypeVar
@@ -199,7 +199,7 @@ def check_interruptibly(solver: Any, run: RunContext, *assumptions: object) -> A
         _thread.running.append(solver.ctx)
         return solver.check(*assumptions)
 
-    with open_z3_pool(run) as pool:
+    with open_z3_pool(replace(run, jobs=1)) as pool:
         return pool.call(check)
 
 
@@ -272,7 +272,7 @@ def z3_values(text: str, seconds: float, run: RunContext = DEFAULT_RUN) -> tuple
     Raises MissingSolverError, or like `run.check`.
     """
     text = text.replace("\n(check-sat)\n", f"\n(check-sat-using {QUANTIFIER_FREE_TACTIC})\n")
-    with open_z3_pool(run) as pool:
+    with open_z3_pool(replace(run, jobs=1)) as pool:
         answer, *values = pool.call(_solve, text, seconds).splitlines() or ["no answer"]
     return answer, values
 

@@ -40,7 +40,7 @@ def run(request: BundleOptions) -> None:
     warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
     with announce(request, PROVING_EQUIVALENCE):
-        generated = emit(protocol, wheel.package, follows=follows)
+        generated = emit(protocol, wheel.package, follows=follows, jobs=request.jobs)
     if not request.version:
         wheel = Wheel(wheel.name, wheel_version(protocol, __version__, generated.files))
     with exit_on_error(str(request.out)):
@@ -65,7 +65,7 @@ def run(request: BundleOptions) -> None:
                 f"{wheel.package}. Update units and imports, or pass --name {old_name}"
             )
     with announce(request, PROVING_GUARANTEES):
-        unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None)
+        unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None, jobs=request.jobs)
     print_warnings([*unmet, *warnings])
     print_discarded(predecessor, is_quiet=request.quiet)
 

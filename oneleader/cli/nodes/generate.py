@@ -47,7 +47,7 @@ def run(request: GenerateOptions) -> None:
     warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
     with announce(request, PROVING_EQUIVALENCE):
-        generated = emit(protocol, name, request.runtime_from, follows)
+        generated = emit(protocol, name, request.runtime_from, follows, request.jobs)
     tests: dict[Path, str] = {}
     steps = None
     if plan is not None:
@@ -63,7 +63,7 @@ def run(request: GenerateOptions) -> None:
         if plan is not None and steps is not None:
             generate_tests.print_test_summary(plan, steps)
     with announce(request, PROVING_GUARANTEES):
-        unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None)
+        unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None, jobs=request.jobs)
     print_warnings([*unmet, *warnings])
     print_discarded(predecessor, is_quiet=request.quiet)
 
@@ -82,21 +82,27 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
         startup = [f"{request.spec}: {warning}" for warning in require_buildable(protocol)]
     held: list[Check] = []
     with announce(request, "model-checking the spec briefly"):
-        safety = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe, on_holds=held.append)
+        safety = list_warnings(
+            protocol, request.spec, refuse_unsafe=request.refuse_unsafe, on_holds=held.append, jobs=request.jobs
+        )
     predecessor = verify_upgrade(request, protocol)
     brief = next(map(shrink_check, protocol.checks), None)
     is_safe = any(shrink_check(check) == brief for check in held)
     with announce(request, "checking which actions and inputs a recovery needs"):
-        requests = warn_about_requests(protocol, request.spec, brief, is_safe=is_safe)
+        requests = warn_about_requests(protocol, request.spec, brief, is_safe=is_safe, jobs=request.jobs)
     return [*startup, *requests, *safety], predecessor
 
 
 def emit(
-    protocol: Protocol, package: str, runtime_from: str | None = None, follows: Follows | None = None
+    protocol: Protocol,
+    package: str,
+    runtime_from: str | None = None,
+    follows: Follows | None = None,
+    jobs: int | None = None,
 ) -> GeneratedPackage:
     """Return the validated files of a package, or print why there are none and exit."""
     with exit_on_error():
-        return build_package(protocol, package, runtime_from, follows)
+        return build_package(protocol, package, runtime_from, follows, jobs=jobs)
 
 
 def print_package_summary(where: Path, spec: Path, protocol: Protocol, emitted: GeneratedPackage) -> None:
@@ -106,7 +112,7 @@ def print_package_summary(where: Path, spec: Path, protocol: Protocol, emitted: 
     print_prose(f"  {emitted.validation_summary}")
 
 
-def warn_about_guarantees(protocol: Protocol, spec: Path, *, is_upgrade: bool) -> list[str]:
+def warn_about_guarantees(protocol: Protocol, spec: Path, *, is_upgrade: bool, jobs: int | None = None) -> list[str]:
     """Return a warning for each guarantee of the runtime that a node of this spec lacks, or that needs an operator."""
-    results = check_spec_obligations(protocol, is_upgrade=is_upgrade)
+    results = check_spec_obligations(protocol, is_upgrade=is_upgrade, jobs=jobs)
     return [f"{spec}: {line}" for line in describe_losses(protocol, results)]

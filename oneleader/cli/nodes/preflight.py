@@ -14,8 +14,8 @@ from oneleader.api.checking import recall_explorations
 from oneleader.cli.output.console import fail, print_prose
 from oneleader.modelcheck.base.budgets import GENERATION_CHECK_SECONDS
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.run import RunContext, make_plain_run
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.checks import Options, explore_within_cpu, run_check
@@ -48,6 +48,7 @@ def list_warnings(
     *,
     refuse_unsafe: bool = False,
     on_holds: Callable[[Check], None] = lambda _: None,
+    jobs: int | None = None,
 ) -> list[str]:
     """Return the warnings about a protocol, with a safety violation last.
 
@@ -55,6 +56,7 @@ def list_warnings(
     user may want to run a broken spec. With `refuse_unsafe`, all checks run, and a violation ends the command.
     `on_holds` receives each check in which the safety properties hold.
     """
+    run = make_plain_run(jobs)
     warnings = list(_warn_about_leadership(protocol, spec))
 
     def conclude(reason: str, command: str) -> list[str]:
@@ -69,7 +71,7 @@ def list_warnings(
         fail(f"--refuse-unsafe: {spec} has no check to run; add `check quick: 3 nodes, ...`")
     for check in checks:
         try:
-            explorations = _explore(protocol, check)
+            explorations = _explore(protocol, check, run)
         except (SpecError, EngineUnavailableError) as error:
             if refuse_unsafe:
                 fail(f"--refuse-unsafe: the check `{check.name}` cannot run ({error}); run `oneleader check {spec}`")
@@ -83,21 +85,21 @@ def list_warnings(
                 f"the check `{check.name}` of {spec} did not finish in time, so it may have missed a violation; "
                 f"run `oneleader check {spec} --check {check.name}`"
             )
-    if (walked := _walk(protocol)) is not None:
+    if (walked := _walk(protocol, run)) is not None:
         return conclude(f"{walked.within}: {walked.property_name}: violated", "check --strict")
-    if (trace := load_violation(protocol, [None], DEFAULT_RUN)) is not None:
+    if (trace := load_violation(protocol, [None], run)) is not None:
         assert trace.violation is not None
         reason = f"{describe_sizes(trace.model)}: {trace.violation.property}: violated after {len(trace)} steps"
         return conclude(reason, "prove")
     return warnings
 
 
-def _walk(protocol: Protocol) -> WalkViolation | None:
+def _walk(protocol: Protocol, run: RunContext) -> WalkViolation | None:
     """Take the random walks of `check`, unless the spec is one of the correct built-in ones."""
     built_in = list_builtin_specs(PROTOCOLS).get(protocol.name)
     if built_in is not None and built_in.read_text(encoding="utf-8") == protocol.source.text:
         return None
-    found = find_walk_violation(protocol, protocol.checks, WalkScope(), Options().with_limits(threads=DEFAULT_RUN.jobs))
+    found = find_walk_violation(protocol, protocol.checks, WalkScope(), Options(Limits(threads=run.jobs, run=run)))
     if found is not None and found.outcome.status is Status.CANCELLED:
         raise KeyboardInterrupt
     return found
@@ -119,16 +121,16 @@ def shrink_check(check: Check) -> Check:
     return replace(check, rows=(replace(row, sizes=(min(row.sizes, key=sum),)),))
 
 
-def _explore(protocol: Protocol, check: Check) -> tuple[Exploration, ...]:
+def _explore(protocol: Protocol, check: Check, run: RunContext) -> tuple[Exploration, ...]:
     """Search briefly for a safety violation in a check. Raises SpecError or EngineUnavailableError."""
-    if earlier := recall_explorations(protocol, check):
+    if earlier := recall_explorations(protocol, check, run.jobs):
         return earlier
     properties = tuple(claim for claim in protocol.properties if claim.kind in CHECKED_BY_EXPLORATION)
     decide = partial(explore_within_cpu, GENERATION_CHECK_SECONDS)
     verdict = run_check(
         replace(protocol, properties=properties),
         check,
-        Options(choice=CHECK_ENGINE),
+        Options(choice=CHECK_ENGINE).with_run(run),
         reuse=is_reuse_enabled(),
         decide=decide,
     )

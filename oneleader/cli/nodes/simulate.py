@@ -66,10 +66,11 @@ def run(request: SimulateOptions) -> None:
     world = build_world(protocol, request, mixed)
     if request.runs < 1:
         fail("--runs: expected 1 or more")
-    files = emit(protocol, PACKAGE, RUNTIME, None if mixed is None else (mixed.succession, True)).files
+    files = emit(protocol, PACKAGE, RUNTIME, None if mixed is None else (mixed.succession, True), request.jobs).files
     if mixed is not None:
         old = mixed.succession.old
-        old_package = emit(old, PACKAGE, RUNTIME, (compare_for_upgrade(protocol, old, mixed.succession.values), True))
+        rollback = compare_for_upgrade(protocol, old, mixed.succession.values)
+        old_package = emit(old, PACKAGE, RUNTIME, (rollback, True), request.jobs)
         world = replace(world, before=OldVersion(old.source, old_package.files, request.begin))
     seeds = range(request.seed, request.seed + request.runs)
     with open_run(request, "simulate", protocol.source.sha256) as context:

@@ -14,7 +14,7 @@ from oneleader.api.checking import recall_explorations
 from oneleader.modelcheck.base.budgets import NEEDS_PROOF_SECONDS, NEEDS_SEARCH_SECONDS
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
+from oneleader.modelcheck.base.run import OutOfTimeError, make_plain_run
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.checks import Options, run_check
@@ -33,7 +33,7 @@ LEADER_INPUTS = frozenset({TRANSFER, GIVE_UP, ADD, REMOVE})
 
 
 def warn_about_requests(
-    protocol: Protocol, spec: Path | str, check: Check | None, *, is_safe: bool = False
+    protocol: Protocol, spec: Path | str, check: Check | None, *, is_safe: bool = False, jobs: int | None = None
 ) -> list[str]:
     """Return a warning for each group of actions and inputs of which a recovery in `check` needs at least one.
 
@@ -44,7 +44,7 @@ def warn_about_requests(
     if not actions and LEADER_INPUTS.issuperset(inputs):
         return []
     claims = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.RECOVERS and not claim.within)
-    needs = _find_needs(protocol, claims, check, is_safe) if claims and check is not None else None
+    needs = _find_needs(protocol, claims, check, is_safe, jobs) if claims and check is not None else None
     if needs is None:
         warnings = [f"{spec}: a node does not run {_describe_actions(actions)}"] if actions else []
         if claims and check is not None and (others := [name for name in inputs if name not in LEADER_INPUTS]):
@@ -62,7 +62,7 @@ def _list_requests(protocol: Protocol, sort: type[OnAction | OnInput]) -> list[s
 
 
 def _find_needs(
-    protocol: Protocol, claims: tuple[Property, ...], check: Check, is_safe: bool
+    protocol: Protocol, claims: tuple[Property, ...], check: Check, is_safe: bool, jobs: int | None
 ) -> tuple[Need, ...] | None:
     """Return what the `recovers` properties need if actions are requests like inputs, or None if that is unknown."""
     handlers = tuple(
@@ -71,12 +71,12 @@ def _find_needs(
     )
     unattended = replace(protocol, handlers=handlers, fairness=None)
     try:
-        earlier = recall_explorations(protocol, check) if handlers == protocol.handlers else None
+        earlier = recall_explorations(protocol, check, jobs) if handlers == protocol.handlers else None
         if earlier and not any(exploration.tested for exploration in earlier):
             return _merge_needs_of(claims, earlier)
-        if is_safe and _is_recovery_proved(unattended, claims, check):
+        if is_safe and _is_recovery_proved(unattended, claims, check, jobs):
             return ()
-        limits = Limits(run=DEFAULT_RUN.within_cpu(NEEDS_SEARCH_SECONDS))
+        limits = Limits(run=make_plain_run(jobs).within_cpu(NEEDS_SEARCH_SECONDS))
         options = Options(limits, EngineOptions(reduced_after=CHECK_THRESHOLD_STATES))
         unattended = replace(unattended, properties=claims)
         explorations = run_check(unattended, check, options, reuse=is_reuse_enabled()).explorations
@@ -94,9 +94,9 @@ def _merge_needs_of(claims: tuple[Property, ...], explorations: tuple[Exploratio
     return merge_needs(need for claim in claims for need in needs.get(claim.name, ()))
 
 
-def _is_recovery_proved(protocol: Protocol, claims: tuple[Property, ...], check: Check) -> bool:
+def _is_recovery_proved(protocol: Protocol, claims: tuple[Property, ...], check: Check, jobs: int | None) -> bool:
     """Return whether schedules without inputs recover if the safety properties hold. This needs no compilation."""
-    prover, run = ScheduleProver(), DEFAULT_RUN.within_cpu(NEEDS_PROOF_SECONDS)
+    prover, run = ScheduleProver(), make_plain_run(jobs).within_cpu(NEEDS_PROOF_SECONDS)
     names = {claim.name for claim in claims}
     with suppress(OutOfTimeError):
         return all(

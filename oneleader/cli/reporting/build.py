@@ -49,7 +49,7 @@ def build_report(
     certify: Certify,
     context: RunContext,
     version: str = __version__,
-    generate: Callable[[Protocol], GeneratedPackage | str] = try_generate_node,
+    generate: Callable[[Protocol, int], GeneratedPackage | str] = try_generate_node,
     report_format: int = FORMAT,
     given: tuple[str, ...] = (),
     author: AuthorInputs = NO_INPUTS,
@@ -72,7 +72,7 @@ def build_report(
     with exit_on_error():
         try:
             context.report("validating the generated code")
-            emitted = generate(protocol)
+            emitted = generate(protocol, context.jobs)
             deployment = None if author.settings is None else _resolve_settings(author.settings, protocol, emitted)
             impossible = find_unavailable_sections(protocol, emitted, report_format, predates_tests=predates_tests)
             subject = Subject(protocol, deployment if report_format >= FIRST_FORMAT_WITH_SUBJECT else None, chosen)

@@ -31,14 +31,14 @@ FIRST_FORMAT_WITH_CONSTANTS = 3
 """Reports in earlier formats have no simulation or comparison for a spec with `given` constants."""
 
 
-def try_generate_node(protocol: Protocol) -> GeneratedPackage | str:
+def try_generate_node(protocol: Protocol, jobs: int | None = None) -> GeneratedPackage | str:
     """Return the generated node, or the reason why it cannot be generated.
 
     Raises:
         MissingSolverError: The SMT solver is not installed.
     """
     try:
-        return generate_and_validate(protocol, "oneleader.runtime")
+        return generate_and_validate(protocol, "oneleader.runtime", jobs=jobs)
     except UnsupportedConstructError as problem:
         return f"code generation does not support {problem}"
     except UnprovableError as problem:
@@ -47,16 +47,16 @@ def try_generate_node(protocol: Protocol) -> GeneratedPackage | str:
         return str(problem)
 
 
-def try_generate_node_as_author(report: Report, protocol: Protocol) -> GeneratedPackage | str:
+def try_generate_node_as_author(report: Report, protocol: Protocol, jobs: int) -> GeneratedPackage | str:
     """Do the same as `try_generate_node`, but only for specs that the release which wrote a report could generate."""
     if report.format == 1 and find_given_constant(protocol) is not None:
         return "code generation did not support `given` constants"
     quorum = find_constant_quorum(protocol)
     if report.made_by.startswith("Oneleader 0.4.0 ") and not report.node and quorum is not None and quorum.kind:
         # That release misread such a quorum, and so rejected correct code.
-        node = try_generate_node(protocol)
+        node = try_generate_node(protocol, jobs)
         return node if isinstance(node, str) else "the generated code could not be proved equivalent to the spec"
-    return try_generate_node(protocol)
+    return try_generate_node(protocol, jobs)
 
 
 def find_unavailable_sections(

@@ -101,7 +101,7 @@ def _tune(
 ) -> None:
     assert protocol.leader is not None
     leaders = ground.sizes[protocol.leader.kind]
-    files = emit(protocol, PACKAGE, "oneleader.runtime").files
+    files = emit(protocol, PACKAGE, "oneleader.runtime", jobs=context.jobs).files
     start_time = time.monotonic()
     try:
         with exit_on_cluster_error(request.on), start_workers(protocol, files, context, request.on) as work:

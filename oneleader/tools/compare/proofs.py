@@ -77,7 +77,7 @@ def prove_sizes(
         on_search()
         if is_required:
             return True
-        is_wanted = is_election_promising(protocol) and not is_violated()
+        is_wanted = is_election_promising(protocol, run.jobs) and not is_violated()
         return is_wanted and refute_by_walks(protocol, [min(nodes)], run) is None
 
     if len(records) == len(sizes) and not is_required:

@@ -204,7 +204,9 @@ def _recall_or_analyze_sizes(
     unproved = [nodes for nodes in counts if proofs.safety.get(nodes, ProofStatus()).status != PROVED]
     # The reader of a report has its proofs, but not the checks that its author has run before.
     held = [
-        n for n in unproved if request.proofs is None and has_held_before(protocol, replace(row, sizes=(counts[n],)))
+        n
+        for n in unproved
+        if request.proofs is None and has_held_before(protocol, replace(row, sizes=(counts[n],)), run.jobs)
     ]
     models = [build_scenario_model(protocol, row, sizes, request.assumptions.given) for sizes in counts.values()]
     goals = frozenset((proof.goal, proof.size) for proof in proofs.recovery)
@@ -314,7 +316,7 @@ def _prove(request: Request, options: Options, preview: Preview) -> Proofs:
 
     def is_violated() -> bool:
         sizes = sizes_of(request.protocol, min(request.nodes))
-        if has_held_before(request.protocol, replace(request.row, sizes=(sizes,))):
+        if has_held_before(request.protocol, replace(request.row, sizes=(sizes,)), options.run.jobs):
             return False
         answer = check_size(request.protocol, request.row, sizes, options).answer
         options.run.report(stage)

@@ -93,7 +93,7 @@ def preview_safety(protocol: Protocol, row: Row, sizes: tuple[int, ...], options
     """Return what a few seconds of searching show about the safety of one size. Raises like `add_safety`."""
     row, safety_only = replace(row, sizes=(sizes,)), drop_liveness(protocol)
     summary = CheckSummary(0, False, "", "none", Answer.UNKNOWN, "", 0.0, safety=SafetyScope())
-    if has_held_before(protocol, row):
+    if has_held_before(protocol, row, options.run.jobs):
         return summary
     if max(sizes) <= SMALL_SIZE:
         last = _search(
@@ -117,7 +117,7 @@ def try_other_founders(
     return summary
 
 
-def has_held_before(protocol: Protocol, row: Row) -> bool:
+def has_held_before(protocol: Protocol, row: Row, jobs: int) -> bool:
     """Return whether an earlier `check` of the spec has covered the one size of this row."""
     checks = (
         check
@@ -125,7 +125,7 @@ def has_held_before(protocol: Protocol, row: Row) -> bool:
         if any(row.sizes[0] in own.sizes and replace(own, sizes=row.sizes) == row for own in check.rows)
     )
     with suppress(SpecError):
-        return any(recall_check(protocol, check, build_default_options(ScheduleProver())) for check in checks)
+        return any(recall_check(protocol, check, build_default_options(ScheduleProver(), jobs)) for check in checks)
     return False
 
 

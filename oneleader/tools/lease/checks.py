@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.results import BoundedResponseResult
 from oneleader.modelcheck.search.checks import Options, run_check
@@ -85,7 +84,7 @@ def run_query(
         UndecidedError: The search stopped early.
     """
     try:
-        options = _make_options(protocol, settings, query).with_run(run.quiet())
+        options = _make_options(protocol, settings, query).with_limits(threads=run.jobs, run=run.quiet())
         verdict = run_check(
             protocol, check_from(query.bounds, protocol, "lease"), options, on_remark=on_remark or (lambda _: None)
         )
@@ -122,7 +121,6 @@ def _make_options(protocol: Protocol, settings: Settings, query: Query) -> Optio
         faults.append("drift")
     timing = parse_timing(", ".join(clauses), protocol, "lease")
     return Options(
-        Limits(threads=DEFAULT_RUN.jobs),
         network=parse_network("reliable", protocol, "lease") if query.is_reliable else None,
         faults=parse_faults(", ".join(faults) or "none", protocol, "lease"),
         only=frozenset({query.property_name}),

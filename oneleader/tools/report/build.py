@@ -85,7 +85,7 @@ def report_of(
     claims = build_claims(evidence, version)
     holds = claims[0].standing.holds
     rates_nodes = holds and node is not None and report_format >= FIRST_FORMAT_WITH_SHARED_EVIDENCE
-    losses = dict(list_losses(protocol, author.baseline)) if rates_nodes else {}
+    losses = dict(list_losses(protocol, author.baseline, run.jobs)) if rates_nodes else {}
     deployment = build_deployment_section(evidence, holds=holds, lost_rejoining=losses.get(Guarantee.REJOIN))
     if deployment is not None and report_format < FIRST_FORMAT_WITH_SUBJECT:
         deployment = remove_later_settings(deployment)

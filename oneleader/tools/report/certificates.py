@@ -88,7 +88,7 @@ def build_certificate(
         with suppress(InvalidViolationError):  # The run must be shown even if no bounds contain it.
             return ProverViolation(replay_violation(text, protocol), text)  # This is what a reader computes.
         return ProverViolation(failure.trace, text)
-    proof = replace(proof.attribute_to(protocol), guarantees=prove_node_guarantees(protocol))
+    proof = replace(proof.attribute_to(protocol), guarantees=prove_node_guarantees(protocol, run.jobs))
     if not proof.is_certifiable:
         share_proof(task, proof, run)
         return None

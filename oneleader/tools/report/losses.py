@@ -15,11 +15,13 @@ from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.report.model import Baseline, Statement, state
 
 
-def list_losses(protocol: Protocol, baseline: Baseline | None) -> Iterator[tuple[Guarantee, Statement]]:
+def list_losses(
+    protocol: Protocol, baseline: Baseline | None, jobs: int | None = None
+) -> Iterator[tuple[Guarantee, Statement]]:
     """Yield each guarantee about which `generate` warns, or which the baseline's nodes have to a greater extent."""
-    results = check_spec_obligations(protocol)
+    results = check_spec_obligations(protocol, jobs=jobs)
     weaker = {name: standing for name, standing in rate_guarantees(results).items() if standing is not Standing.KEPT}
-    earlier = _rate_baseline(baseline) if weaker and baseline and baseline.text != protocol.source.text else {}
+    earlier = _rate_baseline(baseline, jobs) if weaker and baseline and baseline.text != protocol.source.text else {}
     for guarantee, standing in weaker.items():
         loss = state(f"loss.{guarantee.name.lower()}_{standing.name.lower()}")
         if (before := earlier.get(guarantee, Standing.LOST)) not in (standing, Standing.LOST):
@@ -28,9 +30,9 @@ def list_losses(protocol: Protocol, baseline: Baseline | None) -> Iterator[tuple
             yield guarantee, loss
 
 
-def _rate_baseline(baseline: Baseline) -> dict[Guarantee, Standing]:
+def _rate_baseline(baseline: Baseline, jobs: int | None) -> dict[Guarantee, Standing]:
     with suppress(SpecError):  # The text of a baseline is compared even if this version rejects it.
         protocol = check(Source(baseline.name, baseline.text))[0]
         if find_generation_obstacle(protocol) is None:
-            return rate_guarantees(check_spec_obligations(protocol))
+            return rate_guarantees(check_spec_obligations(protocol, jobs=jobs))
     return {}

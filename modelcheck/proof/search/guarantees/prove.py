@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import replace
+from dataclasses import field, replace
 from functools import lru_cache, partial
 
-from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.base.run import RunContext, make_plain_run
 from oneleader.modelcheck.proof.search.guarantees.guesses import list_lease_guesses, list_rejoin_guesses
 from oneleader.modelcheck.proof.search.guarantees.houdini import Attempt, Search
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import PLAIN, find_roles, list_terms
@@ -36,33 +36,49 @@ from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import (
 )
 from oneleader.modelcheck.proof.trusted.solvers import Z3Pool, open_z3_pool
 from oneleader.modelcheck.search.reuse import recall_or_compute
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.source import Source
 
 
-def prove_guarantees(protocol: Protocol, *, with_models: bool = True) -> tuple[GuaranteeResult, ...]:
+@immutable
+class _Request:
+    """A spec to check. Equal specs may differ in their lines, and the number of jobs does not affect the result."""
+
+    protocol: Protocol
+    source: Source
+    jobs: int | None = field(compare=False)
+
+
+def prove_guarantees(
+    protocol: Protocol, *, with_models: bool = True, jobs: int | None = None
+) -> tuple[GuaranteeResult, ...]:
     """Check a spec's obligations for each guarantee. Unless `with_models` is false, also prove the models.
 
     Raises:
         MissingSolverError: Z3 is not installed.
     """
-    results = _check_spec(protocol, protocol.source)
-    return tuple(prove_models(protocol, result) if with_models and not result.unmet else result for result in results)
+    results = _check_spec(_Request(protocol, protocol.source, jobs))
+    return tuple(
+        prove_models(protocol, result, jobs) if with_models and not result.unmet else result for result in results
+    )
 
 
-@lru_cache(maxsize=8)  # `report` both generates and proves. Equal specs may differ in their lines.
-def _check_spec(protocol: Protocol, _source: object) -> tuple[GuaranteeResult, ...]:
+@lru_cache(maxsize=8)  # `report` both generates and proves.
+def _check_spec(request: _Request) -> tuple[GuaranteeResult, ...]:
     def is_final(results: Sequence[GuaranteeResult]) -> bool:
         # Any weaker result may be due to a timeout, and may name a line.
         return not any(result.unmet or result.loss or result.largest for result in results)
 
-    return recall_or_compute(("guarantees", protocol), partial(_prove_obligations, protocol), is_final, DEFAULT_RUN)
+    protocol, run = request.protocol, make_plain_run(request.jobs)
+    return recall_or_compute(("guarantees", protocol), partial(_prove_obligations, protocol, run), is_final, run)
 
 
-def _prove_obligations(protocol: Protocol) -> tuple[GuaranteeResult, ...]:
+def _prove_obligations(protocol: Protocol, run: RunContext) -> tuple[GuaranteeResult, ...]:
     guarantees = list_guarantees(protocol)
     if not guarantees:
         return ()
-    with open_z3_pool() as pool:
+    with open_z3_pool(run) as pool:
         attempts = {Guarantee.REJOIN: _try(protocol, Guarantee.REJOIN, partial(_prove_rejoin, pool, protocol))}
         if Guarantee.EXCLUSIVE in guarantees:
             attempts[Guarantee.EXCLUSIVE], attempts[Guarantee.REJOIN] = _prove_lease_beside(

@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache, partial
 
-from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext, make_plain_run
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes
 from oneleader.modelcheck.proof.search.inferred_clauses import LEARNED_ROLE
 from oneleader.modelcheck.proof.search.recovery.goals import is_provable, prove_goal
@@ -107,18 +107,18 @@ def supports_recovery(proof: Proof, wanted: ProofOptions) -> bool:
     return not find_unsupported(proof.protocol, wanted.network or proof.original.network)
 
 
-def is_election_promising(protocol: Protocol) -> bool:
+def is_election_promising(protocol: Protocol, jobs: int) -> bool:
     """Return whether an election goal could be proved if the spec's safety properties were. This is only a guess."""
     if find_unsupported(protocol, protocol.network):
         return False
-    setting = make_untimed_setting(protocol, LEMMA_SIZE)
+    setting, run = make_untimed_setting(protocol, LEMMA_SIZE), make_plain_run(jobs)
     names = [claim.name for claim in protocol.properties]
     with suppress(UnprovableError):
         quantified = replace(setting, quantified=True)
         lemmas = [lemma for lemma in parse_candidates(setting, about_tokens=True) if lemma.name == TOKEN_LEMMA]
-        lemmas += derive_lemmas(quantified, build_invariant(quantified, names), about_tokens=False)
+        lemmas += derive_lemmas(quantified, build_invariant(quantified, names), about_tokens=False, run=run)
         claims = (*build_invariant(setting, names).claims, *(to_claim(setting, lemma) for lemma in lemmas))
-        return is_provable(setting, claims, CAN_ELECT_OR_HAS_LEADER, QUERY_SECONDS)
+        return is_provable(setting, claims, CAN_ELECT_OR_HAS_LEADER, QUERY_SECONDS, run)
     return False
 
 

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext, make_plain_run
 from oneleader.modelcheck.liveness.reference.recovers import holds
 from oneleader.modelcheck.proof.search.inference.sampled_states import sample_initial_models, sample_reachable_states
 from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate, claim_from_expression
@@ -58,7 +58,7 @@ def derive_lemmas(
 
 
 def select_inductive(
-    setting: Setting, invariant: Invariant, candidates: Sequence[StatePredicate]
+    setting: Setting, invariant: Invariant, candidates: Sequence[StatePredicate], jobs: int
 ) -> list[StatePredicate]:
     """Return the candidates that are inductive together, relative to an invariant that is known to hold.
 
@@ -67,7 +67,7 @@ def select_inductive(
     kinds = dict.fromkeys(kind_of(variable.type) for variable in find_founder_variables(setting.protocol))
     founded = conjunction(disjunction(map(make_founders_set(kind).has, setting.processes[kind])) for kind in kinds)
     check_encoding(setting)
-    with open_z3_pool() as pool:
+    with open_z3_pool(make_plain_run(jobs)) as pool:
         return confirm_lemmas(pool, setting, invariant, list(candidates), (Goal("has-founder", "", founded),))
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.base.run import make_plain_run
 from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.proof.trusted.encoding_check.check import check_encoding
 from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
@@ -90,8 +91,8 @@ def iter_gaps(pool: Z3Pool, queries: Sequence[Query], seconds: float) -> Iterato
                 future.cancel()
 
 
-def prove_models(protocol: Protocol, result: GuaranteeResult) -> GuaranteeResult:
+def prove_models(protocol: Protocol, result: GuaranteeResult, jobs: int | None) -> GuaranteeResult:
     files = build_general_obligations(protocol, result.guarantee)
-    with open_z3_pool() as pool:
+    with open_z3_pool(make_plain_run(jobs)) as pool:
         gap = next(iter_gaps(pool, [Query(file, tuple(map(Gap, file.goals))) for file in files], SECONDS), None)
     return result if gap is None else replace(result, unmet=gap.text)
