@@ -17,6 +17,7 @@ from oneleader.modelcheck.semantics import handlers, reference
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.initial_states import pick_given_values
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State, Step, StepKind
+from oneleader.modelcheck.semantics.random_runs import draw_value
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.result import SourceMismatchError, report_mismatch
 from oneleader.spec import protocol as ir
@@ -96,20 +97,22 @@ class _Walk:
         )
 
     def _draw(self, type_: types.Type, name: Name, state: ProcessState) -> types.Value:
-        """Return a value of a type, often one that the process holds, because guards compare a field with those."""
+        """Return a value of a type. Prefer numbers that the process holds, because guards compare fields to them."""
         rng, model = self._rng, self._original
         variables = zip(model.kinds[name.kind].variables, state.values, strict=True)
         held = [
-            value for item, value in variables if item.type == type_ and (name.kind, item.name) not in self._counters
+            value
+            for item, value in variables
+            if item.type == type_ and isinstance(value, int) and (name.kind, item.name) not in self._counters
         ]
-        if isinstance(type_, types.NatType | types.OptionType) and types.is_nat(type_):
-            value = rng.choice(held or [0])
-            return value if value is not None and rng.random() < 0.8 else max((value or 0) + rng.choice((-1, 1)), 0)
-        if isinstance(type_, types.SetType):
-            return frozenset(number for number in range(model.size(type_.of.kind)) if rng.random() < 0.5)
-        if isinstance(type_, types.IntType):
-            return rng.choice([*held, rng.randint(type_.low, type_.high)])
-        return rng.choice(reference.enumerate_values(model, type_))
+
+        def draw_number(range_: types.IntType | None) -> int:
+            if range_ is not None:
+                return rng.choice([*held, rng.randint(range_.low, range_.high)])
+            number = rng.choice(held or [0])
+            return number if rng.random() < 0.8 else max(number + rng.choice((-1, 1)), 0)
+
+        return draw_value(model, type_, rng, draw_number, none_share=0.2)
 
     def _take(self, step: Step, name: Name) -> bool:
         """Take a step in all models, and return whether they can go on together."""
