@@ -33,13 +33,11 @@ SHIPPED = {
     "protocols/ring": "3 nodes, channel <= 1",
     "protocols/lock_service": "2 clients, 1 lock_service, 1 storage, last_token <= 1, channel <= 1",
 }
+TEXTS = {path.stem: path.read_text(encoding="utf-8") for path in sorted((SPECS / "broken").glob("*.elect"))}
 BROKEN = {
-    path.stem: row
-    for path in sorted((SPECS / "broken").glob("*.elect"))
-    for row in ["2 nodes, term <= 1"]
-    if "\ntimed" not in path.read_text(encoding="utf-8")
-    and "term: nat" in path.read_text(encoding="utf-8")
-    and "votes: nat" not in path.read_text(encoding="utf-8")
+    name: "2 nodes, term <= 1" + (", stored <= 1" if "stored <= " in text else "")
+    for name, text in TEXTS.items()
+    if "\ntimed" not in text and "term: nat" in text and "votes: nat" not in text
 }
 ALL = {**SHIPPED, **{f"broken/{name}": row for name, row in BROKEN.items()}}
 
