@@ -47,6 +47,8 @@ THERE = [case for case in CASES if case not in NOT_THERE and case not in REFUSED
 TABLE = read()
 HARD = {"ballot_not_unique", "lock_without_fence", "prevotes_counted"}
 """The specs that the search does not prove even when they are corrected, so their invariants may be incomplete."""
+NEEDS_FEW_HYPOTHESES = {"stale_candidate_wins"}
+"""The specs with a goal that Z3 decides only after the prover has selected its hypotheses."""
 
 
 def tag(case: tuple[str, int | None]) -> str:
@@ -109,6 +111,9 @@ def test_helper_invariant_proves_fixed_spec(name: str) -> None:
     """So it is the flaw, and nothing else, for which the proof of the broken spec fails."""
     text = mended_text(name) + "\n" + "".join(clauses_for(name))
     protocol = check(Source(f"{name}.elect", text))[0]
+    if name in NEEDS_FEW_HYPOTHESES:
+        assert prove(protocol, ProofOptions(SIZES, search=False)).proved
+        return
     for size in SIZES:
         asked = asked_of(protocol, size)
         texts = {key: asked.text(key) for key in (*asked.asked, *asked.quorums)}
