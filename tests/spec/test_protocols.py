@@ -33,8 +33,8 @@ QUICK_ONLY = {
     *("etcd_raft", "hashicorp_raft", "nats_raft", "priority", "production_register", "zookeeper_epochs"),
 }
 """Those with no larger check."""
-RECOVERY_IS_PROVED = {"paxos", "prevote", "production_members"}
-"""The specs whose full check needs a recovery proof, as the command line uses, to finish in reasonable time."""
+RECOVERY_IS_PROVED = {"quick": {"production_register"}, "full": {"paxos", "prevote", "production_members"}}
+"""For each check, the specs that need a recovery proof, as the command line uses, to finish in reasonable time."""
 WITHOUT_TOKENS = {"bully_timed": "one_coordinator", "redlock": "one_works"}
 """Elections after which nobody has a number to lead with, and the property that says that one leads."""
 
@@ -46,7 +46,7 @@ def names() -> list[str]:
 def verdict(name: str, check: str, engine: EngineKind = EngineKind.AUTO) -> Verdict:
     protocol, _ = load(PROTOCOLS / f"{name}.elect")
     (wanted,) = (found for found in protocol.checks if found.name == check)
-    prover = ScheduleProver() if check == "full" and name in RECOVERY_IS_PROVED else None
+    prover = ScheduleProver() if name in RECOVERY_IS_PROVED[check] else None
     return run_check(protocol, wanted, Options(Limits(threads=2), EngineOptions(engine), recovery_prover=prover))
 
 
