@@ -13,6 +13,7 @@ from typing import NamedTuple
 from oneleader.modelcheck.semantics.evaluate import apply_operator
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.input_flow import Place, iter_bindings, iter_flows, iter_sources
+from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.traversal import find_nodes, walk_with_callees
 from oneleader.spec.types import MAX_NUMBER, is_nat
 
@@ -30,7 +31,7 @@ class Thresholds(NamedTuple):
 def find_argument_thresholds(protocol: ir.Protocol, parameter: ir.Local) -> Thresholds | None:
     """Return the constants with which an argument is compared, or None if anything else depends on its value."""
     flow = _Flow(protocol, parameter)
-    if flow.is_value_used():
+    if flow.is_value_used() or flow.is_compared_implicitly():
         return None
     in_handlers = flow.list_thresholds(protocol.handlers)
     everywhere = flow.list_thresholds((protocol.handlers, protocol.definitions, protocol.properties, protocol.leader))
@@ -76,6 +77,18 @@ class _Flow:
             *(local.identity for item in protocol.procedures for local in item.parameters if not is_nat(local.type)),
         }
         return any(map(self._is_reached, used)) or not ranged.isdisjoint(self._reached)
+
+    def is_compared_implicitly(self) -> bool:
+        """Return whether a property can tell two values of one interval apart without an operator.
+
+        A `step` property applies only if a variable changes. Two equal messages may count as one, and so form no pair.
+        """
+        steps = (claim for claim in self._protocol.properties if claim.kind is ir.PropertyKind.STEP)
+        compared: set[Place] = {place for claim in steps for place in reads_of_step(self._protocol, claim)}
+        for node in find_nodes(self._code, ir.MessageQuantification):
+            if node.later is not None and node.later[0] == node.message:
+                compared.update(local.identity for local in node.parameters)
+        return not compared.isdisjoint(self._reached)
 
     def list_thresholds(self, code: object) -> frozenset[int] | None:
         """Return what some code compares the argument with, or None unless these are all constants."""

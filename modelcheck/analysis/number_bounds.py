@@ -29,7 +29,7 @@ from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import find_nodes, find_reads, walk_with_callees
+from oneleader.spec.traversal import find_nodes, walk_with_callees
 from oneleader.spec.types import IntType, Type, find_numeric_type, is_nat
 
 Key = TypeVar("Key")
@@ -109,12 +109,7 @@ def _choose_arguments(place: tuple[str, str], cap: int, ranges: _Ranges) -> tupl
     # Otherwise a threshold lies beyond a bound, and only the largest argument shows that a run is cut short there.
     covered = thresholds.in_handlers if ranges.limits.keys().isdisjoint(uses.variables) else thresholds.everywhere
     is_worthwhile = cap > MAX_TRIED_THRESHOLD + 1 and cap > max(covered, default=0)
-    centers = thresholds.everywhere
-    steps = tuple(claim for claim in protocol.properties if claim.kind is ir.PropertyKind.STEP)
-    if not find_reads(protocol, steps).isdisjoint(find_uses(protocol, parameter, ()).variables):
-        # A `step` property applies whenever a copy changes, so each interval needs two values.
-        centers |= {threshold + 1 for threshold in centers}
-    return list_values_around(centers, cap) if is_worthwhile else ()
+    return list_values_around(thresholds.everywhere, cap) if is_worthwhile else ()
 
 
 def list_caps_of_checks(protocol: Protocol) -> list[Caps]:

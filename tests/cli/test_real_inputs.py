@@ -283,3 +283,26 @@ def test_bound_finds_process_type_of_its_input():
 def test_step_property_sees_change_above_the_last_threshold(run, bounds):
     body = "input lag(ms: nat): lsn := ms\nstep drops: forall n in node: n.lsn > 20 implies next(n.lsn) <= 20"
     assert run("check", body, bounds, "--nodes", "1", "--engine", "python").returncode == VIOLATED
+
+
+TOLD_APART = {
+    "pair of messages": """message m(v: nat)
+input f(x: nat) if x > 20: send m(x) to self
+on m(v) from p: pass
+safety single: forall m(a) from p to q beside m(c): false
+check c: 1 node, f.x <= 23""",
+    "maximum": """    limit: nat = 25
+input f(x: nat) if x >= 20: limit := max(limit, x)
+step small: next(limit) < 20
+check c: 1 node, f.x <= 30""",
+    "bound below the threshold": """    limit: nat = 0
+input f(x: nat) if x < 20: limit := x
+step large: next(limit) > 20
+check c: 1 node, f.x <= 30, limit <= 5""",
+}
+
+
+@pytest.mark.parametrize("case", TOLD_APART)
+def test_property_can_tell_apart_arguments_between_two_thresholds(case):
+    protocol = api.parse(f"protocol p\nprocess node:\n    idle: bool = true\n{TOLD_APART[case]}\n")
+    assert api.check(protocol).exit_status == VIOLATED
