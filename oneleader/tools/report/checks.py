@@ -6,8 +6,8 @@ from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.render.report import describe_bounds, format_exploration
 from oneleader.modelcheck.search.answers import describe_tested
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
-from oneleader.tools.report.model import CheckSection, ExplorationRow, Point
-from oneleader.tools.report.phrases import describe_sizes, join_statements
+from oneleader.tools.report.model import CheckSection, ExplorationRow, Point, state
+from oneleader.tools.report.phrases import count_founders, describe_count, describe_sizes, join_statements
 
 
 def build_check_section(verdict: Verdict) -> CheckSection:
@@ -26,10 +26,12 @@ def _summarize_exploration(exploration: Exploration) -> ExplorationRow:
     # The statistics of an incomplete search depend on the machine, so they are omitted.
     is_complete = exploration.outcome is not None and exploration.outcome.status in (Status.EXHAUSTED, Status.VIOLATION)
     lines = [line[4:] for line in format_exploration(exploration, measured=False)][2:] if is_complete else []
+    scope = [describe_sizes(protocol, [exploration.model.sizes]), describe_bounds(exploration.model)]
+    if (count := count_founders(exploration.model)) is not None:
+        # With a kind of its own, `Wording.restrict` can omit this from the reports of releases that lacked it.
+        scope.insert(1, state("count.founders", founders=describe_count(count, "founder")))
     return ExplorationRow(
-        sizes=join_statements(
-            "commas", [describe_sizes(protocol, [exploration.model.sizes]), describe_bounds(exploration.model)]
-        ),
+        sizes=join_statements("commas", scope),
         answer=exploration.answer.value,
         reason=exploration.reason,
         figures=tuple(lines),

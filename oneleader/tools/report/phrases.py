@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 
 from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.renaming import are_all_founders
+from oneleader.spec.analysis.founders import founders_among
 from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
@@ -111,28 +113,41 @@ def _describe_size(protocol: Protocol, sizes: Sizes, overrides: dict[int, Statem
     return join_statements("and", many or alone)
 
 
-def describe_bounded_sizes(protocol: Protocol, explorations: Sequence[Exploration], form: str = "count.within") -> Text:
+def describe_bounded_sizes(
+    protocol: Protocol, explorations: Sequence[Exploration], form: str = "count.within", *, is_example: bool = False
+) -> Text:
     """Describe sizes with their bounds: `3 nodes within term <= 3; 4 and 5 nodes within term <= 2`.
 
-    Bounds are omitted if the search never reached them. `form` is the kind of statement that adds them.
+    Bounds are omitted if no search reached them. `form` is the kind of statement that adds them. The founders are named
+    unless all nodes are founders, or the result `is_example` of a run, which claims nothing about other runs.
     """
-    by_bounds: dict[str, list[Sizes]] = {}
-    for exploration in _drop_subsumed(explorations):
-        reached = exploration.outcome is None or bool(exploration.outcome.reached)
-        by_bounds.setdefault(describe_bounds(exploration.model) if reached else "", []).append(exploration.model.sizes)
-    described = ((bounds, describe_sizes(protocol, sizes)) for bounds, sizes in by_bounds.items())
-    return join_statements(
-        "semicolons", [state(form, sizes=sizes, bounds=bounds) if bounds else sizes for bounds, sizes in described]
-    )
+    founders = [None if is_example else count_founders(search.model) for search in explorations]
+
+    def is_subsumed(index: int, by: int) -> bool:
+        return founders[by] in (None, founders[index]) and _is_within(explorations[index].model, explorations[by].model)
+
+    groups: dict[tuple[int | None, str], list[Sizes]] = {}
+    for index, search in enumerate(explorations):
+        wider = [other for other in range(len(explorations)) if is_subsumed(index, other)]
+        # Searches that subsume each other differ in their constants, and the first one stands for all of them.
+        if wider[0] == index and all(is_subsumed(other, index) for other in wider):
+            outcomes = (explorations[other].outcome for other in wider)
+            is_bounded = any(outcome is None or outcome.reached for outcome in outcomes)
+            bounds = describe_bounds(search.model) if is_bounded else ""
+            groups.setdefault((founders[index], bounds), []).append(search.model.sizes)
+    parts = []
+    for (count, bounds), sizes in groups.items():
+        text = describe_sizes(protocol, sizes)
+        if count is not None:
+            text = state("count.with_founders", sizes=text, founders=describe_count(count, "founder"))
+        parts.append(state(form, sizes=text, bounds=bounds) if bounds else text)
+    return join_statements("semicolons", parts)
 
 
-def _drop_subsumed(explorations: Sequence[Exploration]) -> Iterator[Exploration]:
-    """Yield the explorations that no other one subsumes. Of equal ones, only the first is yielded."""
-    for index, exploration in enumerate(explorations):
-        others = (*explorations[:index], *explorations[index + 1 :])
-        wider = (other for other in others if _is_within(exploration.model, other.model))
-        if not any(not _is_within(other.model, exploration.model) or other in explorations[:index] for other in wider):
-            yield exploration
+def count_founders(model: Model) -> int | None:
+    """Return the number of founders, or None if all processes are founders or the spec has none."""
+    kinds = (kind for kind in model.kinds if not are_all_founders(model, kind))
+    return next((len(founders_among(model.protocol, kind) or ()) for kind in kinds), None)
 
 
 def _is_within(model: Model, other: Model) -> bool:

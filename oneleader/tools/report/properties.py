@@ -127,10 +127,10 @@ def _determine_verdict(evidence: Evidence, name: str) -> _PropertyVerdict:
         matching = [item for item, outcome in results if outcome.result is result]
         if matching:
             # A witness stays valid whatever the other searches found, so it needs no caveats.
-            remarks = [] if result is Result.WITNESSED else list(_list_caveats(protocol, name, matching, results))
-            return _PropertyVerdict(
-                result.value, describe_bounded_sizes(protocol, matching, "count.in_parentheses"), remarks
-            )
+            is_example = result is Result.WITNESSED
+            remarks = [] if is_example else list(_list_caveats(protocol, name, matching, results))
+            scope = describe_bounded_sizes(protocol, matching, "count.in_parentheses", is_example=is_example)
+            return _PropertyVerdict(result.value, scope, remarks)
     return _PropertyVerdict(Result.UNDECIDED.value, "", [])
 
 

@@ -12,16 +12,19 @@ from oneleader import api
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof, Round, Strategy
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
-from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.models import build_models
+from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.report import claims, phrases
+from oneleader.tools.report.checks import build_check_section
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.guarantees import list_lease_terms, list_runtime_assumptions
 from oneleader.tools.report.model import ClaimStatus
+from oneleader.tools.report.properties import list_property_results
 from oneleader.tools.report.wording import load_wording
 from tests.golden import assert_golden
 from tests.recipes.recipes_support import edit_production
@@ -197,6 +200,35 @@ def test_subsumed_searches_are_not_listed() -> None:
     assert [model.sizes for model in models] == [(3,), (3,), (4,), (5,)]
     assert describe_bounded_sizes(RAFT, searches) == "3 nodes within term <= 3; 4 and 5 nodes within term <= 2"
     assert describe_bounded_sizes(RAFT, (searches[0], searches[0])) == "3 nodes within term <= 2"
+
+
+def check_evidence(text):
+    protocol = api.parse(f"protocol p\nprocess node:\n    n: nat = 0\n{text}\n")
+    options = Options(choice=EngineOptions(EngineKind.PYTHON))
+    return Evidence(protocol, (run_check(protocol, protocol.checks[0], options),))
+
+
+@pytest.mark.parametrize(
+    ("rows", "scope"),
+    [
+        (["3 nodes, 1 founders"], "3 nodes with 1 founder"),
+        (["2, 3 nodes, 2 founders"], "2 nodes; 3 nodes with 2 founders"),
+        (["3 nodes, 1 founders", "3 nodes, 2 founders"], "3 nodes with 1 founder; 3 nodes with 2 founders"),
+        (["3 nodes, 1 founders", "3 nodes"], "3 nodes"),
+    ],
+)
+def test_claim_names_the_founders_unless_all_nodes_are(rows, scope):
+    text = "    durable members: set of node = founders\naction go if self in members: n := 1\nsafety low: n < 2\n"
+    evidence = check_evidence("\n    ".join([f"{text}check c:", *rows]))
+    assert f"for {scope}, " in first(evidence)[1]
+    assert in_words(list_property_results)(evidence)[-1].where == scope
+    assert any("founder" in row.sizes for row in in_words(build_check_section)(evidence.verdicts[0]).explored)
+
+
+@pytest.mark.parametrize("guard", ["fast", "not fast"])
+def test_claim_names_a_bound_that_only_some_constants_reach(guard):
+    text = f"    given fast: bool\naction go if {guard}: n := n + 1\nsafety low: n < 5\ncheck c: 2 nodes, n <= 2"
+    assert "n <= 2" in first(check_evidence(text))[1]
 
 
 def list_kinds(evidence: Evidence) -> list[str]:

@@ -127,3 +127,10 @@ def test_released_report_holds_although_its_unfinished_check_now_finishes(tmp_pa
     assert stored.report.checks[0].answer == "unknown"
     status, output = check_report(stored.text, tmp_path)
     assert status == 0, output
+
+
+@pytest.mark.parametrize(("name", "expected"), [("all-founders", 0), ("one-founder", 1)])
+def test_report_that_omits_the_founders_holds_only_if_it_checked_all_nodes_as_founders(name, expected, tmp_path):
+    """Both are from release 0.6.0, and check three nodes with one founder. The first checks three founders too."""
+    status, output = check_report(read_fixture(f"report-v6-{name}"), tmp_path)
+    assert status == expected, output
