@@ -44,6 +44,13 @@ def list_values_around(thresholds: frozenset[int], cap: int) -> tuple[int, ...]:
     return tuple(sorted(value for value in values if 0 <= value <= min(cap, MAX_NUMBER)))
 
 
+def _needs_progress(claim: ir.Property) -> bool:
+    """Return whether a property may rely on fairness."""
+    if claim.kind is ir.PropertyKind.STAYS:
+        return claim.quorum_of is None
+    return claim.kind is ir.PropertyKind.LEADS_TO or claim.within is not None
+
+
 class _Flow:
     """The places that receive an argument, including the locals of properties."""
 
@@ -82,7 +89,10 @@ class _Flow:
         """Return whether a property can tell two values of one interval apart without an operator.
 
         A `step` property applies only if a variable changes. Two equal messages may count as one, and so form no pair.
+        Fairness counts only the steps that change the state, so it compares every copy in a variable or a message.
         """
+        if any(map(_needs_progress, self._protocol.properties)) and any(isinstance(p, tuple) for p in self._reached):
+            return True
         steps = (claim for claim in self._protocol.properties if claim.kind is ir.PropertyKind.STEP)
         compared: set[Place] = {place for claim in steps for place in reads_of_step(self._protocol, claim)}
         for node in find_nodes(self._code, ir.MessageQuantification):

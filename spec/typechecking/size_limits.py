@@ -136,7 +136,7 @@ def check_argument_counts(protocol: Protocol, sizes: tuple[int, ...], caps: Caps
         if (combinations := caps.count_calls(handler.kind, event, counts.__getitem__)) > MAX_INPUT_COMBINATIONS:
             message = f"`{event.name}` has {combinations:,} possible combinations of arguments in this check"
             bounds = ", ".join(f"{event.qualify(item)} <= 2" for item in event.parameters if is_nat(item.type))
-            fix = f"compare a `nat` only with constants, or add `{bounds}` to the check"
+            fix = f"store only the result of comparing a `nat` with a constant, or add `{bounds}` to the check"
             fix = fix if bounds else "check fewer processes"
             help = f"the checker tries every combination, so {fix}; `oneleader prove` covers all values"
             yield Diagnostic("E0109", message, handler.span, f"expected at most {MAX_INPUT_COMBINATIONS:,}", help)
