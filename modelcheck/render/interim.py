@@ -14,7 +14,8 @@ from oneleader.modelcheck.semantics.model import Model
 def describe_walks(walked: Sequence[Model], searches: Sequence[Exploration]) -> list[str]:
     """Return a line for the widest bounds with which each size was walked, unless a search has covered them."""
     covered = {_name_scope(search.model) for search in searches if search.is_safe}
-    widest = {model.sizes: _name_scope(model) for model in walked}  # The raised bounds come last.
+    # The raised bounds come last.
+    widest = {(model.sizes, _name_omitted_faults(model)): _name_scope(model) for model in walked}
     constants = " with some values of the constants" if any(model.given for model in walked) else ""
     scopes = _merge_scopes(scope for scope in widest.values() if scope not in covered)
     return [f"{scope}: safety, in random walks{constants}" for scope in scopes]
@@ -40,7 +41,18 @@ def describe_interim(planned: Sequence[Model], passed: Sequence[Exploration], wa
 
 
 def _name_scope(model: Model) -> tuple[str, str]:
-    return describe_sizes_without_given(model), describe_bounds(model)
+    return describe_sizes_without_given(model), describe_bounds(model) + _name_omitted_faults(model)
+
+
+def _name_omitted_faults(model: Model) -> str:
+    """Name the faults of the spec that a model lacks, except for those that all its properties exclude anyway."""
+    protocol = model.protocol
+    exclusions = {claim.name: claim.without for claim in protocol.properties}
+    kinds = {fault.kind for fault in protocol.faults if fault.up_to != 0} - {fault.kind for fault in model.faults}
+    if model.only is not None:
+        kinds = {kind for kind in kinds if any(kind not in exclusions.get(name, ()) for name in model.only)}
+    names = [name for name in protocol.network.faults if name not in model.network.faults]
+    return "".join(f", without {name}" for name in (*names, *sorted(kind.value for kind in kinds)))
 
 
 def _merge_scopes(scopes: Iterable[tuple[str, str]]) -> list[str]:
