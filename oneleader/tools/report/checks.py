@@ -7,7 +7,7 @@ from oneleader.modelcheck.render.report import describe_bounds, format_explorati
 from oneleader.modelcheck.search.answers import describe_tested
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.tools.report.model import CheckSection, ExplorationRow, Point, state
-from oneleader.tools.report.phrases import count_founders, describe_count, describe_sizes, join_statements
+from oneleader.tools.report.phrases import describe_founders, describe_sizes, find_founders, join_statements
 
 
 def build_check_section(verdict: Verdict) -> CheckSection:
@@ -27,9 +27,9 @@ def _summarize_exploration(exploration: Exploration) -> ExplorationRow:
     is_complete = exploration.outcome is not None and exploration.outcome.status in (Status.EXHAUSTED, Status.VIOLATION)
     lines = [line[4:] for line in format_exploration(exploration, measured=False)][2:] if is_complete else []
     scope = [describe_sizes(protocol, [exploration.model.sizes]), describe_bounds(exploration.model)]
-    if (count := count_founders(exploration.model)) is not None:
+    if (founders := find_founders(exploration.model)) is not None:
         # With a kind of its own, `Wording.restrict` can omit this from the reports of releases that lacked it.
-        scope.insert(1, state("count.founders", founders=describe_count(count, "founder")))
+        scope.insert(1, state("count.founders", founders=describe_founders(founders)))
     return ExplorationRow(
         sizes=join_statements("commas", scope),
         answer=exploration.answer.value,

@@ -13,7 +13,7 @@ from oneleader.modelcheck.liveness.models.bounded_response_model import has_stri
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.premises import find_unmet_premises
 from oneleader.modelcheck.search.verdict import Result, UnmetPremise, collect_needs
-from oneleader.spec.protocol import OnInput, Property, PropertyKind, Protocol
+from oneleader.spec.protocol import Network, OnInput, Property, PropertyKind, Protocol
 from oneleader.tools.report.claims import (
     describe_proof_environment,
     disclaim_full_links,
@@ -32,7 +32,7 @@ from oneleader.tools.report.model import (
     Statement,
     state,
 )
-from oneleader.tools.report.phrases import describe_conditions, describe_environment, quote_names
+from oneleader.tools.report.phrases import NETWORK_FAULTS, describe_conditions, describe_environment, quote_names
 from oneleader.tools.report.properties import PROVED, REACHABLE
 
 CLAIMED_KINDS = frozenset(kind.value for kind in PropertyKind) - {PropertyKind.INVARIANT.value}
@@ -129,7 +129,8 @@ def _describe_environment(evidence: Evidence, row: PropertyRow) -> Statement | N
     ]
     faults = [fault for fault in models[0].faults if all(fault in model.faults for model in models)]
     faults = [fault for fault in faults if fault.kind not in claim.without]
-    return describe_environment(models[0].network, faults, timed=protocol.timed)
+    network = Network(*(all(name in model.network.faults for model in models) for name in NETWORK_FAULTS))
+    return describe_environment(network, faults, timed=protocol.timed)
 
 
 def _iter_conditions(evidence: Evidence, row: PropertyRow) -> Iterator[Statement]:

@@ -18,6 +18,8 @@ from oneleader.tools.report.model import Statement, Text, state
 
 Sizes = tuple[int | None, ...]
 """The number of processes of each type, in the spec's order. None means any number."""
+Founders = int | tuple[str, ...]
+"""The number of founders, or their names if the processes are ordered, because each choice then has its own search."""
 NETWORK_FAULTS = ("loss", "duplication", "reordering")
 
 
@@ -121,33 +123,42 @@ def describe_bounded_sizes(
     Bounds are omitted if no search reached them. `form` is the kind of statement that adds them. The founders are named
     unless all nodes are founders, or the result `is_example` of a run, which claims nothing about other runs.
     """
-    founders = [None if is_example else count_founders(search.model) for search in explorations]
+    founders = [None if is_example else find_founders(search.model) for search in explorations]
 
     def is_subsumed(index: int, by: int) -> bool:
         return founders[by] in (None, founders[index]) and _is_within(explorations[index].model, explorations[by].model)
 
-    groups: dict[tuple[int | None, str], list[Sizes]] = {}
+    groups: dict[tuple[Founders | None, str], list[Sizes]] = {}
     for index, search in enumerate(explorations):
         wider = [other for other in range(len(explorations)) if is_subsumed(index, other)]
         # Searches that subsume each other differ in their constants, and the first one stands for all of them.
         if wider[0] == index and all(is_subsumed(other, index) for other in wider):
-            outcomes = (explorations[other].outcome for other in wider)
+            outcomes = (explorations[other].outcome for other in ([index] if is_example else wider))
             is_bounded = any(outcome is None or outcome.reached for outcome in outcomes)
             bounds = describe_bounds(search.model) if is_bounded else ""
             groups.setdefault((founders[index], bounds), []).append(search.model.sizes)
     parts = []
-    for (count, bounds), sizes in groups.items():
+    for (own_founders, bounds), sizes in groups.items():
         text = describe_sizes(protocol, sizes)
-        if count is not None:
-            text = state("count.with_founders", sizes=text, founders=describe_count(count, "founder"))
+        if own_founders is not None:
+            text = state("count.with_founders", sizes=text, founders=describe_founders(own_founders))
         parts.append(state(form, sizes=text, bounds=bounds) if bounds else text)
     return join_statements("semicolons", parts)
 
 
-def count_founders(model: Model) -> int | None:
-    """Return the number of founders, or None if all processes are founders or the spec has none."""
-    kinds = (kind for kind in model.kinds if not are_all_founders(model, kind))
-    return next((len(founders_among(model.protocol, kind) or ()) for kind in kinds), None)
+def find_founders(model: Model) -> Founders | None:
+    """Return the founders of a model, or None if all processes are founders or the spec has none."""
+    for kind in model.protocol.kinds:
+        if not are_all_founders(model, kind.name):
+            numbers = sorted(founders_among(model.protocol, kind.name) or ())
+            return tuple(f"{kind.name}{number + 1}" for number in numbers) if kind.ordered else len(numbers)
+    return None
+
+
+def describe_founders(founders: Founders) -> Statement:
+    if isinstance(founders, int):
+        return describe_count(founders, "founder")
+    return state("count.named_founders", count=describe_founders(len(founders)), names=founders)
 
 
 def _is_within(model: Model, other: Model) -> bool:

@@ -154,6 +154,9 @@ def _list_caveats(
     if tested:
         yield state(TESTED_REMARK, sizes=describe_sizes(protocol, [search.model.sizes for search in tested]))
     omitted = {fault.kind.value for search in matching for fault in protocol.faults if fault not in search.model.faults}
+    omitted |= {
+        name for search in matching for name in protocol.network.faults if name not in search.model.network.faults
+    }
     stated = {word for _, result in results for word in result.without}
     if omitted - stated:
         yield state("remark.checked_without", faults=tuple(sorted(omitted - stated)))

@@ -19,7 +19,7 @@ from oneleader.modelcheck.search.verdict import Result
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.typechecking.typecheck import load
-from oneleader.tools.report import claims, phrases
+from oneleader.tools.report import claims, edit, phrases
 from oneleader.tools.report.checks import build_check_section
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.guarantees import list_lease_terms, list_runtime_assumptions
@@ -202,8 +202,8 @@ def test_subsumed_searches_are_not_listed() -> None:
     assert describe_bounded_sizes(RAFT, (searches[0], searches[0])) == "3 nodes within term <= 2"
 
 
-def check_evidence(text):
-    protocol = api.parse(f"protocol p\nprocess node:\n    n: nat = 0\n{text}\n")
+def check_evidence(text, process="node"):
+    protocol = api.parse(f"protocol p\nprocess {process}:\n    n: nat = 0\n{text}\n")
     options = Options(choice=EngineOptions(EngineKind.PYTHON))
     return Evidence(protocol, (run_check(protocol, protocol.checks[0], options),))
 
@@ -229,6 +229,28 @@ def test_claim_names_the_founders_unless_all_nodes_are(rows, scope):
 def test_claim_names_a_bound_that_only_some_constants_reach(guard):
     text = f"    given fast: bool\naction go if {guard}: n := n + 1\nsafety low: n < 5\ncheck c: 2 nodes, n <= 2"
     assert "n <= 2" in first(check_evidence(text))[1]
+
+
+def test_witness_is_not_restricted_by_a_bound_that_other_constants_reach():
+    text = "    given fast: bool\naction go if fast or n == 0: n := n + 1\nreachable moved: n == 1\n"
+    assert in_words(list_property_results)(check_evidence(f"{text}check c: 2 nodes, n <= 2"))[-1].where == "2 nodes"
+
+
+def test_claim_names_the_ordered_founders_that_were_searched():
+    text = """    durable members: set of node = founders
+action go if self in members: n := size({p in node if p <= self})
+safety not_two: n != 2
+safety not_three: n != 3
+check c: 3 nodes, 1 founders"""
+    row = in_words(list_property_results)(check_evidence(text, "node ordered"))[-1]
+    assert (row.name, row.where) == ("not_three", "3 nodes with 1 founder (node1)")
+
+
+def test_result_does_not_claim_a_network_fault_that_one_row_excludes():
+    evidence = check_evidence("network: loss\nsafety low: n < 1\ncheck c:\n    1 node\n    2 nodes, without loss")
+    row = list_property_results(evidence)[-1]
+    assert (row.remark.kind, row.remark.values) == ("remark.checked_without", {"faults": ("loss",)})
+    assert edit._describe_environment(evidence, row).kind == "environment.perfect"
 
 
 def list_kinds(evidence: Evidence) -> list[str]:
