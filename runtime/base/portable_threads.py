@@ -10,6 +10,7 @@ import _socket
 import _thread
 import asyncio
 import contextlib
+import encodings.idna  # noqa: F401  # Lookups need it, and under gevent, threads that import at once can hang.
 import math
 import socket
 import sys

@@ -249,6 +249,21 @@ def test_locks_share_one_thread_and_a_few_connections(store: Store, name: str, m
             eventually(lambda: not connection.execute(query).rowcount, "the connections to close")
 
 
+def test_lookup_thread_imports_no_module() -> None:
+    """gevent replaces the import locks with locks at which a thread of the operating system can wait forever."""
+    program = """
+import sys
+from oneleader.runtime.base.portable_threads import BackgroundLoop
+loop = BackgroundLoop()
+before = set(sys.modules)
+loop.run_until_complete(loop.getaddrinfo("localhost", 1))
+loop.close()
+print(sorted(set(sys.modules) - before))
+"""
+    with start_python("-c", program) as process:
+        assert process.communicate()[0] == "[]\n"
+
+
 @pytest.mark.parametrize("order", ["patch first", "import first"])
 def test_greenlets_exclude_each_other_and_a_busy_one_keeps_its_lock(store: Store, name: str, order: str) -> None:
     steps = ["from gevent import monkey; monkey.patch_all()", "from oneleader import Lock, Once"]
