@@ -305,6 +305,14 @@ class WholeWriter(Writer):
         return f"{text}\ncheck all: {', '.join([sizes, *parts])}\n"
 
 
+def exclude_last_input(text: str) -> str:
+    """Forbid the `recovers` property to rely on the last input, if the spec has both."""
+    inputs = re.findall(r"^input (\w+)", text, re.MULTILINE)
+    if not inputs or not (head := re.search(r"^recovers returns[^:]*", text, re.MULTILINE)):
+        return text
+    return text.replace(head[0], f"{head[0]}{',' if ' without ' in head[0] else ' without'} input {inputs[-1]}")
+
+
 def draw_protocol(seed: int) -> Protocol:
     """Return a valid spec with one check of one size. Its text is `source.text`."""
     rng = Random(seed)
@@ -316,6 +324,8 @@ def draw_protocol(seed: int) -> Protocol:
         text = writer.write()
         if writer.has_real_input:
             text = text.replace("\n    durable ", "\n    durable output ")
+        if seed >= FIRST_REAL_INPUT_SEED and seed % 3:
+            text = exclude_last_input(text)
         with suppress(SpecError):
             protocol = check(Source("drawn.elect", text))[0]
             if len(build_models(protocol, protocol.checks[0], Options())) <= MAX_MODELS:
