@@ -160,6 +160,10 @@ def compare_proofs_of_handlers(seed: int) -> bool:
     if (found := draw(seed)) is None:
         return False
     is_compared = False
+    # Without checks, a proof for a fixed size gives every process type that size.
+    size = max(found.model.sizes)
+    setting = replace(found.setting, sizes=(size,) * len(found.model.sizes))
+    found = Encoded(setting, seed, setting)
     states = states_of(found, 6)
     for handler in found.setting.protocol.handlers:
         alone = replace_parts(found, handlers=(handler,), leader=None, properties=(), checks=(), faults=())
@@ -167,7 +171,6 @@ def compare_proofs_of_handlers(seed: int) -> bool:
         if not isinstance(handler.event, OnStart) and any(step.state is None for step in steps):
             proof = prove(alone.setting.protocol, ProofOptions((None,), search=False, seconds=0.1))
             assert not proof.proved, (found, handler.span.line)
-            size = max(alone.model.sizes)
             assert not prove_as_written(alone.setting.protocol, size, 5.0).proved, (found, handler.span.line)
             is_compared = is_compared or has_refuted_instance(proof, size)
     return is_compared
