@@ -140,13 +140,15 @@ def test_full_disk_stops_search_and_keeps_results(holding: Explorer, memory: int
 def test_search_continues_if_level_order_cannot_be_written(holding: Explorer) -> None:
     whole, _ = in_one_table(holding, Limits())
     before = resource.getrlimit(resource.RLIMIT_FSIZE)
-    with LocalPool(2) as team, ShardedSearch(holding, Limits(), Distribution(team)) as search:
-        room = max(whole.levels) // 2  # for all states of a bucket, and not for those of the largest levels
-        resource.setrlimit(resource.RLIMIT_FSIZE, (room * 8 * holding.emitted.layout.words, before[1]))
-        try:
-            outcome = search.run()
-        finally:
-            resource.setrlimit(resource.RLIMIT_FSIZE, before)
+    with LocalPool(2) as team:
+        by_team(holding, Limits(), team)  # The worker's thread may have to copy the library, which exceeds the limit.
+        with ShardedSearch(holding, Limits(), Distribution(team)) as search:
+            room = max(whole.levels) // 2  # for all states of a bucket, and not for those of the largest levels
+            resource.setrlimit(resource.RLIMIT_FSIZE, (room * 8 * holding.emitted.layout.words, before[1]))
+            try:
+                outcome = search.run()
+            finally:
+                resource.setrlimit(resource.RLIMIT_FSIZE, before)
     assert (outcome.status, outcome.levels, outcome.steps) == (Status.EXHAUSTED, whole.levels, whole.steps)
 
 
