@@ -130,9 +130,11 @@ def describe_bounded_sizes(
 
     groups: dict[tuple[Founders | None, str], list[Sizes]] = {}
     for index, search in enumerate(explorations):
-        wider = [other for other in range(len(explorations)) if is_subsumed(index, other)]
         # Searches that subsume each other differ in their constants, and the first one stands for all of them.
-        if wider[0] == index and all(is_subsumed(other, index) for other in wider):
+        if any(is_subsumed(index, other) for other in reversed(range(index))):
+            continue
+        wider = [other for other in range(index, len(explorations)) if is_subsumed(index, other)]
+        if all(is_subsumed(other, index) for other in wider):
             outcomes = (explorations[other].outcome for other in ([index] if is_example else wider))
             is_bounded = any(outcome is None or outcome.reached for outcome in outcomes)
             bounds = describe_bounds(search.model) if is_bounded else ""
