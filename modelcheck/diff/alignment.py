@@ -107,9 +107,9 @@ def _share_input_caps(model: Model, models: list[Model]) -> Caps:
 
 
 def _choose_representatives(cap: int, *parameters: tuple[Protocol, Local]) -> tuple[int, ...]:
-    """Return values that stand for all arguments in both specs. A stored one has none, as it may be observed."""
+    """Return values that stand for all arguments in both specs. A stored or sent one is observed, and has none."""
     thresholds = [find_argument_thresholds(*pair) for pair in parameters]
-    if cap <= MAX_TRIED_THRESHOLD + 1 or None in thresholds or any(find_uses(*p, ()).variables for p in parameters):
+    if cap <= MAX_TRIED_THRESHOLD + 1 or None in thresholds or not all(find_uses(*p, ()).is_local for p in parameters):
         return ()
     return list_values_around(frozenset(value for own in filter(None, thresholds) for value in own.everywhere), cap)
 

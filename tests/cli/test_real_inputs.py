@@ -250,6 +250,21 @@ def test_native_engine_refuses_number_that_it_cannot_represent(run):
     assert run("check", THRESHOLD.format(2**60), "", "--engine", "native").returncode == BAD_INPUT
 
 
+@pytest.mark.parametrize("sent", ["0", "min(x, 19)"])
+def test_diff_tries_every_argument_that_is_sent(tmp_path, sent):
+    text = """protocol p
+process node:
+    seen: bool = false
+message m(v: nat)
+input put(x: nat): broadcast m({})
+on m(v) from p: seen := true
+check c: 2 nodes, put.x <= 20, channel <= 1
+"""
+    (tmp_path / "p.elect").write_text(text.format("x"))
+    (tmp_path / "q.elect").write_text(text.format(sent))
+    assert run_cli("diff", "p.elect", "q.elect", cwd=tmp_path).returncode == VIOLATED
+
+
 def test_diff_tries_the_thresholds_of_both_specs(run, tmp_path):
     body = THRESHOLD + "leader if alarm with token 1"
     (tmp_path / "q.elect").write_text(write_spec(body.format(20000)))
