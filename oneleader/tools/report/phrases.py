@@ -123,7 +123,15 @@ def describe_bounded_sizes(
     Bounds are omitted if no search reached them. `form` is the kind of statement that adds them. The founders are named
     unless all nodes are founders, or the result `is_example` of a run, which claims nothing about other runs.
     """
-    founders = [None if is_example else find_founders(search.model) for search in explorations]
+    searched = [None if is_example else find_founders(search.model) for search in explorations]
+    complete = [search.model for search, own in zip(explorations, searched, strict=True) if own is None]
+    # An equal search in which all nodes are founders takes this one's place, so that stored reports keep their order.
+    founders = [
+        None
+        if own is None or any(_is_within(search.model, m) and _is_within(m, search.model) for m in complete)
+        else own
+        for search, own in zip(explorations, searched, strict=True)
+    ]
 
     def is_subsumed(index: int, by: int) -> bool:
         return founders[by] in (None, founders[index]) and _is_within(explorations[index].model, explorations[by].model)
@@ -135,7 +143,8 @@ def describe_bounded_sizes(
             continue
         wider = [other for other in range(index, len(explorations)) if is_subsumed(index, other)]
         if all(is_subsumed(other, index) for other in wider):
-            outcomes = (explorations[other].outcome for other in ([index] if is_example else wider))
+            alike = (other for other in wider if not is_example and searched[other] == founders[index])
+            outcomes = (explorations[other].outcome for other in (index, *alike))
             is_bounded = any(outcome is None or outcome.reached for outcome in outcomes)
             bounds = describe_bounds(search.model) if is_bounded else ""
             groups.setdefault((founders[index], bounds), []).append(search.model.sizes)

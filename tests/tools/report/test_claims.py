@@ -225,6 +225,16 @@ def test_claim_names_the_founders_unless_all_nodes_are(rows, scope):
     assert any("founder" in row.sizes for row in in_words(build_check_section)(evidence.verdicts[0]).explored)
 
 
+@pytest.mark.parametrize(
+    ("founders", "scope"), [((1, 2), "2 nodes (n <= 1)"), ((2, 1), "2 nodes")], ids=["first", "last"]
+)
+def test_row_with_fewer_founders_leaves_the_scope_as_stored_reports_have_it(founders, scope):
+    text = "    durable members: set of node = founders\naction go if size(members) == 1: n := n + 1\n"
+    rows = (f"2 nodes, {count} founders, n <= 1" for count in founders)
+    evidence = check_evidence("\n    ".join([f"{text}safety low: n < 5\ncheck c:", *rows]))
+    assert in_words(list_property_results)(evidence)[-1].where == scope
+
+
 @pytest.mark.parametrize("guard", ["fast", "not fast"])
 def test_claim_names_a_bound_that_only_some_constants_reach(guard):
     text = f"    given fast: bool\naction go if {guard}: n := n + 1\nsafety low: n < 5\ncheck c: 2 nodes, n <= 2"
