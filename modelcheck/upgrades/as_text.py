@@ -13,7 +13,8 @@ from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.report import describe_bounds, describe_network
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.verdict import Answer, collect_needs
+from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
+from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD
@@ -92,10 +93,15 @@ def describe_discarded(change: SpecChange, *, has_rollback: bool) -> str:
     return f"{', and '.join(parts)} (to carry a value over, pass --begin)" if parts else ""
 
 
-def describe_safety(result: ScenarioResult) -> str:
-    """Name the safety properties that a scenario checks in every state."""
-    names = [item.name for item in result.mixed.shared if not item.is_partial]
-    return ", ".join([TOKEN_SAFETY, *([f"{len(names)} properties of both specs"] if len(names) > 2 else names)])
+def describe_safety(result: ScenarioResult, search: Exploration) -> str:
+    """Name the safety properties that one search of a scenario checks in every state, if there are any."""
+    checked = {entry.name: entry for entry in search.properties}
+    names = [item.name for item in result.mixed.shared if not item.is_partial and item.name in checked]
+    own = [f"{len(names)} properties of both specs"] if len(names) > 2 else names
+    if ONE_LEADER_PER_TOKEN in checked:
+        return ", ".join([TOKEN_SAFETY, *own])
+    excluded = sorted({fault for name in names for fault in checked[name].without})
+    return join_words(own) + (f" without {join_words(excluded)}" if excluded else "")
 
 
 def explain_answer(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
@@ -138,7 +144,8 @@ def _are_equivalent(upgrade: Upgrade) -> bool:
 
 def list_assumptions(upgrade: Upgrade, old: str, new: str) -> Iterator[Fact]:
     """Yield the assumptions. They include the `assume` declarations of both specs."""
-    model = upgrade.rolling.decisive.model
+    # The searches for properties with `without` have fewer faults.
+    model = max((search.model for search in upgrade.rolling.verdict.explorations), key=lambda own: len(own.faults))
     network = f"network: {describe_network(model.network)}"
     faults = state_faults(model.faults, timed=model.protocol.clocks is not None)
     yield Fact(f"{network}; {faults.long}", f"{network}; {faults.summary}")
@@ -322,7 +329,8 @@ def _describe_scenario(label: str, result: ScenarioResult) -> Iterator[str]:
         if search.outcome is not None:
             orbits = " up to symmetry" if search.symmetric else ""
             orbits += "" if search.outcome.reduced_after is None else " after partial-order reduction"
-            claims = ", ".join((describe_safety(result), *map(describe_election, search.liveness)))
+            safety = describe_safety(result, search) or "properties that the specs state differently"
+            claims = ", ".join((safety, *map(describe_election, search.liveness)))
             yield f"  checked: {claims}; {search.outcome.states:,} states{orbits}; {search.outcome.seconds:.1f} s"
             for bound in sorted(search.outcome.reached):
                 yield f"  the bound {bound} was reached; runs that exceed it are not covered"

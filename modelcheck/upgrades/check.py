@@ -91,7 +91,10 @@ class Upgrade:
         """The properties of the two specs that were not decided for every mixed cluster."""
         names = dict.fromkeys(name for spec in (self.old, self.new) for name in property_names(spec))
         declared = {claim.name for spec in (self.old, self.new) for claim in spec.properties}
-        stated = [{item.name for item in result.mixed.shared if not item.is_partial} for result in self.scenarios]
+        stated = [
+            {item.name for item in result.mixed.shared if not item.is_partial and not item.is_weakened}
+            for result in self.scenarios
+        ]
         declared = {name for name in declared if not all(name in own for own in stated)}
         decided = [
             set(property_names(result.verdict.protocol)) - set(result.verdict.not_decided) for result in self.scenarios

@@ -127,7 +127,7 @@ def build_mixed_cluster(old: Protocol, new: Protocol, world: World, mode: Upgrad
 
 
 def _state_shared_properties(cluster: MixedCluster, sides: Sides, claims: frozenset[str]) -> tuple[SharedProperty, ...]:
-    """Return the strongest form of each property that is well-typed in the mixed cluster."""
+    """Return the most exact form of each property that is well-typed in the mixed cluster."""
     source, names = cluster.protocol.source, cluster.names
 
     def is_valid(*items: SharedProperty) -> bool:
@@ -139,10 +139,10 @@ def _state_shared_properties(cluster: MixedCluster, sides: Sides, claims: frozen
 
     switching = [kind.name for kind in cluster.protocol.kinds if any(v.name == names.runs for v in kind.variables)]
     ordered = (claim.name for claim in cluster.succession.new.properties if claim.name in claims)
-    choices = [forms for name in ordered if (forms := list(iter_forms(name, sides, names, cluster.mode, switching)))]
-    strongest = tuple(forms[0] for forms in choices)
-    if not strongest or is_valid(*strongest):
-        return strongest
+    choices = [list(iter_forms(name, cluster.succession, sides, names, cluster.mode, switching)) for name in ordered]
+    preferred = tuple(forms[0] for forms in choices if forms)
+    if not preferred or is_valid(*preferred):
+        return preferred
     return tuple(form for forms in choices for form in islice(filter(is_valid, forms), 1))
 
 

@@ -1,23 +1,28 @@
 """State the safety properties that both specs declare for a cluster that runs both.
 
 Properties match by name. Where their conditions differ, each process is judged by the spec that it runs, so `n.lsn`
-and `n.position` become `if n.runs == new then n.position else n.lsn`. If the difference cannot be assigned to single
-processes, each condition is required only while all processes run its spec.
+and `n.position` become `if n.runs == new then n.position else n.lsn`. A condition that relates several processes
+may differ only in such names, because its parts need not correspond otherwise. If it differs in more, each version is
+required only while all processes run its spec.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 from oneleader.modelcheck.upgrades.merge_specs import Sides
+from oneleader.modelcheck.upgrades.shapes import collect_enum_values
 from oneleader.modelcheck.upgrades.transitions import Names, UpgradeMode, format_expression
 from oneleader.spec import syntax
+from oneleader.spec.analysis.upgrade import SpecChange
 from oneleader.spec.formatting.format import format_declaration
-from oneleader.spec.protocol import FaultKind, PropertyKind, Protocol
+from oneleader.spec.protocol import FaultKind, PropertyKind, Protocol, Read
 from oneleader.spec.source import NOWHERE, Span
-from oneleader.spec.traversal import field_names, find_nodes, find_reads, walk_nodes
+from oneleader.spec.traversal import field_names, find_nodes, find_reads, transform_tree, walk_nodes, walk_with_callees
+from oneleader.spec.types import kind_of
 
 SELF = "self"
 SEVERAL = frozenset((SELF, "another process"))
@@ -31,6 +36,8 @@ class SharedProperty(NamedTuple):
     name: str
     text: str
     is_partial: bool
+    is_weakened: bool
+    """Whether it excludes a fault that only one of the specs excludes."""
 
 
 def list_shared_names(old: Protocol, new: Protocol) -> frozenset[str]:
@@ -53,30 +60,84 @@ def list_shared_names(old: Protocol, new: Protocol) -> frozenset[str]:
 
 
 def iter_forms(
-    name: str, sides: Sides, names: Names, mode: UpgradeMode, switching: Sequence[str]
+    name: str, change: SpecChange, sides: Sides, names: Names, mode: UpgradeMode, switching: Sequence[str]
 ) -> Iterator[SharedProperty]:
-    """Yield the forms of a property, the strongest first. `switching` are the process types that switch specs."""
+    """Yield the forms of a property, the most exact first. `switching` are the process types that switch specs."""
     items = [item for item in find_nodes((sides.old, sides.new), syntax.PropertyItem) if item.name.text == name]
     if len(items) != 2 or str(items[0].kind) != str(items[1].kind):
         return
     old, new = items
     without = tuple({word.text: word for word in (*old.without, *new.without)}.values())
     head = format_declaration(replace(new, body=syntax.Boolean(True, NOWHERE), without=without)).rpartition(":")[0]
+    is_weakened = set(map(str, old.without)) != set(map(str, new.without))
+
+    def declare(text: str, *, is_partial: bool = False) -> SharedProperty:
+        return SharedProperty(name, f"{head}: {text}", is_partial, is_weakened)
 
     def require_of_all(test: str) -> str:
         local = f"{names.runs}_of"
         return " and ".join(f"(forall {local} in {kind}: {local}.{names.runs} {test})" for kind in switching) or "true"
 
     is_step = new.keyword == PropertyKind.STEP.value
-    if (merged := _Merger(sides, names).merge(old.body, new.body)) is not _CONFLICT:
+    if (merged := _Merger(sides, names).merge(old.body, new.body, is_whole=True)) is not _CONFLICT:
         text = format_expression(merged)
         if mode is UpgradeMode.STOPPED and not is_step:
             text = f"{require_of_all(f'!= {names.stopped}')} implies ({text})"
-        yield SharedProperty(name, f"{head}: {text}", is_partial=False)
+        if is_step and merged is not new.body:
+            # Every switch triggers the merged condition, which matters if it is false when nothing changes.
+            unchanged = f"({format_expression(transform_tree(merged, _remove_next))})"
+            yield declare(f"({' or '.join([*_iter_changes(name, change, sides, names), unchanged])}) implies ({text})")
+        yield declare(text)
     if not is_step:
         cases = ((require_of_all(f"== {value}"), item) for value, item in ((names.old, old), (names.new, new)))
         text = " and ".join(f"({test} implies ({format_expression(item.body)}))" for test, item in cases)
-        yield SharedProperty(name, f"{head}: {text}", is_partial=mode is not UpgradeMode.STOPPED)
+        yield declare(text, is_partial=mode is not UpgradeMode.STOPPED)
+
+
+def _remove_next(node: object) -> object:
+    if isinstance(node, syntax.CallOf) and node.function.text == "next":
+        return syntax.Group(node.arguments[0], NOWHERE)
+    return node
+
+
+def _iter_changes(name: str, change: SpecChange, sides: Sides, names: Names) -> Iterator[str]:
+    """Yield the conditions under which a `step` property applies. Moving a value to its new name is no change."""
+    local = f"{names.runs}_of"
+    for kind in change.new.kinds:
+        old = [sides.renaming.values.get(own, own) for own in _list_watched(change.old, name, kind.name)]
+        new = _list_watched(change.new, name, kind.name)
+        dropped, added = [own for own in old if own not in new], [own for own in new if own not in old]
+        pairs = dict(zip(dropped, added, strict=True)) if len(dropped) == len(added) else {}
+        values = [f"{local}.{own}" for own in (*dropped, *new) if own not in (*pairs, *pairs.values())]
+        values += [
+            f"(if {local}.{names.runs} == {names.new} then {local}.{after} else {local}.{before})"
+            for before, after in pairs.items()
+        ]
+        yield from (f"(exists {local} in {kind.name}: next({value}) != {value})" for value in values)
+
+
+def _list_watched(spec: Protocol, name: str, kind: str) -> list[str]:
+    """Return the declared variables of a process type that a property reads, in the order in which it does."""
+    declared = {variable.name: variable.whole or variable.name for variable in spec.kind(kind).variables}
+    nodes = walk_with_callees(spec, tuple(claim for claim in spec.properties if claim.name == name))
+    reads = (node for node in nodes if isinstance(node, Read) and kind_of(node.process.type) == kind)
+    return list(dict.fromkeys(declared[read.variable] for read in reads))
+
+
+def _collect_declared(items: tuple[syntax.Item, ...]) -> set[str]:
+    """Return the names of the members, definitions and enumeration values of a spec."""
+    members = (member for item in items if isinstance(item, syntax.ProcessItem) for member in item.members)
+    definitions = (item.name.text for item in items if isinstance(item, syntax.DefinitionItem))
+    return {*(member.name.text for member in members), *definitions, *collect_enum_values(items)}
+
+
+def _list_required_parts(node: object) -> tuple[str, ...]:
+    """Return the fields of a condition that are true whenever it is."""
+    if isinstance(node, syntax.QuantifiedOver) and node.quantifier == "forall":
+        return ("body",)
+    if isinstance(node, syntax.Binary) and node.operator == "and":
+        return ("left", "right")
+    return ("inner",) if isinstance(node, syntax.Group) else ()
 
 
 _CONFLICT = object()
@@ -89,13 +150,22 @@ class _Merger:
         self._definitions = {item.name.text: item for item in items if isinstance(item, syntax.DefinitionItem)}
         kinds = (item for item in items if isinstance(item, syntax.ProcessItem))
         self._members = {member.name.text for kind in kinds for member in kind.members}
+        renamings = sides.renaming.values, sides.renaming.timers, sides.renaming.called
+        self._originals = {renamed: name for renaming in renamings for name, renamed in renaming.items()}
+        old = {self._originals.get(name, name) for name in _collect_declared(sides.old)}
+        new = _collect_declared(sides.new)
+        self._dropped, self._added = old - new, new - old
+        self._partners: dict[str, str] = {}
 
-    def merge(self, old: Any, new: Any) -> Any:
-        """Return the merged form of two corresponding parts of a syntax tree, or `_CONFLICT`."""
+    def merge(self, old: Any, new: Any, *, is_whole: bool = False) -> Any:
+        """Return the merged form of two corresponding parts of a syntax tree, or `_CONFLICT`.
+
+        `is_whole` tells that the parts must be true on their own, like the body of an outermost `forall`.
+        """
         if isinstance(old, syntax.Expression) and isinstance(new, syntax.Expression):
             if format_expression(old) == format_expression(new):
                 return new
-            if len(subjects := self._find_subjects((old, new))) == 1:
+            if len(subjects := self._find_subjects((old, new))) == 1 and (is_whole or self._is_renamed(old, new)):
                 return self._choose_by_spec(min(subjects), old, new)
         if type(old) is not type(new):
             return _CONFLICT
@@ -106,8 +176,22 @@ class _Merger:
             return parts if len(old) == len(new) and _CONFLICT not in parts else _CONFLICT
         if (names := field_names(type(new))) is None:
             return new if old == new else _CONFLICT
-        fields = {name: self.merge(getattr(old, name), getattr(new, name)) for name in names}
+        wholes = _list_required_parts(new) if is_whole else ()
+        fields = {name: self.merge(getattr(old, name), getattr(new, name), is_whole=name in wholes) for name in names}
         return _CONFLICT if _CONFLICT in fields.values() else replace(new, **fields)
+
+    def _is_renamed(self, old: syntax.Expression, new: syntax.Expression) -> bool:
+        """Return whether two expressions differ only in names that one spec lacks, each with a single partner."""
+        before, after = (re.findall(r"\w+|\S", format_expression(part)) for part in (old, new))
+        pairs = ((self._originals.get(first, first), second) for first, second in zip(before, after, strict=False))
+        return len(before) == len(after) and all(
+            first in self._dropped
+            and second in self._added
+            and self._partners.setdefault(first, second) == second
+            and self._partners.setdefault(second, first) == first
+            for first, second in pairs
+            if first != second
+        )
 
     def _choose_by_spec(self, subject: str, old: syntax.Expression, new: syntax.Expression) -> syntax.Expression:
         process = syntax.NameOf(syntax.Word(subject, NOWHERE), NOWHERE)

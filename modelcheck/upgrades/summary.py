@@ -64,7 +64,7 @@ def _list_claims(upgrade: Upgrade) -> Iterator[str]:
                 condition = format_condition(result.needs) if collect_needs([search]) else ""
                 elections = (describe_election(liveness) + condition for liveness in search.liveness)
                 column = Column(describe_sizes(search.model), describe_bounds(search.model))
-                for claim in (describe_safety(result), *elections):
+                for claim in filter(None, (describe_safety(result, search), *elections)):
                     columns.setdefault((claim, scenario), []).append(column)
     scenarios: dict[tuple[str, str], list[str]] = {}
     for (claim, scenario), own in columns.items():

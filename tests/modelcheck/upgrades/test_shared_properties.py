@@ -1,5 +1,7 @@
 """An upgrade must keep the safety properties that both specs declare, and names the state that it discards."""
 
+import json
+
 import pytest
 
 from tests.compiler import needs_compiler
@@ -74,4 +76,60 @@ def test_begin_names_values_of_new_enumeration(run):
 
 def test_upgrade_may_not_break_a_property_that_held(run):
     result = run(SPEC + CLAIM, *UPGRADE, new=SPEC.replace("stored := true", "stored := false") + CLAIM)
+    assert result.returncode == VIOLATED
+
+
+PAIR = """protocol p
+process node:
+    given id: distinct int 1..2
+    leads: bool = false
+    reads: bool = false
+    writes: bool = false
+action lead if id == 1: leads := true
+leader if leads with token 1
+faults: restart, partition
+check c: 2 nodes
+"""
+WRITER, READER = PAIR + "action work: writes := true\n", PAIR + "action work: reads := true\n"
+EXCLUSIVE = "safety exclusive{}: forall a, b in node: not (a.{} and b.{})\n"
+FORWARD = *UPGRADE, "--no-back"
+
+
+def test_differently_written_property_is_not_claimed_for_a_mixed_cluster(run):
+    old, new = WRITER + EXCLUSIVE.format("", "reads", "writes"), READER + EXCLUSIVE.format("", "writes", "reads")
+    assert "exclusive" in json.loads(run(old, *FORWARD, "--json", new=new).stdout)["not_decided"]
+
+
+def test_renamed_property_of_two_nodes_is_checked_in_a_mixed_cluster(run):
+    claim = EXCLUSIVE.format("", "reads", "writes")
+    assert run(WRITER + claim, *FORWARD, new=(READER + claim).replace("reads", "looks")).returncode == VIOLATED
+
+
+def test_property_is_not_credited_to_a_search_that_lacks_it(run):
+    claim = EXCLUSIVE.format(" without partition", "reads", "writes")
+    result = run(WRITER + claim, *FORWARD, new=READER + claim)
+    holds = result.stdout.partition("\nHolds:")[2].partition("\nChanges:")[0]
+    (line,) = (line for line in holds.split("2 nodes") if "exclusive" in line)
+    assert (result.returncode, "partition" in line, "rolling" in line) == (VIOLATED, True, False)
+
+
+@pytest.mark.parametrize(("without", "not_decided"), [("", ["exclusive"]), (" without partition", [])])
+def test_property_is_decided_only_if_both_specs_exclude_the_same_faults(run, without, not_decided):
+    old, new = (WRITER + EXCLUSIVE.format(own, "reads", "writes") for own in (" without partition", without))
+    assert json.loads(run(old, *FORWARD, "--json", new=new).stdout)["not_decided"] == not_decided
+
+
+@pytest.mark.parametrize(("value", "status"), [("stored", HOLDS), ("false", VIOLATED)])
+@pytest.mark.parametrize("read", ["stored", "is_set()"])
+def test_step_property_applies_to_a_switch_only_if_that_changes_the_value(run, read, value, status):
+    claim = f"define is_set(): stored\nstep is_set_once: next({read}) and not {read}\n"
+    result = run(SPEC + claim, *FORWARD, "--begin", f"kept = {value}", "--json")
+    assert result.returncode == status
+    assert "is_set_once" not in json.loads(result.stdout)["not_decided"]
+
+
+def test_step_property_applies_to_a_switch_that_changes_what_a_value_means(run):
+    old = SPEC + "define is_set(): stored\nstep stays_set: is_set() implies next(is_set())\n"
+    new = old.replace("stored: bool = false", "blank: bool = true").replace("stored := true", "blank := false")
+    result = run(old, *FORWARD, "--begin", "blank = stored", new=new.replace("(): stored", "(): not blank"))
     assert result.returncode == VIOLATED
