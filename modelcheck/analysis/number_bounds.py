@@ -23,7 +23,7 @@ from typing import TypeVar, assert_never
 
 from oneleader.modelcheck.analysis.argument_thresholds import Thresholds, find_argument_thresholds, list_values_around
 from oneleader.spec import protocol as ir
-from oneleader.spec.analysis.input_flow import Uses, expand_parameter, find_nat_parameters, find_uses
+from oneleader.spec.analysis.input_flow import Uses, find_nat_parameters, find_uses, iter_bindings
 from oneleader.spec.analysis.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.immutable import immutable
@@ -162,8 +162,7 @@ def find_restrictive_input_caps(
     restrictive = {}
     for (kind, name), parameter in find_nat_parameters(protocol).items():
         uses, cap = find_uses(protocol, parameter, ends), ranges.locals[parameter.identity][1]
-        compared = (value for other in uses.compared for value in expand_parameter(protocol, other))
-        met = [_interval_in(other, kind, ranges)[1] for other in compared]
+        met = [_find_interval_in_any_call(other, kind, ranges)[1] for other in uses.compared]
         met += [ranges.limits[place] for place in uses.variables if place in ranges.limits]
         is_read = reads_more or any(place[1] in read for place in uses.variables if place not in ranges.limits)
         if not uses.is_only_copied or is_read or cap <= max(met, default=-1):
@@ -455,6 +454,18 @@ class _IntervalScope:
 
 def _interval_in(expression: ir.Expression, kind: str, ranges: _Ranges) -> Interval:
     return interval_of(expression, _IntervalScope(kind, ranges))
+
+
+def _find_interval_in_any_call(expression: ir.Expression, kind: str, ranges: _Ranges) -> Interval:
+    """Return the interval of an expression that may be part of a definition, with the arguments of all its calls."""
+    declared = {local.identity for definition in ranges.protocol.definitions for local in definition.parameters}
+    used = {local.identity for local in find_nodes(expression, ir.Local)} & declared
+    arguments: dict[int, Interval] = {}
+    for target, value in iter_bindings(ranges.protocol) if used else ():
+        if isinstance(target, int) and target in used and find_numeric_type(value.type) is not None:
+            interval = _find_interval_in_any_call(value, kind, ranges)
+            arguments[target] = hull(arguments.get(target, interval), interval)
+    return interval_of(expression, _IntervalScope(kind, ranges, arguments))
 
 
 def _apply_declared_range(interval: Interval, type_: Type) -> Interval:

@@ -68,14 +68,6 @@ def find_uses(protocol: ir.Protocol, parameter: ir.Local, ends: Collection[Place
     return Uses(tuple(variables), tuple(compared), is_only_copied, is_local)
 
 
-def expand_parameter(protocol: ir.Protocol, expression: ir.Expression) -> list[ir.Expression]:
-    """Return the arguments that a parameter of a definition stands for, or any other expression by itself."""
-    if not isinstance(expression, ir.Local) or all(expression not in item.parameters for item in protocol.definitions):
-        return [expression]
-    arguments = (value for target, value in iter_bindings(protocol) if target == expression.identity)
-    return [value for argument in arguments for value in expand_parameter(protocol, argument)]
-
-
 def iter_flows(protocol: ir.Protocol) -> Iterator[tuple[Place, Place]]:
     """Yield each pair of places such that the second can receive a number that is computed from the first."""
     for handler in protocol.handlers:
