@@ -153,7 +153,7 @@ def find_differing_assumptions(model: Model, protocol: Protocol) -> Iterator[str
             yield f"the fault `{fault.kind.value}`"
     if model.protocol.timing != protocol.timing:
         yield "the clocks"
-    if str(model.protocol.fairness or "") != str(protocol.fairness or ""):
+    if str((model.protocol.written or model.protocol).fairness or "") != str(protocol.fairness or ""):
         yield "the fairness assumption"
 
 

@@ -82,7 +82,7 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         },
         "faults": [fault_to_json(fault) for fault in model.faults],
         **({} if protocol.timing is None else {"timed": str(protocol.timing)}),
-        "fairness": str(protocol.fairness or "") or None,
+        "fairness": str((protocol.written or protocol).fairness or "") or None,
         "loop_from": trace.loop,
         **(
             {}
