@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Container, Iterator
+from dataclasses import replace
+
 from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import attempt_step, take_initial_step
 from oneleader.spec.analysis.input_flow import find_nat_parameters
@@ -92,10 +95,26 @@ def is_behaviour(trace: Trace) -> bool:
 def fit_input_bounds(trace: Trace) -> tuple[Bound, ...]:
     """Return the lowest bounds on the `nat` parameters of inputs that allow every step of the trace."""
     limits = dict.fromkeys(find_nat_parameters(trace.model.protocol), 0)
+    for place, value in _iter_arguments(trace, limits):
+        limits[place] = max(limits[place], value)
+    return tuple(Bound(*place, limit) for place, limit in limits.items())
+
+
+def offer_own_arguments(trace: Trace) -> Trace:
+    """Return the trace in a model that tries its arguments, even if other values stand for them."""
+    values = dict(trace.model.caps.representatives)
+    for place, value in _iter_arguments(trace, values):
+        values[place] = tuple(sorted({*values[place], value}))
+    if values == trace.model.caps.representatives:
+        return trace
+    return replace(trace, model=replace(trace.model, caps=replace(trace.model.caps, representatives=values)))
+
+
+def _iter_arguments(trace: Trace, places: Container[tuple[str, str]]) -> Iterator[tuple[tuple[str, str], int]]:
+    """Yield the numbers that a trace passes to some `nat` parameters of inputs."""
     for step in (successor.step for successor in trace.steps):
         if step.kind is StepKind.INPUT and step.process is not None:
             event = trace.model.get_input(step.process.kind, step.name)
             for parameter, value in zip(event.parameters, step.given, strict=True):
-                if (place := (step.process.kind, event.qualify(parameter))) in limits:
-                    limits[place] = max(limits[place], value or 0)
-    return tuple(Bound(*place, limit) for place, limit in limits.items())
+                if (place := (step.process.kind, event.qualify(parameter))) in places:
+                    yield place, value or 0

@@ -50,7 +50,7 @@ from oneleader.modelcheck.liveness.results import NO_FAIRNESS
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
 from oneleader.modelcheck.semantics.reference import list_successors
-from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.modelcheck.traces.trace import Trace, Violation, offer_own_arguments
 from oneleader.spec.formatting.quote import quote
 from oneleader.spec.protocol import Property, PropertyKind
 
@@ -64,6 +64,7 @@ def confirm_violation(trace: Trace, claim: Property) -> Violation:
     """
     if trace.steps and trace.steps[-1].failure is not None:
         raise InvalidCounterexampleError("the last step is a runtime error, so the run cannot continue")
+    trace = offer_own_arguments(trace)
     match claim.kind:
         case PropertyKind.RECOVERS:
             return _replay_recovers(trace, claim) if claim.within is None else replay_bounded_response(trace, claim)

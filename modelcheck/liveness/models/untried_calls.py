@@ -11,10 +11,15 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from functools import partial, reduce
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps, find_restrictive_input_caps
+from oneleader.modelcheck.analysis.number_bounds import (
+    compute_caps,
+    find_restrictive_input_caps,
+    list_restrictive_input_bounds,
+)
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.spec import protocol as ir
+from oneleader.spec.fairness import ActionClass
 from oneleader.spec.traversal import find_reads, inline_definitions, list_free_locals, walk_with_callees
 from oneleader.spec.types import BOOL, NAT, NUMBER, is_number
 
@@ -36,6 +41,28 @@ def find_cutting_caps(model: Model, claim: ir.Property, raised_by: int) -> Argum
     caps = find_restrictive_input_caps(model.protocol, model.sizes, limits, claim)
     read = find_reads(model.protocol, claim)
     return {place: cap for place, cap in caps.items() if _has_influence(protocol, place, read)}
+
+
+def list_blocking_input_bounds(model: Model, claim: ir.Property, raised_by: int) -> tuple[str, ...]:
+    """Return the bounds of the arguments for which a larger value may lead to the goal."""
+    if not model.caps.inputs:
+        return ()
+    limits = tuple(ir.Bound(*place, limit + raised_by) for place, limit in model.caps.attainable.items())
+    bounds = list_restrictive_input_bounds(model.protocol, model.sizes, limits, claim)
+    return tuple(bound for bound in bounds if bound.partition(".")[0] not in claim.without_inputs)
+
+
+def may_need_larger_arguments(model: Model) -> bool:
+    """Return whether an argument beyond the bounds of a model might enable an election."""
+    if (leader := model.protocol.leader) is None or not model.caps.inputs:
+        return False
+    limits = tuple(ir.Bound(*place, limit) for place, limit in model.caps.declared.items())
+    return bool(find_restrictive_input_caps(model.protocol, model.sizes, limits, leader))
+
+
+def has_fair_inputs(model: Model) -> bool:
+    promises = model.protocol.fairness.promises if model.protocol.fairness is not None else ()
+    return any(promise.what is ActionClass.INPUT for promise in promises)
 
 
 def add_untried_calls(model: Model, caps: ArgumentCaps) -> Model:

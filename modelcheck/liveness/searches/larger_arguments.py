@@ -6,12 +6,14 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TypeVar
 
-from oneleader.modelcheck.analysis.number_bounds import list_restrictive_input_bounds
-from oneleader.modelcheck.liveness.models.untried_calls import add_untried_calls, find_cutting_caps
+from oneleader.modelcheck.liveness.models.untried_calls import (
+    add_untried_calls,
+    find_cutting_caps,
+    has_fair_inputs,
+    list_blocking_input_bounds,
+)
 from oneleader.modelcheck.liveness.results import BaseResult, LivenessResult, Reason, RecoversResult
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.fairness import ActionClass
-from oneleader.spec.protocol import Bound
 
 ResultT = TypeVar("ResultT", bound=BaseResult)
 CUT_SHORT = (Reason.TIME_BEYOND_BOUNDS, Reason.BOUND_BEFORE_GOAL)
@@ -33,16 +35,10 @@ def count_untried_calls(model: Model, result: ResultT, search: Callable[[Model],
 
 def allow_for_larger_arguments(model: Model, result: LivenessResult) -> LivenessResult:
     """Return the result, or an unknown one if it relies on the absence of steps that larger arguments may enable."""
-    promises = model.protocol.fairness.promises if model.protocol.fairness is not None else ()
-    has_fair_inputs = any(promise.what is ActionClass.INPUT for promise in promises)
     relies_on_absence = result.reason in (Reason.DEAD_END, Reason.PREMISE_NEVER_TRUE) or (
-        result.reason is Reason.FAIR_COUNTEREXAMPLE and has_fair_inputs
+        result.reason is Reason.FAIR_COUNTEREXAMPLE and has_fair_inputs(model)
     )
-    if not model.caps.inputs:
-        return result
-    limits = tuple(Bound(*place, limit + result.raised_by) for place, limit in model.caps.attainable.items())
-    bounds = list_restrictive_input_bounds(model.protocol, model.sizes, limits, result.claim)
-    bounds = tuple(bound for bound in bounds if bound.partition(".")[0] not in result.claim.without_inputs)
+    bounds = list_blocking_input_bounds(model, result.claim, result.raised_by)
     if bounds and relies_on_absence:
         return replace(result, reason=Reason.LARGER_ARGUMENTS, bounds=bounds)
     if bounds and isinstance(result, RecoversResult):
