@@ -15,7 +15,7 @@ from enum import Enum
 from functools import partial
 from typing import NamedTuple
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps, list_restrictive_input_bounds
+from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.fault_tolerance.isolation import never_elects
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.scenarios import (
@@ -31,6 +31,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import sample_evenly
 from oneleader.modelcheck.liveness.models.model_preparation import remove_inputs
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids
+from oneleader.modelcheck.liveness.models.untried_calls import may_need_larger_arguments
 from oneleader.modelcheck.liveness.reference.recovers import are_survivors_running
 from oneleader.modelcheck.semantics.explore import list_valid_targets, pause_garbage_collector
 from oneleader.modelcheck.semantics.initial_states import Beginning
@@ -263,12 +264,12 @@ class ReferenceEngine:
             model, caps=compute_caps(self.protocol, sizes, bounds), faults=(), channel=model.channel + self.further
         )
 
-    def omits_arguments(self, sizes: tuple[int, ...]) -> bool:
-        """Return whether an argument of an input beyond the bounds might enable an election."""
-        leader = self.protocol.leader
-        if leader is None or not self.build_model(sizes).caps.inputs:
-            return False
-        return bool(list_restrictive_input_bounds(self.protocol, sizes, self.row.bounds, leader))
+    def omits_arguments(self, sizes: tuple[int, ...], searched: Model | None = None) -> bool:
+        """Return whether an argument of an input beyond the bounds might enable an election.
+
+        `searched` is the model with the raised bounds in which elections were sought, if it is not this engine's.
+        """
+        return any(map(may_need_larger_arguments, (self.build_model(sizes), searched or self._further(sizes))))
 
     def describe_bounds(self, sizes: tuple[int, ...]) -> str:
         """Format the raised bounds that limit the search for elections."""

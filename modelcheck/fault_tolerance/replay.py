@@ -18,6 +18,7 @@ from oneleader.modelcheck.fault_tolerance.isolation import never_elects
 from oneleader.modelcheck.fault_tolerance.listing import are_interchangeable, report_bug
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, Survives, describe_scenario
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, raise_caps, remove_inputs
+from oneleader.modelcheck.liveness.models.untried_calls import may_need_larger_arguments
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.initial_states import Beginning
@@ -166,6 +167,8 @@ class _Replay:
             return Outcome.IMPOSSIBLE
         outcome = Outcome.ELECTED if survivors.try_runs(budget // 2) else survivors.search(budget)
         self._sampled_steps += survivors.steps if number else 0
+        if outcome is Outcome.IMPOSSIBLE and may_need_larger_arguments(model):
+            outcome = Outcome.NOT_WITHIN_BOUNDS
         largest = max(model.caps.variables.values(), default=-1)
         is_open = outcome in (Outcome.OUT_OF_STEPS, Outcome.NOT_WITHIN_BOUNDS)
         return Outcome.IMPOSSIBLE if is_open and never_elects(model, side, survivors.start, largest) else outcome

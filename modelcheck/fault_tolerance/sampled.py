@@ -183,7 +183,7 @@ class _ElectionTest:
                 return Answer.KEEPS
             if initially is Answer.UNKNOWN:
                 return Answer.UNKNOWN
-        is_dead_end = reach is Reach.DEAD_END and not self._reference.omits_arguments(self._model.sizes)
+        is_dead_end = reach is Reach.DEAD_END and not self._reference.omits_arguments(self._model.sizes, self._model)
         return Answer.DOES_NOT if is_dead_end else Answer.UNKNOWN
 
     def _cannot_start(self, side: Side, withheld: Aids) -> bool:

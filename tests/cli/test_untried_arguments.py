@@ -1,0 +1,77 @@
+"""No liveness verdict depends on which arguments of an input a search has left out."""
+
+import json
+
+import pytest
+
+from tests.compiler import needs_compiler
+from tests.support.commands import HOLDS, UNKNOWN, VIOLATED, run_cli
+
+pytestmark = [pytest.mark.slow, needs_compiler]
+
+ABOVE = "define above(a: nat, b: nat): a > b + 1\ndefine far_above(a: nat, b: nat): above(a, b + 4)\n"
+RECOVERS = "recovers back: ok\n"
+FAIR_INPUTS = "input idle(): pass\nfairness: weak input\nleads_to back: not ok ~> ok\n"
+
+
+@pytest.fixture
+def run(tmp_path):
+    def run_command(command, body, *options, bounds=""):
+        head = "protocol p\nprocess node:\n    ok: bool = false\n    busy: bool = false\n"
+        (tmp_path / "p.elect").write_text(f"{head}{body}check c: 1 node{bounds and ', '}{bounds}\n")
+        return run_cli(command, "p.elect", *options, cwd=tmp_path).returncode
+
+    return run_command
+
+
+@pytest.mark.parametrize("guard", ["above(x, 8)", "far_above(x, 4)"])
+@pytest.mark.parametrize(("bounds", "status"), [("", UNKNOWN), ("put.x <= 6", UNKNOWN), ("put.x <= 10", HOLDS)])
+def test_dead_end_allows_for_a_threshold_that_a_definition_computes(run, guard, bounds, status):
+    body = f"{ABOVE}input put(x: nat): ok := {guard}\n{RECOVERS}"
+    assert run("check", body, "--engine", "python", bounds=bounds) == status
+
+
+@pytest.mark.parametrize(("bounds", "status"), [("", UNKNOWN), ("put.x <= 10", VIOLATED)])
+def test_leads_to_allows_for_a_threshold_that_a_definition_computes(run, bounds, status):
+    body = f"{ABOVE}input put(x: nat): busy := not busy and above(x, 8)\naction finish if not busy: ok := true\n"
+    body += "fairness: weak action finish\nleads_to ends: true ~> ok\n"
+    assert run("check", body, "--engine", "python", bounds=bounds) == status
+
+
+@pytest.mark.parametrize("claim", [RECOVERS, FAIR_INPUTS], ids=["recovers", "leads_to"])
+def test_replay_confirms_no_violation_that_a_larger_argument_may_end(run, claim):
+    assert run("check", claim, "--trace", "run.json") == VIOLATED
+    edit = "input free(x: nat) if x >= 10: {} := true\n"
+    assert run("replay", edit.format("ok") + claim, "run.json", "--events", bounds="free.x <= 2") == UNKNOWN
+    assert run("replay", edit.format("busy") + claim, "run.json", "--events") == VIOLATED
+
+
+def test_replay_takes_a_saved_argument_that_other_values_now_stand_for(run):
+    body = "input used(x: nat) if x >= {}: busy := true\nrecovers back: not busy\n"
+    assert run("check", body.format(90), "--trace", "run.json") == VIOLATED
+    assert run("replay", body.format(80), "run.json", "--events") == VIOLATED
+
+
+def test_trace_keeps_the_fairness_of_an_excluded_input(run, tmp_path):
+    body = "network: loss\ntimed: tick 1 s\ninput fix(): ok := true\nfairness: weak input\n"
+    body += "recovers back within 3 s without input fix: ok\n"
+    assert run("check", body, "--trace", "run.json") == VIOLATED
+    assert json.loads((tmp_path / "run.json").read_text())["fairness"] == "weak input"
+    assert run("replay", body, "run.json", "--events") == VIOLATED
+    assert run("replay", f"{body}input retry(): ok := true\n", "run.json", "--events") == UNKNOWN
+
+
+def test_compare_allows_for_arguments_that_its_raised_bounds_omit(tmp_path):
+    (tmp_path / "p.elect").write_text("""protocol p
+process node:
+    durable term: nat = 0
+    leads: bool = false
+    given id: distinct int 1..2
+action prepare if term < 3 and id == 1: term := term + 1
+input put(x: nat) if term == 3 and x > 2 * term: leads := true
+leader if leads with token term
+check c: 2 nodes, term <= 1, put.x <= 3
+""")
+    result = run_cli("compare", "p.elect", "--nodes", "2", "--trials", "1", "--json", cwd=tmp_path)
+    (size,) = json.loads(result.stdout)["sizes"]
+    assert (result.returncode, size["crashes"]["scenarios"][0]["answer"]) == (UNKNOWN, "unknown")
