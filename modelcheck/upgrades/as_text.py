@@ -19,6 +19,7 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD
 from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
+from oneleader.modelcheck.upgrades.shared_properties import list_shared_names
 from oneleader.modelcheck.upgrades.timing import describe_timing
 from oneleader.spec.analysis.constants import describe_assumptions
 from oneleader.spec.analysis.identity import identity
@@ -172,6 +173,9 @@ def list_gaps(upgrade: Upgrade) -> Iterator[Fact]:
     if partial := [item.name for item in upgrade.rolling.mixed.shared if item.is_partial]:
         short = f"{join_words(partial)} while both specs are running"
         yield Fact(f"not checked, because the specs state it differently: {short}", short)
+    stated = {SOMEBODY_CAN_LEAD, *upgrade.left_out, *(item.name for item in upgrade.rolling.mixed.shared)}
+    if omitted := join_words(sorted(list_shared_names(upgrade.old, upgrade.new) - stated)):
+        yield Fact(f"not checked, because the specs state it differently: {omitted}", f"{omitted} (stated differently)")
 
 
 def warn_about_left_out(upgrade: Upgrade) -> Iterator[str]:

@@ -139,7 +139,7 @@ def _state_shared_properties(cluster: MixedCluster, sides: Sides, claims: frozen
 
     switching = [kind.name for kind in cluster.protocol.kinds if any(v.name == names.runs for v in kind.variables)]
     ordered = (claim.name for claim in cluster.succession.new.properties if claim.name in claims)
-    choices = [list(iter_forms(name, cluster.succession, sides, names, cluster.mode, switching)) for name in ordered]
+    choices = [list(iter_forms(name, sides, names, cluster.mode, switching)) for name in ordered]
     preferred = tuple(forms[0] for forms in choices if forms)
     if not preferred or is_valid(*preferred):
         return preferred

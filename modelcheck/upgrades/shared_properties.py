@@ -11,18 +11,17 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 from oneleader.modelcheck.upgrades.merge_specs import Sides
 from oneleader.modelcheck.upgrades.shapes import collect_enum_values
 from oneleader.modelcheck.upgrades.transitions import Names, UpgradeMode, format_expression
 from oneleader.spec import syntax
-from oneleader.spec.analysis.upgrade import SpecChange
 from oneleader.spec.formatting.format import format_declaration
-from oneleader.spec.protocol import FaultKind, PropertyKind, Protocol, Read
+from oneleader.spec.protocol import FaultKind, PropertyKind, Protocol
 from oneleader.spec.source import NOWHERE, Span
-from oneleader.spec.traversal import field_names, find_nodes, find_reads, transform_tree, walk_nodes, walk_with_callees
-from oneleader.spec.types import kind_of
+from oneleader.spec.traversal import field_names, find_nodes, find_reads, walk_nodes
 
 SELF = "self"
 SEVERAL = frozenset((SELF, "another process"))
@@ -60,7 +59,7 @@ def list_shared_names(old: Protocol, new: Protocol) -> frozenset[str]:
 
 
 def iter_forms(
-    name: str, change: SpecChange, sides: Sides, names: Names, mode: UpgradeMode, switching: Sequence[str]
+    name: str, sides: Sides, names: Names, mode: UpgradeMode, switching: Sequence[str]
 ) -> Iterator[SharedProperty]:
     """Yield the forms of a property, the most exact first. `switching` are the process types that switch specs."""
     items = [item for item in find_nodes((sides.old, sides.new), syntax.PropertyItem) if item.name.text == name]
@@ -69,13 +68,13 @@ def iter_forms(
     old, new = items
     without = tuple({word.text: word for word in (*old.without, *new.without)}.values())
     head = format_declaration(replace(new, body=syntax.Boolean(True, NOWHERE), without=without)).rpartition(":")[0]
+    local = f"{names.runs}_of"
     is_weakened = set(map(str, old.without)) != set(map(str, new.without))
 
     def declare(text: str, *, is_partial: bool = False) -> SharedProperty:
         return SharedProperty(name, f"{head}: {text}", is_partial, is_weakened)
 
     def require_of_all(test: str) -> str:
-        local = f"{names.runs}_of"
         return " and ".join(f"(forall {local} in {kind}: {local}.{names.runs} {test})" for kind in switching) or "true"
 
     is_step = new.keyword == PropertyKind.STEP.value
@@ -85,8 +84,8 @@ def iter_forms(
             text = f"{require_of_all(f'!= {names.stopped}')} implies ({text})"
         if is_step and merged is not new.body:
             # Every switch triggers the merged condition, which matters if it is false when nothing changes.
-            unchanged = f"({format_expression(transform_tree(merged, _remove_next))})"
-            yield declare(f"({' or '.join([*_iter_changes(name, change, sides, names), unchanged])}) implies ({text})")
+            no_switch = require_of_all(f"== next({local}.{names.runs})")
+            yield declare(f"({text}) or not ({' or '.join([no_switch, *_iter_changes(merged)])})")
         yield declare(text)
     if not is_step:
         cases = ((require_of_all(f"== {value}"), item) for value, item in ((names.old, old), (names.new, new)))
@@ -94,41 +93,31 @@ def iter_forms(
         yield declare(text, is_partial=mode is not UpgradeMode.STOPPED)
 
 
-def _remove_next(node: object) -> object:
+def _iter_changes(node: object) -> Iterator[str]:
+    """Yield, for each `next(e)` in a part of a syntax tree, the condition that a step changes `e`."""
     if isinstance(node, syntax.CallOf) and node.function.text == "next":
-        return syntax.Group(node.arguments[0], NOWHERE)
-    return node
+        yield f"{format_expression(node)} != ({format_expression(node.arguments[0])})"
+    elif isinstance(node, syntax.QuantifiedOver):
+        yield from _iter_changes(node.domain)
+        head = f"exists {', '.join(map(str, node.variables))} in {format_expression(node.domain)}"
+        yield from (f"({head}: {change})" for change in _iter_changes(node.body))
+    elif isinstance(node, syntax.SetFilter):
+        yield from _iter_changes(
+            syntax.QuantifiedOver("exists", (node.variable,), node.domain, node.condition, NOWHERE)
+        )
+    else:
+        for part in (
+            node if isinstance(node, tuple) else (getattr(node, name) for name in field_names(type(node)) or ())
+        ):
+            yield from _iter_changes(part)
 
 
-def _iter_changes(name: str, change: SpecChange, sides: Sides, names: Names) -> Iterator[str]:
-    """Yield the conditions under which a `step` property applies. Moving a value to its new name is no change."""
-    local = f"{names.runs}_of"
-    for kind in change.new.kinds:
-        old = [sides.renaming.values.get(own, own) for own in _list_watched(change.old, name, kind.name)]
-        new = _list_watched(change.new, name, kind.name)
-        dropped, added = [own for own in old if own not in new], [own for own in new if own not in old]
-        pairs = dict(zip(dropped, added, strict=True)) if len(dropped) == len(added) else {}
-        values = [f"{local}.{own}" for own in (*dropped, *new) if own not in (*pairs, *pairs.values())]
-        values += [
-            f"(if {local}.{names.runs} == {names.new} then {local}.{after} else {local}.{before})"
-            for before, after in pairs.items()
-        ]
-        yield from (f"(exists {local} in {kind.name}: next({value}) != {value})" for value in values)
-
-
-def _list_watched(spec: Protocol, name: str, kind: str) -> list[str]:
-    """Return the declared variables of a process type that a property reads, in the order in which it does."""
-    declared = {variable.name: variable.whole or variable.name for variable in spec.kind(kind).variables}
-    nodes = walk_with_callees(spec, tuple(claim for claim in spec.properties if claim.name == name))
-    reads = (node for node in nodes if isinstance(node, Read) and kind_of(node.process.type) == kind)
-    return list(dict.fromkeys(declared[read.variable] for read in reads))
-
-
-def _collect_declared(items: tuple[syntax.Item, ...]) -> set[str]:
-    """Return the names of the members, definitions and enumeration values of a spec."""
+def _list_declared(items: tuple[syntax.Item, ...]) -> list[str]:
+    """Return the names of the members, definitions and enumeration values of a spec, in order of appearance."""
     members = (member for item in items if isinstance(item, syntax.ProcessItem) for member in item.members)
     definitions = (item.name.text for item in items if isinstance(item, syntax.DefinitionItem))
-    return {*(member.name.text for member in members), *definitions, *collect_enum_values(items)}
+    declared = {*(member.name.text for member in members), *definitions, *collect_enum_values(items)}
+    return list(dict.fromkeys(word.text for word in find_nodes(items, syntax.Word) if word.text in declared))
 
 
 def _list_required_parts(node: object) -> tuple[str, ...]:
@@ -152,10 +141,11 @@ class _Merger:
         self._members = {member.name.text for kind in kinds for member in kind.members}
         renamings = sides.renaming.values, sides.renaming.timers, sides.renaming.called
         self._originals = {renamed: name for renaming in renamings for name, renamed in renaming.items()}
-        old = {self._originals.get(name, name) for name in _collect_declared(sides.old)}
-        new = _collect_declared(sides.new)
-        self._dropped, self._added = old - new, new - old
-        self._partners: dict[str, str] = {}
+        old = [self._originals.get(name, name) for name in _list_declared(sides.old)]
+        new = _list_declared(sides.new)
+        self._dropped = {name: position for position, name in enumerate(old) if name not in new}
+        self._added = {name: position for position, name in enumerate(new) if name not in old}
+        self._pairs: set[tuple[int, int]] = set()
 
     def merge(self, old: Any, new: Any, *, is_whole: bool = False) -> Any:
         """Return the merged form of two corresponding parts of a syntax tree, or `_CONFLICT`.
@@ -181,17 +171,17 @@ class _Merger:
         return _CONFLICT if _CONFLICT in fields.values() else replace(new, **fields)
 
     def _is_renamed(self, old: syntax.Expression, new: syntax.Expression) -> bool:
-        """Return whether two expressions differ only in names that one spec lacks, each with a single partner."""
+        """Return whether two expressions differ only in names that one spec lacks.
+
+        All such names in a property must pair up in the order of their declarations, or the pairing is only a guess.
+        """
         before, after = (re.findall(r"\w+|\S", format_expression(part)) for part in (old, new))
         pairs = ((self._originals.get(first, first), second) for first, second in zip(before, after, strict=False))
-        return len(before) == len(after) and all(
-            first in self._dropped
-            and second in self._added
-            and self._partners.setdefault(first, second) == second
-            and self._partners.setdefault(second, first) == first
-            for first, second in pairs
-            if first != second
-        )
+        renamed = [(first, second) for first, second in pairs if first != second]
+        if len(before) != len(after) or not all(a in self._dropped and b in self._added for a, b in renamed):
+            return False
+        self._pairs.update((self._dropped[first], self._added[second]) for first, second in renamed)
+        return all(earlier[0] < later[0] and earlier[1] < later[1] for earlier, later in pairwise(sorted(self._pairs)))
 
     def _choose_by_spec(self, subject: str, old: syntax.Expression, new: syntax.Expression) -> syntax.Expression:
         process = syntax.NameOf(syntax.Word(subject, NOWHERE), NOWHERE)

@@ -95,8 +95,10 @@ EXCLUSIVE = "safety exclusive{}: forall a, b in node: not (a.{} and b.{})\n"
 FORWARD = *UPGRADE, "--no-back"
 
 
-def test_differently_written_property_is_not_claimed_for_a_mixed_cluster(run):
+@pytest.mark.parametrize("suffix", ["", "_now"], ids=["swapped", "swapped-and-renamed"])
+def test_differently_written_property_is_not_claimed_for_a_mixed_cluster(run, suffix):
     old, new = WRITER + EXCLUSIVE.format("", "reads", "writes"), READER + EXCLUSIVE.format("", "writes", "reads")
+    new = new.replace("reads", f"reads{suffix}").replace("writes", f"writes{suffix}")
     assert "exclusive" in json.loads(run(old, *FORWARD, "--json", new=new).stdout)["not_decided"]
 
 
@@ -128,8 +130,24 @@ def test_step_property_applies_to_a_switch_only_if_that_changes_the_value(run, r
     assert "is_set_once" not in json.loads(result.stdout)["not_decided"]
 
 
-def test_step_property_applies_to_a_switch_that_changes_what_a_value_means(run):
-    old = SPEC + "define is_set(): stored\nstep stays_set: is_set() implies next(is_set())\n"
+@pytest.mark.parametrize(("value", "status"), [("not stored", HOLDS), ("stored", VIOLATED)])
+@pytest.mark.parametrize(
+    "claim",
+    [
+        "is_set() implies next(is_set())",
+        "forall n in node: next(n.is_set()) and not n.is_set()",
+        "size({n in node if next(n.is_set()) and not n.is_set()}) == 1",
+    ],
+    ids=["reflexive", "forall", "filter"],
+)
+def test_step_property_follows_what_a_value_means_in_each_spec(run, claim, value, status):
+    old = SPEC + f"define is_set(): stored\nstep stays_set: {claim}\n"
     new = old.replace("stored: bool = false", "blank: bool = true").replace("stored := true", "blank := false")
-    result = run(old, *FORWARD, "--begin", "blank = stored", new=new.replace("(): stored", "(): not blank"))
-    assert result.returncode == VIOLATED
+    result = run(old, *FORWARD, "--begin", f"blank = {value}", new=new.replace("(): stored", "(): not blank"))
+    assert result.returncode == status
+
+
+def test_step_property_that_is_left_out_is_named(run):
+    old = SPEC + "step stays_set: stored implies next(stored)\n"
+    result = run(old, *FORWARD, new=old.replace("next(stored)", "next(stored == true)"))
+    assert "stays_set" in result.stdout.partition("Not covered")[2]
