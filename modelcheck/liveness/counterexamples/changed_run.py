@@ -7,18 +7,11 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
-from oneleader.modelcheck.liveness.errors import (
-    InvalidCounterexampleError,
-    RefutedCounterexampleError,
-    UnfairRunError,
-    UnverifiableCounterexampleError,
-)
-from oneleader.modelcheck.liveness.models.recovers_model import list_bound_increments
+from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError, RefutedCounterexampleError, UnfairRunError
 from oneleader.modelcheck.liveness.models.stays_model import iter_protected_quorums
-from oneleader.modelcheck.liveness.models.untried_calls import has_fair_inputs, list_blocking_input_bounds
 from oneleader.modelcheck.liveness.reference.recovers import holds
 from oneleader.modelcheck.liveness.reference.stays import is_true
-from oneleader.modelcheck.semantics.model import Model, Step
+from oneleader.modelcheck.semantics.model import Step
 from oneleader.modelcheck.semantics.reference import attempt_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import Property, PropertyKind
@@ -32,22 +25,6 @@ MAX_ADDED_STEPS = 50
 def confirm_changed_run(trace: Trace, name: str) -> Trace:
     """Return the run, or a variant of it, with its violation of a property. Raises InvalidCounterexampleError."""
     claim = next(claim for claim in trace.model.protocol.properties if claim.name == name)
-    confirmed = _confirm_fair_variant(trace, claim)
-    if bound := next(_iter_blocking_bounds(trace.model, claim), None):
-        raise UnverifiableCounterexampleError(f"the goal may be reachable beyond the bound {bound}")
-    return confirmed
-
-
-def _iter_blocking_bounds(model: Model, claim: Property) -> Iterator[str]:
-    """Yield the bounds on arguments that may be the only reason why a run does not reach its goal."""
-    if claim.kind is PropertyKind.RECOVERS and claim.within is None:
-        for raised_by in list_bound_increments(model):
-            yield from list_blocking_input_bounds(model, claim, raised_by)
-    elif claim.kind is PropertyKind.LEADS_TO and has_fair_inputs(model):
-        yield from list_blocking_input_bounds(model, claim, 0)
-
-
-def _confirm_fair_variant(trace: Trace, claim: Property) -> Trace:
     for _ in range(MAX_ADDED_STEPS):
         try:
             return _confirm_unrolled(trace, claim)
@@ -87,11 +64,11 @@ def _extend(trace: Trace, steps: Iterable[Step]) -> Trace | None:
 def _confirm_unrolled(trace: Trace, claim: Property) -> Trace:
     trace = _stop_at_outcome(trace, claim)
     try:
-        return replace(trace, violation=confirm_violation(trace, claim))
+        return replace(trace, violation=confirm_violation(trace, claim, for_all_arguments=True))
     except InvalidCounterexampleError:
         for variant in _iter_unrolled(trace):
             with suppress(InvalidCounterexampleError):
-                return replace(variant, violation=confirm_violation(variant, claim))
+                return replace(variant, violation=confirm_violation(variant, claim, for_all_arguments=True))
         raise
 
 

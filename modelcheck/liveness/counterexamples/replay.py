@@ -44,6 +44,7 @@ from oneleader.modelcheck.liveness.models.recovers_model import (
 from oneleader.modelcheck.liveness.models.stays_model import has_protected_quorum
 from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
 from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
+from oneleader.modelcheck.liveness.models.untried_calls import has_fair_inputs, list_blocking_input_bounds
 from oneleader.modelcheck.liveness.reference import recovers as reference
 from oneleader.modelcheck.liveness.reference.stays import is_steady, is_true, iter_timely_steps
 from oneleader.modelcheck.liveness.results import NO_FAIRNESS
@@ -58,24 +59,36 @@ MAX_STATES = 50_000
 """The maximum number of fault-free states to explore."""
 
 
-def confirm_violation(trace: Trace, claim: Property) -> Violation:
+def confirm_violation(trace: Trace, claim: Property, *, for_all_arguments: bool = False) -> Violation:
     """Return the violation that a valid trace demonstrates, or raise `InvalidCounterexampleError` if it demonstrates
     none.
+
+    With `for_all_arguments`, a violation does not count if an argument beyond the bounds may lead to the goal.
     """
     if trace.steps and trace.steps[-1].failure is not None:
         raise InvalidCounterexampleError("the last step is a runtime error, so the run cannot continue")
     trace = offer_own_arguments(trace)
     match claim.kind:
         case PropertyKind.RECOVERS:
-            return _replay_recovers(trace, claim) if claim.within is None else replay_bounded_response(trace, claim)
+            if claim.within is not None:
+                return replay_bounded_response(trace, claim)
+            return _replay_recovers(trace, claim, for_all_arguments=for_all_arguments)
         case PropertyKind.LEADS_TO:
-            return _replay_leads_to(trace, claim)
+            violation = _replay_leads_to(trace, claim)
+            if for_all_arguments and has_fair_inputs(trace.model):
+                _require_sufficient_arguments(trace.model, claim, 0)
+            return violation
         case PropertyKind.STAYS:
             return _replay_stays(trace, claim) if claim.quorum_of is not None else replay_stabilization(trace, claim)
         case PropertyKind.SAFETY | PropertyKind.INVARIANT | PropertyKind.STEP | PropertyKind.REACHABLE:
             raise InvalidCounterexampleError(f"`{claim.name}` is not a liveness property")
         case _:
             assert_never(claim.kind)
+
+
+def _require_sufficient_arguments(model: Model, claim: Property, raised_by: int) -> None:
+    if bounds := list_blocking_input_bounds(model, claim, raised_by):
+        raise UnverifiableCounterexampleError(f"the goal may be reachable beyond the bound {bounds[0]}")
 
 
 def _follow_trace(prepared: Model, trace: Trace) -> list[State]:
@@ -96,7 +109,7 @@ def _follow_trace(prepared: Model, trace: Trace) -> list[State]:
 # recovers ------------------------------------------------------------------------------------------------------------
 
 
-def _replay_recovers(trace: Trace, claim: Property) -> Violation:
+def _replay_recovers(trace: Trace, claim: Property, *, for_all_arguments: bool) -> Violation:
     if trace.loop is not None:
         raise InvalidCounterexampleError(
             f"the trace has a cycle, but a counterexample to `{claim.name}` ends in a single state"
@@ -122,6 +135,8 @@ def _replay_recovers(trace: Trace, claim: Property) -> Violation:
                 too_large = error  # Another group of survivors may still be stuck.
                 continue
             if not reason:
+                if for_all_arguments:
+                    _require_sufficient_arguments(model, claim, raised)
                 return describe_dead_end(trace.model, claim, gone, size, True, bounds)
             if not extra_capacity and not is_blocked:
                 reasons.append(reason)
