@@ -66,6 +66,8 @@ class _Ranges:
     """The intervals of `let` bindings. They are not range-checked, so they can exceed their types."""
     thresholds: dict[tuple[str, str], Thresholds] = field(default_factory=dict)
     """The constants of each argument that is compared with nothing else, if any of them is large."""
+    peaks: dict[object, Interval] = field(default_factory=dict)
+    """The intervals of locals, by identity, and of variables, by name, while a handler exceeds a bound."""
     grown: set[object] = field(default_factory=set)
 
     @property
@@ -162,7 +164,7 @@ def find_restrictive_input_caps(
     restrictive = {}
     for (kind, name), parameter in find_nat_parameters(protocol).items():
         uses, cap = find_uses(protocol, parameter, ends), ranges.locals[parameter.identity][1]
-        met = [_find_interval_in_any_call(other, kind, ranges)[1] for other in uses.compared]
+        met = [_find_widest_interval(other, kind, ranges)[1] for other in uses.compared]
         met += [ranges.limits[place] for place in uses.variables if place in ranges.limits]
         is_read = reads_more or any(place[1] in read for place in uses.variables if place not in ranges.limits)
         if not uses.is_only_copied or is_read or cap <= max(met, default=-1):
@@ -394,6 +396,8 @@ def _widen_trace(trace: Trace, kind: str, ranges: _Ranges) -> None:
                     bound[parameter.identity] = _clip_to_type(interval_of(argument, scope), number_type)
         elif isinstance(statement, ir.Send | ir.Broadcast):
             _widen_arguments(statement, scope)
+        for key, interval in (*bound.items(), *held.items()):
+            ranges.peaks[key] = hull(ranges.peaks.get(key, interval), interval)
 
 
 def _widen_variable(place: tuple[str, str], interval: Interval, ranges: _Ranges) -> None:
@@ -456,16 +460,26 @@ def _interval_in(expression: ir.Expression, kind: str, ranges: _Ranges) -> Inter
     return interval_of(expression, _IntervalScope(kind, ranges))
 
 
-def _find_interval_in_any_call(expression: ir.Expression, kind: str, ranges: _Ranges) -> Interval:
-    """Return the interval of an expression that may be part of a definition, with the arguments of all its calls."""
+def _find_widest_interval(expression: ir.Expression, kind: str, ranges: _Ranges) -> Interval:
+    """Return the interval of an expression at any point of a handler, and in any call of the definition that has it."""
+    scope, locals_ = _IntervalScope(kind, ranges), tuple(find_nodes(expression, ir.Local))
+    held = {
+        read.variable: hull(scope.variable(read), ranges.peaks[read.variable])
+        for read in walk_with_callees(ranges.protocol, expression)
+        if isinstance(read, ir.Read) and read.variable in ranges.peaks
+    }
+    arguments = {
+        local.identity: hull(scope.local(local), ranges.peaks[local.identity])
+        for local in locals_
+        if local.identity in ranges.peaks
+    }
     declared = {local.identity for definition in ranges.protocol.definitions for local in definition.parameters}
-    used = {local.identity for local in find_nodes(expression, ir.Local)} & declared
-    arguments: dict[int, Interval] = {}
+    used = {local.identity for local in locals_} & declared
     for target, value in iter_bindings(ranges.protocol) if used else ():
         if isinstance(target, int) and target in used and find_numeric_type(value.type) is not None:
-            interval = _find_interval_in_any_call(value, kind, ranges)
+            interval = _find_widest_interval(value, kind, ranges)
             arguments[target] = hull(arguments.get(target, interval), interval)
-    return interval_of(expression, _IntervalScope(kind, ranges, arguments))
+    return interval_of(expression, _IntervalScope(kind, ranges, arguments, held))
 
 
 def _apply_declared_range(interval: Interval, type_: Type) -> Interval:

@@ -38,6 +38,20 @@ def test_leads_to_allows_for_a_threshold_that_a_definition_computes(run, bounds,
     assert run("check", body, "--engine", "python", bounds=bounds) == status
 
 
+@pytest.mark.parametrize("test", ["ok := x > n", "let limit = n\n    ok := x > limit"], ids=["variable", "let"])
+@pytest.mark.parametrize(("bounds", "status"), [("n <= 1", UNKNOWN), ("n <= 1, put.x <= 11", HOLDS)])
+def test_dead_end_allows_for_a_threshold_that_exceeds_its_bound_within_a_step(run, test, bounds, status):
+    body = f"    n: nat = 0\ninput put(x: nat):\n    n := n + 10\n    {test}\n    n := 0\n{RECOVERS}"
+    assert run("check", body, "--engine", "python", bounds=bounds) == status
+
+
+def test_replay_judges_the_arguments_at_the_bounds_that_show_the_dead_end(run):
+    body = "    n: nat = 0\naction count if {}: n := n + 1\ninput put(x: nat): busy := x > 2 * n\n" + RECOVERS
+    bounds = "n <= 1, put.x <= 4"
+    assert run("check", body.format("n < 1"), "--engine", "python", "--trace", "run.json", bounds=bounds) == VIOLATED
+    assert run("replay", body.format("n == 0"), "run.json", "--events", bounds=bounds) == VIOLATED
+
+
 @pytest.mark.parametrize("claim", [RECOVERS, FAIR_INPUTS], ids=["recovers", "leads_to"])
 def test_replay_confirms_no_violation_that_a_larger_argument_may_end(run, claim):
     assert run("check", claim, "--trace", "run.json") == VIOLATED
