@@ -10,6 +10,7 @@ import shutil
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
+from itertools import count
 from pathlib import Path
 from typing import NoReturn, TextIO
 
@@ -270,11 +271,17 @@ def save_trace(trace: Trace, file: Path, spec: Path, what: str = "the counterexa
 
 
 def save_witness(trace: Trace, file: Path, spec: Path, what: str) -> None:
-    """Save a run that violates nothing, unless `file` holds a counterexample, which a fixed spec cannot reproduce."""
+    """Save a run that violates nothing. First copy a counterexample in `file`, which a fixed spec cannot reproduce."""
     if holds_counterexample(file):
-        print_prose(f"  kept the counterexample in {file}; to save {what}, name another file", file=sys.stderr)
-    else:
-        save_trace(trace, file, spec, what)
+        with exit_on_error(str(file)):
+            content = file.read_bytes()
+            names = (file.with_name(f"{file.stem}.counterexample-{number}{file.suffix}") for number in count(1))
+            copy = next(
+                name for name in names if not name.exists() or (name.is_file() and name.read_bytes() == content)
+            )
+        write_bytes(copy, content)
+        print_prose(f"  kept the earlier counterexample in {copy}", file=sys.stderr)
+    save_trace(trace, file, spec, what)
 
 
 def holds_counterexample(file: Path) -> bool:

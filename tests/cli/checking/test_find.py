@@ -49,18 +49,19 @@ def check(tmp_path):
 
 
 @pytest.mark.parametrize("option", ["--property", "--find"])
-def test_passing_check_replaces_any_file_but_a_counterexample(option, check, tmp_path):
-    saved, fixed = tmp_path / "run.json", SPEC.replace("h != 1", "h != 9")
+def test_witness_is_saved_and_every_earlier_counterexample_is_kept(option, check, tmp_path):
+    saved, fixed = tmp_path / "run.json", SPEC.replace("h != 1", "h != 9").replace("height < 1", "height < 9")
     assert check("--trace", saved.name).returncode == 1
-    counterexample = saved.read_text()
-    result = check(option, "high", "--trace", saved.name, text=fixed)
-    assert (result.returncode, saved.read_text()) == (0, counterexample)
-    assert saved.name in result.stderr
+    first = saved.read_text()
     assert saved.name in check("--trace", saved.name, text=fixed).stderr
-    for earlier in ("", "[]", counterexample.replace('"violated"', '"witnessed"')):
+    assert saved.read_text() == first
+    second = first + "\n"
+    for earlier in (first, second, first, "", "[]", first.replace('"violated"', '"witnessed"')):
         saved.write_text(earlier)
         assert check(option, "high", "--trace", saved.name, text=fixed).returncode == 0
         assert saved.read_text() != earlier
+    copies = {path.name: path.read_text() for path in tmp_path.glob("run.*.json")}
+    assert copies == {"run.counterexample-1.json": first, "run.counterexample-2.json": second}
 
 
 @pytest.mark.parametrize(
