@@ -1,10 +1,14 @@
 """The commands other than `check` find a violation beyond the bounds by themselves."""
 
 import json
+import re
 
 import pytest
 
+from oneleader import api
+from oneleader.cli.nodes.preflight import list_warnings
 from oneleader.modelcheck.proof import prove
+from oneleader.modelcheck.search import walks
 from tests.cli.walks_support import write_spec
 from tests.compiler import needs_compiler
 from tests.support.commands import run_cli
@@ -50,6 +54,8 @@ safety low: term < 3
 
 check quick: 3 nodes, term <= 1
 """
+TWO_VOTES = ELECTION.replace("quorum(votes)", "size(votes) >= 2").replace("safety low: term < 3", "")
+"""An election that is correct for up to three nodes."""
 
 
 @pytest.fixture
@@ -83,3 +89,35 @@ def test_generate_warns_or_refuses(spec, tmp_path):
     result = run_cli("generate", spec, "--out", tmp_path / "elector")
     assert result.returncode == 0
     assert "--strict" in result.stderr
+
+
+def test_refuse_unsafe_says_how_to_exclude_an_undeclared_size():
+    *others, warning = list_warnings(api.parse(TWO_VOTES), "my.elect", refuse_unsafe=True)
+    assert "5 nodes" in warning
+    (assumption,) = re.findall("`(assume .*)`", warning)
+    assert list_warnings(api.parse(f"{TWO_VOTES}{assumption}\n"), "my.elect", refuse_unsafe=True) == others
+
+
+@pytest.mark.parametrize(
+    ("text", "options"),
+    [
+        (TWO_VOTES + "check idle: 4 nodes, term <= 0\n", ()),
+        (TWO_VOTES, ("--upgrades", "raft", "--nodes", "5")),
+        (
+            TWO_VOTES.replace("3 nodes", "2 nodes") + "safety few: size(votes) < 3\n",
+            ("--with-deployment", "deploy"),
+        ),
+    ],
+    ids=["declared", "upgraded", "deployed"],
+)
+def test_refuse_unsafe_refuses_an_intended_size(text, options, tmp_path):
+    spec = write_spec(tmp_path, text)
+    result = run_cli("generate", spec, "--out", "elector", "--refuse-unsafe", *options, cwd=tmp_path)
+    assert result.returncode == 1
+    assert "oneleader check --" in result.stderr
+    assert not (tmp_path / "elector").exists()
+
+
+def test_refuse_unsafe_warns_if_the_walks_cannot_run(monkeypatch):
+    monkeypatch.setattr(walks, "has_compiler", lambda: False)
+    assert "C compiler" in list_warnings(api.parse(ELECTION), "my.elect", refuse_unsafe=True)[-1]

@@ -3,23 +3,27 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from oneleader import __version__
 from oneleader.api.buildable import require_buildable
+from oneleader.api.checking import select_checks
 from oneleader.api.generating import GeneratedPackage, build_package, validate_package_directory, write_package
 from oneleader.api.guarantees import check_spec_obligations, describe_losses
 from oneleader.cli.nodes import generate_tests
 from oneleader.cli.nodes.deployment import plan_deployment, write_new
-from oneleader.cli.nodes.preflight import list_warnings, print_warnings, shrink_check
+from oneleader.cli.nodes.preflight import list_sizes, list_warnings, print_warnings, shrink_check
 from oneleader.cli.nodes.unattended import warn_about_requests
 from oneleader.cli.nodes.upgrade_options import VerifiedUpgrade, print_discarded, print_upgrade_advice, verify_upgrade
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.output.console import exit_on_error, fail, print_prose, read
 from oneleader.cli.output.progress import progress_line
+from oneleader.cli.shared.nodes_option import resolve_rows
+from oneleader.codegen.deployment.files import list_groups
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol
 
 EXIT_UNKNOWN = 3
@@ -80,10 +84,16 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
     """Return the warnings about a spec and its verified upgrade, or exit. The quick checks come first."""
     with exit_on_error():
         startup = [f"{request.spec}: {warning}" for warning in require_buildable(protocol)]
+    configured = tuple(_iter_configured_sizes(protocol, request))
     held: list[Check] = []
     with announce(request, "model-checking the spec briefly"):
         safety = list_warnings(
-            protocol, request.spec, refuse_unsafe=request.refuse_unsafe, on_holds=held.append, jobs=request.jobs
+            protocol,
+            request.spec,
+            refuse_unsafe=request.refuse_unsafe,
+            configured=configured,
+            on_holds=held.append,
+            jobs=request.jobs,
         )
     predecessor = verify_upgrade(request, protocol)
     brief = next(map(shrink_check, protocol.checks), None)
@@ -91,6 +101,15 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
     with announce(request, "checking which actions and inputs a recovery needs"):
         requests = warn_about_requests(protocol, request.spec, brief, is_safe=is_safe, jobs=request.jobs)
     return [*startup, *requests, *safety], predecessor
+
+
+def _iter_configured_sizes(protocol: Protocol, request: GenerateOptions | BundleOptions) -> Iterator[tuple[int, ...]]:
+    """Yield the clusters that the deployment files and the options of an upgrade describe."""
+    if request.with_deployment is not None:
+        yield tuple(group.count for group in list_groups(protocol, wheel_name(protocol)))
+    if request.upgrades is not None and (rows := resolve_rows(protocol, request.nodes, request.within)):
+        with suppress(SpecError):  # The rows may bound variables of the old spec, so the upgrade validates them.
+            yield from list_sizes(select_checks(protocol, (), rows))
 
 
 def emit(

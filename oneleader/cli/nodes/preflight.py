@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -25,6 +25,7 @@ from oneleader.modelcheck.search.options import CHECK_ENGINE
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.search.walk_plan import WalkScope
 from oneleader.modelcheck.search.walks import WalkViolation, find_walk_violation
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Check, Protocol
@@ -47,6 +48,7 @@ def list_warnings(
     spec: Path | str,
     *,
     refuse_unsafe: bool = False,
+    configured: Sequence[tuple[int, ...]] = (),
     on_holds: Callable[[Check], None] = lambda _: None,
     jobs: int | None = None,
 ) -> list[str]:
@@ -54,13 +56,20 @@ def list_warnings(
 
     `spec` is the argument that named it on the command line. A violation does not stop generation by default, because a
     user may want to run a broken spec. With `refuse_unsafe`, all checks run, and a violation ends the command.
+    The random walks end it only at a size that a check declares or that is `configured`.
     `on_holds` receives each check in which the safety properties hold.
     """
     run = make_plain_run(jobs)
     warnings = list(_warn_about_leadership(protocol, spec))
+    intended = sorted({*list_sizes(protocol.checks), *configured})
 
-    def conclude(reason: str, command: str) -> list[str]:
+    def describe(model: Model, reason: str, command: str) -> str:
         problem = f"{spec} is violated ({format_violation(reason)}); run `oneleader {command} {spec}` for details"
+        if model.sizes in intended or not intended:
+            return problem
+        return f"{problem}; to exclude sizes that you never use, add `{_format_assumption(protocol, intended)}`"
+
+    def conclude(problem: str) -> list[str]:
         if refuse_unsafe:
             print_prose(f"oneleader: nothing was written, because {problem}", file=sys.stderr)
             raise Exit(EXIT_VIOLATED)
@@ -77,7 +86,7 @@ def list_warnings(
                 fail(f"--refuse-unsafe: the check `{check.name}` cannot run ({error}); run `oneleader check {spec}`")
             continue
         if violated := next((result for result in explorations if result.answer is Answer.VIOLATED), None):
-            return conclude(f"{describe_sizes(violated.model)}: {violated.reason}", "check")
+            return conclude(describe(violated.model, f"{describe_sizes(violated.model)}: {violated.reason}", "check"))
         if all(result.answer is Answer.HOLDS for result in explorations):
             on_holds(check)
         elif refuse_unsafe:
@@ -85,24 +94,51 @@ def list_warnings(
                 f"the check `{check.name}` of {spec} did not finish in time, so it may have missed a violation; "
                 f"run `oneleader check {spec} --check {check.name}`"
             )
-    if (walked := _walk(protocol, run)) is not None:
-        return conclude(f"{walked.within}: {walked.property_name}: violated", "check --strict")
+    failures: list[str] = []
+    elsewhere: list[str] = []
+    for walked, command in _walk(protocol, intended if refuse_unsafe else (), run, failures.append):
+        problem = describe(walked.trace.model, f"{walked.within}: {walked.property_name}: violated", command)
+        if walked.trace.model.sizes in intended:
+            return conclude(problem)
+        elsewhere.append(problem)
+    if refuse_unsafe and failures:
+        warnings.append(f"a violation of {spec} beyond its checks may have been missed, because {failures[0]}")
     if (trace := load_violation(protocol, [None], run)) is not None:
         assert trace.violation is not None
         reason = f"{describe_sizes(trace.model)}: {trace.violation.property}: violated after {len(trace)} steps"
-        return conclude(reason, "prove")
-    return warnings
+        return conclude(describe(trace.model, reason, "prove"))
+    return [*warnings, *elsewhere]
 
 
-def _walk(protocol: Protocol, run: RunContext) -> WalkViolation | None:
-    """Take the random walks of `check`, unless the spec is one of the correct built-in ones."""
+def list_sizes(checks: Iterable[Check]) -> list[tuple[int, ...]]:
+    """Return the numbers of processes in every cluster of some checks."""
+    return [sizes for check in checks for row in check.rows for sizes in row.sizes]
+
+
+def _format_assumption(protocol: Protocol, intended: Sequence[tuple[int, ...]]) -> str:
+    """Return a declaration that allows only the intended sizes."""
+    counts = [f"size({{n in {kind.name} if true}})" for kind in protocol.kinds]
+    clusters = (" and ".join(map("{} == {}".format, counts, sizes)) for sizes in intended)
+    return f"assume cluster_size: {' or '.join(clusters)}"
+
+
+def _walk(
+    protocol: Protocol, clusters: Sequence[tuple[int, ...]], run: RunContext, on_failure: Callable[[str], None]
+) -> Iterator[tuple[WalkViolation, str]]:
+    """Take the random walks of `check`, and then those of the `clusters`, unless the spec is a correct built-in one.
+
+    Yield each violation with the command that shows it.
+    """
     built_in = list_builtin_specs(PROTOCOLS).get(protocol.name)
     if built_in is not None and built_in.read_text(encoding="utf-8") == protocol.source.text:
-        return None
-    found = find_walk_violation(protocol, protocol.checks, WalkScope(), Options(Limits(threads=run.jobs, run=run)))
-    if found is not None and found.outcome.status is Status.CANCELLED:
-        raise KeyboardInterrupt
-    return found
+        return
+    options = Options(Limits(threads=run.jobs, run=run))
+    passed: list[Model] = []
+    for scope in (WalkScope(), *(WalkScope((sizes,)) for sizes in clusters)):
+        if found := find_walk_violation(protocol, protocol.checks, scope, options, passed, on_failure, passed.append):
+            if found.outcome.status is Status.CANCELLED:
+                raise KeyboardInterrupt
+            yield found, "check --strict" if scope.sizes is None else f"check --within '{found.within}'"
 
 
 def _warn_about_leadership(protocol: Protocol, spec: Path | str) -> Iterator[str]:
