@@ -39,9 +39,13 @@ PlainSnapshot = Snapshot[Mapping[str, Any]]
 
 
 class SnapshotFeed:
-    """The latest snapshot of a node. One thread publishes, and any may read."""
+    """The latest snapshot of a node. One thread publishes, and any may read.
 
-    def __init__(self) -> None:
+    A reader calls `before_wait` whenever it is about to sleep.
+    """
+
+    def __init__(self, before_wait: Callable[[], None] = lambda: None) -> None:
+        self._before_wait = before_wait
         self.latest: PlainSnapshot | None = None
         """None while the node does not run in this process."""
         self._has_ended = False
@@ -99,6 +103,7 @@ class SnapshotFeed:
                 if latest is not None and latest is not seen:
                     yield (seen := latest)
                 elif not has_ended:
+                    self._before_wait()
                     yield None
                 elif self._failure is not None:
                     raise NodeFailedError(self._failure)

@@ -7,6 +7,7 @@ import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from typing import Any
 
+from oneleader.runtime.application.snapshots import SnapshotFeed
 from oneleader.runtime.base.loop_calls import call_in_loop, is_current, runs_in_loop
 from oneleader.runtime.leadership.change_notifier import Changed
 from oneleader.runtime.leadership.withdrawal import Cause
@@ -141,9 +142,9 @@ class _RemoteTerm(Term):
 class AttachedRunner(NodeRunner):
     """Gives an election a simulated node instead of opening one."""
 
-    def __init__(self, node: AttachableNode) -> None:
+    def __init__(self, node: AttachableNode, before_wait: Callable[[], None]) -> None:
         super().__init__(node.settings, node.replica.process, stands_by=False)
-        self._simulated = node
+        self._simulated, self.snapshots = node, SnapshotFeed(before_wait)
 
     @contextlib.asynccontextmanager
     async def open(self) -> AsyncIterator[None]:

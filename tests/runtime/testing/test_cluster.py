@@ -174,6 +174,18 @@ def test_settings_of_the_first_start_apply(bootstrap, floor, lowest):
         assert cluster.elect("node1") >= lowest
 
 
+def test_wait_of_an_election_runs_init():
+    async def watch(config):
+        async with AsyncElection(config) as election, asyncio.timeout(TIMEOUT_SECONDS):
+            return await anext(now async for now in election.watch() if now.unavailable is None)
+
+    with Cluster(3, {"bootstrap": "command"}, timeout=0) as cluster:
+        assert asyncio.run(watch(cluster.config("node1"))).leader is None
+    with Cluster(3, {"bootstrap": "command"}, timeout=0) as cluster, Election(cluster.config("node1")) as election:
+        assert election.wait_for(timeout=TIMEOUT_SECONDS).leader is None
+        assert cluster.elect("node1") == election.token()
+
+
 def test_node_rejoins_after_a_lost_disk_only_with_every_member():
     with Cluster(3, {"bootstrap": "all"}, timeout=0) as cluster:
         first = cluster.elect("node1")
