@@ -1,7 +1,7 @@
 """Record the fixtures of a release: `PYTHON tests/released/record.py CHECKOUT DIRECTORY [STEP...]`.
 
 CHECKOUT is a checkout of the release, and PYTHON is an interpreter in which it is installed with the `dev` extra.
-DIRECTORY holds the inputs, and receives the outputs. The programs of Redis and PostgreSQL must be on the PATH.
+DIRECTORY holds the inputs, and receives the outputs. PYTHON, Redis and PostgreSQL must be on the PATH.
 """
 
 import json
@@ -15,7 +15,6 @@ import time
 from contextlib import chdir
 from importlib import import_module
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from questions import ANSWERS, describe_interface, keys_of, names_of_metrics, public_names, schema_keys, told
 from record_stores import add_client, record_stores
@@ -37,6 +36,7 @@ FILE_COMMANDS = (
     "prove replica.elect --sizes 2,any --out certificate",
     "report eldest.elect --out eldest-report.html --with refutations",
     "report vote_forgotten.elect --out vote_forgotten-report.html",
+    "report greetings.elect --out greetings-report.html",
 )
 JSON_COMMANDS = (
     *(command for command in ANSWERS if not command.startswith(("recheck", "validate-trace"))),
@@ -129,17 +129,13 @@ def remove_member():
             path.unlink()
 
 
-def run_application():
-    """Leave a state file with application data in `replica`, and return the output of a run that continues from it."""
-    print(answer("bundle replica.elect --out .")[0], "replica")
-    (wheel,) = Path.cwd().glob("replica_election-*.whl")
-    command = [sys.executable, Path("application.py").resolve(), "7101"]
-    environment = {**os.environ, "PYTHONPATH": str(wheel)}
-    Path("replica").mkdir(exist_ok=True)
-    subprocess.run(command, cwd="replica", env=environment, check=True)
-    with TemporaryDirectory() as copy:
-        shutil.copytree("replica", copy, dirs_exist_ok=True)
-        return json.loads(subprocess.check_output(command, cwd=copy, env=environment))
+def run_register():
+    """Leave the state files of a register with a committed value in `register`, and return the program's output."""
+    print(answer("bundle production_register.elect --out .")[0], "production_register")
+    (wheel,) = Path.cwd().glob("production_register_election-*.whl")
+    command = [sys.executable, Path("register.py").resolve(), "7101", "7102", "7103"]
+    Path("register").mkdir(exist_ok=True)
+    return json.loads(subprocess.check_output(command, cwd="register", env={**os.environ, "PYTHONPATH": str(wheel)}))
 
 
 def compress_large_files():
@@ -169,7 +165,7 @@ def record_files(checkout):
 
 
 def record_nodes(checkout):
-    save("application", run_application())
+    save("register", run_register())
     for protocol in PROTOCOLS:
         print(answer(f"bundle {protocol}.elect --out .")[0], protocol)
     save("served", {protocol: run_cluster(protocol) for protocol in PROTOCOLS})

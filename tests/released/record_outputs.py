@@ -29,7 +29,13 @@ COMMANDS = {
     "upgrade": (f"upgrade raft.elect ../debf372c/production.elect {SMALL}",),
     "validate-logs": (f"validate-trace raft.elect {LOGS}",),
     "validate-trace": ("validate-trace raft.elect node1.trace node2.trace node3.trace",),
-    "verdict": ("check vote_forgotten.elect", "check duty.elect", "check shift.elect", f"check raft.elect {SMALL}"),
+    "verdict": (
+        "check vote_forgotten.elect",
+        "check duty.elect",
+        "check shift.elect",
+        f"check raft.elect {SMALL}",
+        "check ../e09938cc/greetings.elect",
+    ),
 }
 """The commands whose output each schema describes. The trace schema is a part of several others."""
 

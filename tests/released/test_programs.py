@@ -16,14 +16,14 @@ from oneleader.spec.typechecking.typecheck import load
 from tests.cli.nodes.nodes_support import PATIENCE
 from tests.paths import ROOT
 from tests.released.nodes import cluster
-from tests.released.places import DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, locate_programs
+from tests.released.places import DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, locate_programs
 from tests.released.questions import describe_interface, keys_of, names_of_metrics, told
 from tests.released.today import answer
 from tests.support.ports import free_ports
 
 pytestmark = pytest.mark.slow
 
-RELEASES = (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0)
+RELEASES = (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0)
 with_each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 
 
@@ -78,7 +78,7 @@ def test_documented_runtime_modules_keep_their_public_names(release):
     ("release", "path"),
     [
         pytest.param(release, path, id=f"{release.name} {path}")
-        for release in (V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0)
+        for release in (V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0)
         for path in read_recording("api", release)
     ],
 )
@@ -110,7 +110,7 @@ def test_saved_counterexample_replays(spec, trace, release):
 
 
 @pytest.mark.parametrize(("spec", "trace", "version"), [("restless", "stays", 2), ("sluggish", "bounded-response", 3)])
-@pytest.mark.parametrize("release", [V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0], ids=lambda release: release.name)
+@pytest.mark.parametrize("release", [V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0], ids=lambda release: release.name)
 def test_saved_counterexample_in_a_later_format_replays(release, spec, trace, version):
     assert read_recording(trace, release)["version"] == version
     assert answer("replay", str(release / f"{spec}.elect"), str(release / f"{trace}.json"))[0] == 0
@@ -152,6 +152,23 @@ def test_application_continues_from_its_released_data_and_rolls_back(tmp_path):
     # A slow disk can cost an election, and so raise the token.
     expected["node"]["token"] = expected["node"]["watched"]["token"] = upgraded["node"]["token"]
     assert upgraded == expected
+
+
+def test_register_continues_from_its_released_value_and_rolls_back(current_package, tmp_path):
+    data = shutil.copytree(locate_programs(V0_7_0) / "register", tmp_path / "data")
+    before = read_recording("register", V0_7_0)
+    for _, path in (current_package("production_register"), released_package("production_register", V0_7_0)):
+        command = [sys.executable, V0_7_0 / "register.py", *map(str, free_ports(3))]
+        after = json.loads(subprocess.check_output(command, cwd=data, env={**os.environ, "PYTHONPATH": path}))
+        # A leader that a slow disk deposes may have written once more.
+        assert after["written"] > after["read"] >= before["written"] > 0
+        assert after["token"] > before["token"]
+        before = after
+
+
+def test_released_scenario_reaches_its_violation():
+    paths = (str(V0_7_0 / name) for name in ("vote_forgotten.elect", "scenario.txt"))
+    assert answer("replay", *paths, "--events")[0] == 1
 
 
 @pytest.mark.parametrize(

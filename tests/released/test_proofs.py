@@ -15,7 +15,7 @@ from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
 from oneleader.tools.report.verify import ASSET, TOTAL_SECONDS, ReceivedReport, parse_report
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
-from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0
+from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 from tests.released.today import answer
 
@@ -59,8 +59,9 @@ def test_released_certificate_with_learned_clauses_holds(tmp_path):
     assert result["claimed_for"][0].startswith("3 nodes")
 
 
-def test_released_certificate_with_a_nat_input_holds(tmp_path):
-    status, result = recheck(unpack(V0_6_0 / "certificate.tar.xz", tmp_path))
+@pytest.mark.parametrize("release", [V0_6_0, V0_7_0], ids=lambda release: release.name)
+def test_released_certificate_with_a_nat_input_holds(release, tmp_path):
+    status, result = recheck(unpack(release / "certificate.tar.xz", tmp_path))
     assert (status, result["wrong"], result["open"]) == (0, [], [])
     assert [size.split()[0] for size in result["claimed_for"][:2]] == ["2", "any"]
     assert [entry["name"] for entry in result["guarantees"] if entry["proved"]] == ["rejoin"]
@@ -135,9 +136,9 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
     ("release", "name"),
     [
         pytest.param(release, name, id=f"{release.name}-{name}")
-        for release in (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0)
-        for name in ("eldest", "vote_forgotten", "raft")
-        if (release, name) != (V0_6_0, "raft")
+        for release in (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0)
+        for name in ("eldest", "vote_forgotten", "raft", "greetings")
+        if (release / f"{name}-report.html.xz").exists()
     ],
 )
 def test_released_report_holds(release, name, tmp_path):
