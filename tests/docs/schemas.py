@@ -33,6 +33,8 @@ from tests.released.outputs import list_released_schemas
 
 DIRECTORY = ROOT / "docs/schemas"
 CLOSED, OPEN = '"additionalProperties": false', '"additionalProperties": true'
+OPEN_LISTS = (".method", ".reductions[]")
+"""The ends of the paths at which a later release may add values."""
 
 
 @dataclass(frozen=True)
@@ -79,6 +81,9 @@ def schema_text(name: str) -> str:
         for path, part in iter_parts(schema):
             if "required" in part and path in required:
                 part["required"] = [key for key in part["required"] if key in required[path]]
+    for path, part in iter_parts(schema):
+        if path.endswith(OPEN_LISTS) and "enum" in part:
+            part.update(type="string", examples=part.pop("enum"))
     return json.dumps(schema, indent=2, ensure_ascii=False).replace(CLOSED, OPEN) + "\n"
 
 
