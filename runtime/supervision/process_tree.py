@@ -6,6 +6,7 @@ import contextlib
 import json
 import math
 import os
+import pkgutil
 import signal
 import socket
 import subprocess
@@ -37,6 +38,7 @@ tini also forwards `IGNORED_BY_PYTHON`. A handler could not tell those from the 
 """
 STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGQUIT)
 """The signals that ask a command and its supervisor to end."""
+RUN_FROM_PIPE = "pipe = open({descriptor}, 'rb'); guardian = pipe.read({size}); pipe.close(); exec(guardian)"
 
 
 @contextlib.contextmanager
@@ -61,6 +63,27 @@ def suspend_process() -> None:
         signal.raise_signal(signal.SIGTSTP)
 
 
+def _read_guardian() -> bytes:
+    source = pkgutil.get_data(guardian.__name__, "guardian.py")
+    assert source is not None
+    return source
+
+
+def _start_guardian(source: bytes, channel: int) -> subprocess.Popen[bytes]:
+    """Pass the source through a pipe, because it would fill the process list as an argument."""
+    reading, writing = os.pipe()
+    with contextlib.suppress(BrokenPipeError), os.fdopen(writing, "wb") as pipe:
+        try:
+            process = subprocess.Popen(
+                (sys.executable, "-ISc", RUN_FROM_PIPE.format(descriptor=reading, size=len(source)), str(channel)),
+                pass_fds=(channel, reading, *list_inherited_descriptors()),
+            )
+        finally:
+            os.close(reading)
+        pipe.write(source)
+    return process
+
+
 @dataclass(frozen=True)
 class Command:
     """A command line. When it is stopped, its processes have `grace` seconds to exit before they are killed."""
@@ -70,6 +93,8 @@ class Command:
     ignored_signals: frozenset[int] = field(default_factory=list_ignored_signals)
     """Create the command before any signal handler is installed, so that it inherits the original dispositions."""
     blocked_signals: frozenset[int] = field(default_factory=list_blocked_signals)
+    guardian_source: bytes = field(default_factory=_read_guardian, repr=False)
+    """Read in advance, because the package may be replaced or removed while the node waits to lead."""
 
 
 class Ending(NamedTuple):
@@ -103,10 +128,7 @@ class ProcessTree:
         """Whether SIGTSTP has been forwarded since the last SIGCONT."""
         blocked = signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())  # the guardian inherits this mask
         try:
-            self._guardian = subprocess.Popen(
-                (sys.executable, "-IS", guardian.__file__, str(remote.fileno())),
-                pass_fds=(remote.fileno(), *list_inherited_descriptors()),
-            )
+            self._guardian = _start_guardian(command.guardian_source, remote.fileno())
         finally:
             signal.pthread_sigmask(signal.SIG_SETMASK, blocked)
             remote.close()

@@ -80,16 +80,14 @@ def test_descendant_gets_the_grace_period_after_its_wrapper_has_ended(cause: str
 
 
 @pytest.mark.parametrize("is_stopped", [False, True])
-def test_slow_guardian_follows_the_latest_deadline(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_stopped: bool
-) -> None:
-    ready, script, started = tmp_path / "ready", tmp_path / "slow_guardian.py", tmp_path / "started"
-    script.write_text(
+def test_slow_guardian_follows_the_latest_deadline(tmp_path: Path, is_stopped: bool) -> None:
+    ready, started = tmp_path / "ready", tmp_path / "started"
+    script = (
         f"import os, runpy, time\nwhile not os.path.exists({str(ready)!r}): time.sleep(0.01)\n"
         f"runpy.run_path({guardian.__file__!r}, run_name='__main__')\n"
     )
-    monkeypatch.setattr(guardian, "__file__", str(script))
-    with contextlib.closing(ProcessTree(Command(("touch", str(started)), 600), {}, time.monotonic())) as tree:
+    command = Command(("touch", str(started)), 600, guardian_source=script.encode())
+    with contextlib.closing(ProcessTree(command, {}, time.monotonic())) as tree:
         tree.extend(time.monotonic() + 600)
         if is_stopped:
             tree.stop()
