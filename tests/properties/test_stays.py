@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
 from hypothesis import HealthCheck, assume, event, given, settings
@@ -14,11 +15,20 @@ from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violati
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.models.bounded_response_model import build_bounded_response_model
 from oneleader.modelcheck.liveness.models.model_preparation import prepare_model, reads_leader_history
-from oneleader.modelcheck.liveness.models.stays_model import build_stays_model, iter_protected_quorums
-from oneleader.modelcheck.liveness.reference.stays import check_stays_with_quorum, check_stays_without_quorum
+from oneleader.modelcheck.liveness.models.stays_model import (
+    BOUND_INCREMENTS,
+    build_stays_model,
+    iter_protected_quorums,
+    leave_room,
+)
+from oneleader.modelcheck.liveness.reference.stays import (
+    check_stays_with_quorum,
+    check_stays_without_quorum,
+    select_worst,
+)
 from oneleader.modelcheck.liveness.results import Reason
+from oneleader.modelcheck.liveness.searches import stays
 from oneleader.modelcheck.liveness.searches.stabilization import check_stabilization
-from oneleader.modelcheck.liveness.searches.stays import check_stays
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import LeaderQuantification, MessageQuantification, PropertyKind
@@ -59,19 +69,19 @@ def test_native_stays_check_matches_reference(found: Explored) -> None:
         expected = []
         try:
             for spared in iter_protected_quorums(found.model, asked):
-                model = build_stays_model(found.model, asked, spared)
-                expected.append(check_stays_with_quorum(model, model.protocol.properties[0], watched))
-                if expected[-1][1]:
+                model = leave_room(build_stays_model(found.model, asked, spared), BOUND_INCREMENTS[0])
+                expected.append(check_stays_with_quorum(model, model.protocol.properties[0], watched).reason)
+                if expected[-1].holds is False:
                     break
         except (SearchStoppedError, SpecError):
             event("too much")
             assume(False)
-        native = check_stays(found.model, asked, Limits())
+        with patch.object(stays, "BOUND_INCREMENTS", BOUND_INCREMENTS[:1] * 2), patch.object(stays, "RETRY_STATES", 1):
+            native = stays.check_stays(found.model, asked, Limits())
         assert native.engine == "native"
-        asked_at_all, ends = any(one[0] for one in expected), any(one[1] for one in expected)
-        event(f"asked: {asked_at_all}, ends: {ends}")
-        is_unknown = not asked_at_all or (not ends and any(one.can_flap for one in expected))
-        assert native.holds is (None if is_unknown else not ends)
+        event(str(native.reason))
+        assume(not native.omits_input_states)
+        assert native.reason is select_worst((*expected, Reason.NO_QUORUM))
         if native.trace is not None:
             assert is_behaviour(native.trace)
             claim = native.trace.model.protocol.properties[0]

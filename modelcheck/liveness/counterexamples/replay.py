@@ -207,7 +207,7 @@ def _replay_stays(trace: Trace, claim: Property) -> Violation:
         raise InvalidCounterexampleError("the processes that the trace protects are not a quorum in the steady state")
     alone = replace(model, protocol=replace(model.protocol, leader=None))
     rest = trace.states[trace.settled]._replace(led=frozenset())
-    if not is_steady(alone, claim, subject, rest, reference.limit_visits(MAX_STATES, "without faults"))[0]:
+    if not is_steady(alone, claim, subject, rest, reference.limit_visits(MAX_STATES, "without faults")):
         raise InvalidCounterexampleError(
             f"after step {trace.settled} the run is not in a steady state in which the condition holds for {subject}"
         )

@@ -124,7 +124,7 @@ def describe_lost_condition(model: Model, claim: Property, rest: int) -> Violati
     """Describe a trace that reaches a steady state after `rest` steps and then falsifies the condition."""
     subject = model.spared[0]
     clauses = (
-        f"after step {rest} the system is in a steady state: without faults, the condition stays true for {subject}",
+        f"after step {rest} the state is steady: without faults or delays, the condition stays true for {subject}",
         f"the condition becomes false here, although {describe_network_assumption(model.spared, claim)}",
     )
     return Violation(claim.name, quote(model.protocol, claim.expression), clauses)

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.graphs.packed_graph import NO_STATE, CompiledModel, Graph, open_graph
+from oneleader.modelcheck.liveness.graphs.steady_states import continue_without_inputs
 from oneleader.modelcheck.liveness.models.needs import list_inputs
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.stays_abstraction import list_clocks
@@ -95,7 +96,7 @@ class Group(NamedTuple):
 
 
 class StaysGraphs:
-    """The source of the graphs of a compiled model from `build_abstract_model`."""
+    """The source of the graphs of a compiled model from `build_abstract_model`. They have the raised bounds."""
 
     def __init__(self, compiled: CompiledModel) -> None:
         declare_functions(compiled.core, "stays.c")
@@ -130,8 +131,11 @@ class StaysGraphs:
         """Provide a settling graph with one state."""
         with open_graph(self.compiled, limits, symmetric=symmetric, rebasing=False) as graph:
             graph.withhold(list_inputs(self.compiled.model.protocol))
-            self.compiled.core.settling_add(graph.handle, byref(self._fields), _to_array(start), NO_STATE, 0)
+            self.add_settling(graph, start)
             yield graph
+
+    def add_settling(self, graph: Graph, start: Words) -> None:
+        self.compiled.core.settling_add(graph.handle, byref(self._fields), _to_array(start), NO_STATE, 0)
 
     def expand_settling(self, graph: Graph, pause: int = NO_PAUSE) -> int:
         """Expand the states before the index `pause` without inputs, and return a status for `Graph.run`."""
@@ -154,7 +158,7 @@ class StaysGraphs:
             for members in filter(None, (*((name,) for name in self._names if name not in spared), spared)):
                 graph = stack.enter_context(open_graph(self.compiled, limits, symmetric=False, rebasing=False))
                 if spared:
-                    graph.withhold(list_inputs(self.compiled.model.protocol))
+                    continue_without_inputs(graph)
                 projection = self._build_projection(graph.canonicalise(start), members, spared)
                 native = _Group(graph.handle, pointer(self._fields), pointer(projection), pointer(pool))
                 groups.append(Group(members, graph, native))

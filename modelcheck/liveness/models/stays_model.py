@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, raise_caps
@@ -10,6 +10,7 @@ from oneleader.modelcheck.liveness.models.survivors import find_minimal_quorums,
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.renaming import begin_alike
 from oneleader.modelcheck.semantics.timed import with_time
+from oneleader.spec.analysis.time_assumptions import suggest_smaller_tick
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.environment import (
     LIMITS,
@@ -27,6 +28,10 @@ Partitions are covered by message loss, and no process is paused.
 """
 MIN_LINK_CAPACITY = 4
 """The minimum capacity of a link."""
+BOUND_INCREMENTS = (2, 6)
+"""The amounts by which bounds are raised. The second is used if the first is not enough."""
+CONTINUATION_BUDGET_FACTOR = 4
+"""The runs that settle only beyond the check's bounds get a further budget, this many times that of the inputs."""
 
 
 def iter_protected_quorums(model: Model, claim: Property) -> Iterator[tuple[Name, ...]]:
@@ -90,6 +95,34 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
         given=model.given,
         spared=spared,
     )
+
+
+def leave_room(prepared: Model, raised_by: int, extra_capacity: int = 0) -> Model:
+    """Raise the bounds of a model from `build_stays_model`. Those of the check become `lower`."""
+    return replace(
+        prepared,
+        caps=raise_caps(prepared, raised_by),
+        lower=prepared.caps,
+        channel=prepared.channel + extra_capacity,
+        lower_channel=prepared.channel if extra_capacity else 0,
+    )
+
+
+def name_lower_bounds(raised: Model, bounds: Iterable[str]) -> frozenset[str]:
+    """Return the `lower` bounds that correspond to raised ones, which are all that a compiled model has names for."""
+    caps, lower = raised.caps, raised.faulty_caps
+    limits = [("channel", raised.channel, raised.lower_channel or raised.channel)]
+    limits += [(place[1], caps.variables[place], limit) for place, limit in lower.variables.items()]
+    for (message, position), limit in lower.arguments.items():
+        parameter, _ = raised.protocol.message(message).parameters[position]
+        limits.append((f"{message}.{parameter}", caps.arguments[message, position], limit))
+    names = {f"{name} <= {high}": f"{name} <= {low}" for name, high, low in limits}
+    return frozenset(names.get(bound, bound) for bound in bounds)
+
+
+def has_rounded_durations(prepared: Model) -> bool:
+    """Return whether rounding to ticks has widened the range of a timer."""
+    return any(suggest_smaller_tick(prepared.protocol, prepared.faults))
 
 
 def describe_free_timers(model: Model) -> tuple[str, ...]:

@@ -1,8 +1,9 @@
 """A simple, slow reference implementation of `stays`, on the reference semantics.
 
 A state is *steady* if it lies in a bottom SCC of the fault-free graph, so that every step that is still possible
-recurs. With a quorum, the condition is checked from the steady states that a fault-free run reaches if messages arrive
-before a timer fires or time passes. That run may call inputs, but none is called in a steady state or after it.
+recurs. With a quorum, that graph has only the *timely* steps: messages arrive before a timer fires or time passes.
+A run may call inputs, but none in a steady state or after it. `searches.stays` says where the bounds are raised, and
+what makes the result unknown.
 
 Without a quorum, it is checked in all steady states that any run can reach after faults stop.
 """
@@ -16,7 +17,7 @@ from typing import NamedTuple
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, is_channel_bound, list_subjects
 from oneleader.modelcheck.liveness.models.needs import list_inputs
 from oneleader.modelcheck.liveness.models.phases import Phase
-from oneleader.modelcheck.liveness.models.stays_model import has_protected_quorum
+from oneleader.modelcheck.liveness.models.stays_model import has_protected_quorum, has_rounded_durations
 from oneleader.modelcheck.liveness.reference.recovers import (
     VisitCallback,
     explore_from,
@@ -25,12 +26,25 @@ from oneleader.modelcheck.liveness.reference.recovers import (
     find_reachable_states,
     ignore_progress,
     iter_stable_steps,
+    with_faulty_phase_bounds,
 )
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import advance_clocks, list_successors
 from oneleader.spec.protocol import Property
+
+OWN_STEPS = (StepKind.DELIVER, StepKind.TIMEOUT, StepKind.ACTION)
+WORST_FIRST = (
+    Reason.BECOMES_FALSE,
+    Reason.FLAPS_WITHOUT_FAULTS,
+    Reason.TIMELOCK,
+    Reason.STEADY_STATE_BEYOND_BOUNDS,
+    Reason.STAYS_TRUE,
+    Reason.NO_STEADY_STATE,
+    Reason.NO_QUORUM,
+)
+"""The results of the parts of a `stays` with a quorum. The last two mean that a part had nothing to check."""
 
 
 class _ConditionFalseError(Exception):
@@ -61,89 +75,113 @@ def iter_timely_steps(model: Model, state: State) -> Iterator[Successor]:
     )
 
 
+def _iter_settling_steps(model: Model, state: State) -> Iterator[Successor]:
+    return _drop_inputs(iter_timely_steps(model, state))
+
+
 def is_steady(
     model: Model, claim: Property, subject: Name, state: State, on_visit: VisitCallback = ignore_progress
-) -> tuple[bool, set[str]]:
-    """Return whether a state is steady with the condition true throughout, and the bounds that leave this unknown."""
+) -> bool:
+    """Return whether a state is steady without delays, with the condition true throughout."""
 
     def list_steps(item: State) -> Iterator[Successor]:
         if not is_true(model, claim, subject, item):
             raise _ConditionFalseError
-        return _iter_own_steps(model, item)
+        return _iter_settling_steps(model, item)
 
     try:
         successors, cut = explore_from([state], list_steps, on_visit)
     except _ConditionFalseError:
-        return False, set()
-    bounds = find_blocking_bounds(cut, list_steps)
-    return not cut and len(find_ancestors(successors, {state})) == len(successors), bounds
+        return False
+    return not cut and len(find_ancestors(successors, {state})) == len(successors)
 
 
-def find_steady_states(
-    model: Model, claim: Property, subject: Name, on_visit: VisitCallback = ignore_progress
-) -> tuple[set[State], set[str]]:
-    """Return the steady states in which the condition holds for a process, and the bounds that blocked steps."""
-    start = get_initial_state(model)
-    reached, cut = explore_from([start], lambda item: iter_timely_steps(model, item), on_visit)
-    bounds = find_blocking_bounds(cut, partial(iter_timely_steps, model))
-    steady: set[State] = set()
-    for state in reached:
-        if state in steady:
-            continue
-        rests, beyond = is_steady(model, claim, subject, state, on_visit)
-        bounds |= beyond
-        if rests:
-            steady |= explore_from([state], partial(_iter_own_steps, model), on_visit)[0].keys()
-    return steady, bounds
-
-
-def has_flapping_steady_state(model: Model, claim: Property, on_visit: VisitCallback = ignore_progress) -> bool:
-    """Return whether timely steps lead to a steady state in which the condition keeps changing for some process."""
-    starts, _ = explore_from([get_initial_state(model)], partial(iter_timely_steps, model), on_visit)
-    reached, cut = explore_from(list(starts), lambda item: _drop_inputs(iter_timely_steps(model, item)), on_visit)
-    for part in iter_bottom_components(reached):
-        if part & cut:
-            continue
-        state = next(iter(part))
-        following, blocked = explore_from([state], partial(_iter_own_steps, model), on_visit)
-        if not blocked and len(find_ancestors(following, {state})) == len(following):
-            for subject in filter(None, list_subjects(model, claim)):
-                if len({is_true(model, claim, subject, item) for item in following}) > 1:
-                    return True
-    return False
+def select_worst(reasons: Iterable[Reason | None]) -> Reason:
+    """Return the result of a `stays` with a quorum from those of its parts."""
+    return min(filter(None, reasons), key=WORST_FIRST.index, default=Reason.NO_STEADY_STATE)
 
 
 class StaysOutcome(NamedTuple):
-    """The outcome of checking a `stays` property with a quorum."""
+    """The outcome for one quorum. With `has_other_quorums`, a steady state in which it is none was left out."""
 
-    is_established: bool
-    can_end: bool
+    reason: Reason
     blocking_bounds: set[str]
-    can_flap: bool
     has_other_quorums: bool
 
 
 def check_stays_with_quorum(model: Model, claim: Property, on_visit: VisitCallback = ignore_progress) -> StaysOutcome:
-    """Check a `stays` with a quorum for the first spared process.
-
-    Returns:
-        Whether the condition holds in some steady state, whether faults of the other processes can then make it false,
-            the bounds that blocked steps, whether it would hold except that it flaps in another steady state, and
-            whether a steady state was left out because the spared processes are no quorum in it.
-    """
-    subject = model.spared[0]
-    steady, bounds = find_steady_states(model, claim, subject, on_visit)
+    """Check a `stays` with a quorum for the first spared process, in a model from `leave_room`."""
+    lower = with_faulty_phase_bounds(model)
+    starts, cut = explore_from([get_initial_state(model)], partial(iter_timely_steps, lower), on_visit)
+    bounds = find_blocking_bounds(cut, partial(iter_timely_steps, lower))
+    within, _ = explore_from(list(starts), partial(_iter_settling_steps, lower), on_visit)
+    ends = set[State]().union(*iter_bottom_components(within))
+    reached, cut = explore_from(list(ends), partial(_iter_settling_steps, model), on_visit)
+    parts = [part for part in iter_bottom_components(reached) if not part & cut]
+    reasons: set[Reason | None] = set()
+    if not ends <= find_ancestors(reached, set().union(*parts)):
+        reasons.add(Reason.STEADY_STATE_BEYOND_BOUNDS)
+    steady: set[State] = set()
+    for part in parts:
+        subjects, doubt = _examine_component(model, claim, part, on_visit)
+        reasons.add(doubt)
+        if model.spared[0] in subjects:
+            steady |= part
     has_inputs = bool(list_inputs(model.protocol))
     seeds = {state for state in steady if not has_inputs or has_protected_quorum(model, claim, state)}
+    reason, later_bounds = _explore_faults(model, claim, seeds, on_visit)
+    return StaysOutcome(select_worst((*reasons, reason)), bounds | later_bounds, seeds != steady)
+
+
+def _examine_component(
+    model: Model, claim: Property, part: set[State], on_visit: VisitCallback
+) -> tuple[set[Name], Reason | None]:
+    """Return the processes to check from a timely bottom SCC, and the reason why that is not enough, if any."""
+    import networkx as nx  # slow to import
+
+    everyone = list(filter(None, list_subjects(model, claim)))
+
+    def select_subjects(states: Collection[State]) -> set[Name]:
+        return {name for name in everyone if all(is_true(model, claim, name, state) for state in states)}
+
+    def is_mixed(states: Collection[State]) -> bool:
+        return any(len({is_true(model, claim, name, state) for state in states}) > 1 for name in everyone)
+
+    if not (subjects := select_subjects(part)):
+        if is_mixed(part):
+            return subjects, Reason.FLAPS_WITHOUT_FAULTS
+        kinds = {item.step.kind for state in part for item in _iter_settling_steps(model, state)}
+        is_idle = any(not state.links and lets_time_pass(model, [state]) for state in part)
+        if StepKind.DELIVER in kinds and StepKind.TICK not in kinds and not is_idle:
+            return subjects, Reason.TIMELOCK
+    delayed, _ = explore_from(list(part), partial(_iter_own_steps, model), on_visit)
+    if (kept := select_subjects(delayed)) != subjects:
+        return (kept, Reason.FLAPS_WITHOUT_FAULTS) if has_rounded_durations(model) else (subjects, None)
+    graph: nx.DiGraph[State] = nx.DiGraph()
+    graph.add_edges_from((state, after) for state, following in delayed.items() for after in following)
+    flaps = any(map(is_mixed, nx.strongly_connected_components(graph)))
+    return subjects, Reason.FLAPS_WITHOUT_FAULTS if flaps else None
+
+
+def _explore_faults(
+    model: Model, claim: Property, seeds: set[State], on_visit: VisitCallback
+) -> tuple[Reason, set[str]]:
+    """Return the result of all runs without inputs from some steady states, and the bounds that blocked steps."""
 
     def list_steps(state: State) -> Iterator[Successor]:
+        if not is_true(model, claim, model.spared[0], state):
+            raise _ConditionFalseError
         return _drop_inputs(item for item in list_successors(model, state) if item.failure is None)
 
-    successors, cut = explore_from(list(seeds), list_steps, on_visit)
-    bounds |= find_blocking_bounds(cut, list_steps)
-    can_end = any(not is_true(model, claim, subject, item) for item in successors)
-    can_flap = bool(seeds) and not can_end and has_flapping_steady_state(model, claim, on_visit)
-    return StaysOutcome(bool(seeds), can_end, bounds, can_flap, seeds != steady)
+    try:
+        _, cut = explore_from(list(seeds), list_steps, on_visit)
+    except _ConditionFalseError:
+        return Reason.BECOMES_FALSE, set()
+    bounds = find_blocking_bounds(cut, list_steps)
+    stalled = (state for state in cut if any(item.beyond and item.step.kind in OWN_STEPS for item in list_steps(state)))
+    if not all(map(is_channel_bound, find_blocking_bounds(stalled, list_steps))):
+        return Reason.STEADY_STATE_BEYOND_BOUNDS, bounds
+    return Reason.STAYS_TRUE if seeds else Reason.NO_STEADY_STATE, bounds
 
 
 # Without a quorum ----------------------------------------------------------------------------------------------------

@@ -47,12 +47,15 @@ struct graph {
     uint64_t next; /* the next state whose edges are to be stored */
     uint64_t reached; /* the next state that graph_reach() expands */
     uint64_t bounds; /* mask of the bounds that blocked a step */
+    uint64_t own_bounds; /* the same, but only in states where they blocked more than faults and recoveries */
+    int has_fixed_bounds, is_raised; /* unless the bounds are fixed, they are raised after the first phase */
     uint64_t harmless; /* mask of the bounds to ignore */
     struct edges edges;
     struct tape *tape; /* may be null */
     uint64_t model;    /* distinguishes this model from others on the tape */
     /* These fields describe the most recently expanded state. */
     uint32_t *cuts, cut_count; /* labels of the steps that exceed a bound */
+    uint64_t cut_bounds;       /* their bounds; with fixed bounds, those of withheld actions do not count */
     uint8_t *is_cut;           /* indexed by action */
     uint64_t *hashes, hash_room; /* by successor */
 };
@@ -61,6 +64,9 @@ static void step_cut(struct worker *w)
 {
     struct graph *g = w->search->graph;
     const uint32_t action = ACTION(model_label);
+    if (g->has_fixed_bounds && g->is_withheld && g->is_withheld[action])
+        w->bounds = g->cut_bounds;
+    g->cut_bounds = w->bounds;
     if (!g->is_cut[action])
         g->cuts[g->cut_count++] = model_label;
     g->is_cut[action] = 1;
@@ -242,7 +248,7 @@ static int steps_made(struct graph *g, const uint64_t *state)
         cuts_clear(g);
         model_shifts = 0;
         w->source = state;
-        w->bounds = 0;
+        w->bounds = g->cut_bounds = 0;
         if (state)
             model_expand(w, state);
         else
@@ -260,7 +266,7 @@ static uint64_t steps_sum(const struct graph *g, const uint64_t *state)
 {
     const struct search *s = g->lister;
     const uint64_t modes = g->symmetric | (g->rebasing & 1) << 1 | g->leaving << 2 | g->levelling << 3 |
-                           model_phase << 4 | g->rebasing >> 1 << 6;
+                           model_phase << 4 | g->rebasing >> 1 << 6 | model_raised << 7;
     const uint64_t first[] = {g->model, modes, state ? hash_state(state) : 0, s->workers[0]->bounds, s->listed_count};
     uint64_t sum = hash_words(first, 5);
     for (uint64_t i = 0; i < s->listed_count; i++)
@@ -368,6 +374,7 @@ static int expand_state(struct graph *g, const uint64_t *state, int phase)
     struct tape *t = g->tape;
     modes_of(g);
     model_phase = phase;
+    model_raised = g->has_fixed_bounds ? g->is_raised : phase != FAULTY;
     if (t && t->is_read && !steps_read(g, state)) {
         if (g->status)
             return 0; /* out of memory; the rest of the tape is still valid */
@@ -383,6 +390,9 @@ static int expand_state(struct graph *g, const uint64_t *state, int phase)
         steps_withhold(g);
     successors_prefetch(g);
     g->bounds |= g->lister->workers[0]->bounds;
+    for (uint32_t i = 0; i < g->cut_count; i++)
+        if (SORT(g->cuts[i]) != SORT_FAULT && SORT(g->cuts[i]) != SORT_RETURN)
+            g->own_bounds |= g->lister->workers[0]->bounds;
     g->steps += g->lister->listed_count;
     g->expanded++;
     return (g->expanded & 1023) || keep_going(g);
@@ -474,6 +484,7 @@ API void graph_cancel(struct graph *g) { atomic_store(&g->cancel, 1); }
 API uint64_t graph_count(const struct graph *g) { return g->count; }
 API uint64_t graph_steps(const struct graph *g) { return g->steps; }
 API uint64_t graph_bounds(const struct graph *g) { return g->bounds; }
+API uint64_t graph_own_bounds(const struct graph *g) { return g->own_bounds; }
 API void graph_ignore(struct graph *g, uint64_t bounds) { g->harmless = bounds; }
 API void graph_leave(struct graph *g, int levelling) { g->leaving = 1, g->levelling = levelling; }
 API void graph_lose_messages(struct graph *g) { g->loses_messages = 1; }
@@ -486,6 +497,14 @@ API void graph_canonical(const struct graph *g, const uint64_t *in, uint64_t *ou
 {
     modes_of(g);
     model_canonical(in, out);
+}
+
+/* Use the lower or the raised bounds in all phases. The graph keeps its states, but they count as not expanded. */
+API void graph_fix_bounds(struct graph *g, int is_raised)
+{
+    g->has_fixed_bounds = 1;
+    g->is_raised = is_raised;
+    g->next = g->reached = g->edges.count = g->bounds = g->own_bounds = 0;
 }
 
 /* Leave out the steps of an action from now on. Returns 0 if memory runs out. */

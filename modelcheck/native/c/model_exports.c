@@ -33,6 +33,7 @@ API const struct model_code *model_code_init(void)
         .tick = MODEL_TICK,
         .subjects = MODEL_SUBJECTS,
         .phase = &model_phase,
+        .raised = &model_raised,
         .rebasing = &model_rebasing,
         .leaving = &model_leaving,
         .levelling = &model_levelling,

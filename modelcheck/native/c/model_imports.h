@@ -36,6 +36,7 @@ void engine_flush(struct worker *w) { worker_flush(w); }
 #define MODEL_TICK linked_model.tick
 #define MODEL_SUBJECTS linked_model.subjects
 #define model_phase (*active_code->phase)
+#define model_raised (*active_code->raised)
 #define model_symmetric (*active_code->symmetric)
 #define model_rebasing (*active_code->rebasing)
 #define model_leaving (*active_code->leaving)

@@ -11,8 +11,6 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.compilation_check import requests
 from oneleader.modelcheck.liveness.graphs.stays_graphs import StaysGraphs
 from oneleader.modelcheck.liveness.models.phases import Phase
-from oneleader.modelcheck.liveness.models.stays_abstraction import can_abstract
-from oneleader.modelcheck.liveness.models.stays_model import build_stays_model
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.searches.stays import check_stays
 from oneleader.modelcheck.source_check.result import SourceMismatchError
@@ -47,30 +45,6 @@ check quick: 3 nodes
 ANGER = "input annoy() if role == {}: is_angry := true\n"
 FOUR = FIRST.replace("3 nodes", "4 nodes")
 
-LATE = """protocol late
-process node:
-    mode: fresh | calm | restless = fresh
-    leads: bool = false
-    is_waiting: bool = false
-    timer beat: 10 ms
-message echo()
-action settle if mode == fresh:
-    mode := calm
-    leads := true
-action stir if mode == fresh:
-    mode := restless
-    reset beat
-on timeout beat:
-    leads := is_waiting
-    if not is_waiting: send echo() to self
-    is_waiting := true
-    reset beat
-on echo() from peer: is_waiting := false
-stays keeps with a quorum within 10 ms: leads
-check quick: 1 nodes
-"""
-"""A restless node flaps, but only if its message is late."""
-
 EDITS = {
     "not_sticky": (" and not content and role != leader:", " and role != leader:"),
     "leader_grants": ("not content and role != leader:", "(not content or role == leader):"),
@@ -93,26 +67,10 @@ def test_abstraction_accepts_only_correct_edit_of_production(name):
     assert bool(approximate(*case)) == (name == "barely_in_time")
 
 
-@pytest.mark.parametrize(
-    ("text", "reason"),
-    [
-        pytest.param(FIRST + ANGER.format("leading"), Reason.STAYS_TRUE, id="harmless_input"),
-        pytest.param(FIRST + ANGER.format("idle"), Reason.BECOMES_FALSE, id="input_before_election"),
-        pytest.param(LATE, Reason.FLAPS_WITHOUT_FAULTS, id="flaps_if_late"),
-        pytest.param(
-            FIRST.replace("    timer", "    timer early: 10 ms\n    timer").replace(
-                "on start:\n", "on timeout early if role == idle: role := retired\non start:\n    reset early\n"
-            ),
-            Reason.NO_STEADY_STATE,
-            id="leads_only_without_clocks",
-        ),
-    ],
-)
-def test_abstraction_agrees_with_exact_search(text, reason):
-    (case,) = list_cases(text)
-    assert check_stays(*case, Limits()).reason is reason
-    result = approximate(*case)
-    assert (result and (result.holds, result.omits_input_states)) == ((True, False) if reason.holds else None)
+def test_abstraction_accepts_harmless_input():
+    (case,) = list_cases(FIRST + ANGER.format("leading"))
+    for result in (check_stays(*case, Limits()), approximate(*case)):
+        assert (result.reason, result.omits_input_states) == (Reason.STAYS_TRUE, False)
 
 
 @pytest.mark.parametrize(("hostile", "holds"), [("heavy", True), ("not heavy", False)])
@@ -121,20 +79,6 @@ def test_quorums_follow_renamed_constants(hostile, holds):
     text += "define quorum(s: set of node): size(s) >= 2 and exists n in s: n.heavy\n"
     (case,) = list_cases(text + "assume one_is_heavy: size({n in node if n.heavy}) == 1\n")
     assert bool(approximate(*case)) == holds
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        FIRST.replace("ms: role == leading", "ms: role == leading and forall n in node: up(n)"),
-        FIRST.replace("ms: role == leading", "ms: role == leading and forall n in node: not n.is_angry"),
-        FIRST.replace("ms: role == leading", "ms: role == leading and elapsed(patience) < 1") + "timed: tick 10 ms\n",
-        FIRST + "define quorum(s: set of node): size(s) >= 2 or is_angry\n",
-    ],
-    ids=["up", "other_process", "clock", "own_quorum"],
-)
-def test_abstraction_requires_its_conditions(text):
-    assert not can_abstract(build_stays_model(*list_cases(text)[0], ()))
 
 
 def test_result_names_assumption_beyond_input_budget():

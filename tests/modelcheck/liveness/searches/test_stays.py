@@ -73,7 +73,7 @@ def beats(heeds: str, patience: str = "30 ms .. 40 ms") -> str:
     [
         (beats("true"), False, Reason.BECOMES_FALSE),  # who hears nobody any more takes over
         (beats("not leads"), True, Reason.STAYS_TRUE),
-        (beats("true", "10 ms"), None, Reason.NO_STEADY_STATE),  # nobody has the patience for a single beat
+        (beats("true", "10 ms"), None, Reason.FLAPS_WITHOUT_FAULTS),  # nobody has the patience for a single beat
     ],
 )
 def test_check_stays_gives_expected_verdicts(text: str, holds: bool | None, reason: str, native: bool) -> None:
@@ -231,7 +231,7 @@ def test_bound_that_hides_steady_state_gives_unknown(native: bool) -> None:
     counting = text.replace("    ok := false", "    n := n + 1\n    reset patience") + ALONE
     of = model(counting, "2 nodes, n <= 0")
     found = check_stays(of, claim_of(of, "well"), Limits(), native=native)
-    assert (found.holds, found.reason, found.bounds) == (None, Reason.NO_STEADY_STATE, ("n <= 0",))
+    assert (found.holds, found.reason, found.bounds) == (None, Reason.STEADY_STATE_BEYOND_BOUNDS, ("n <= 2",))
 
 
 @pytest.mark.parametrize(
@@ -301,10 +301,10 @@ stays kept with a quorum within 5 ms: leads
 
 
 @pytest.mark.parametrize("end", ["<=", ">="])
-def test_bound_of_a_choice_without_steady_state_is_reported(end: str) -> None:
+def test_choice_that_holds_does_not_hide_one_that_reaches_a_bound(end: str) -> None:
     of = model(HANDS_OVER.replace("END", end) + ALONE, "2 nodes, n <= 0")
     found = check_stays(of, claim_of(of, "kept"), Limits(), native=False)
-    assert (found.reason, found.bounds) == (Reason.STAYS_TRUE, ("n <= 0",))
+    assert (found.reason, found.bounds) == (Reason.STEADY_STATE_BEYOND_BOUNDS, ("n <= 2",))
 
 
 TWO_WAYS = """\
