@@ -43,12 +43,12 @@ ANSWERS = {
 }
 """For each command, the patterns of the lines that are an answer, and the name of each answer."""
 STRATEGIES = {
-    "flooding": "search.engines.allows_flooding",
-    "proof": "search.proof_race.can_fork",
+    "flooding": "search.stages.safety.allows_flooding",
+    "proof": "search.stages.proofs.is_provable",
     "workers": "search.background._allows_workers",
-    "lookahead": "search.exploration.precompile_ahead",
-    "abstraction": "search.engines.find_abstraction",
-    "growth-estimate": "search.adaptive_por._measure_growth",
+    "lookahead": "search.stages.liveness.precompile_ahead",
+    "abstraction": "search.exact_search.find_abstraction",
+    "growth-estimate": "search.adaptive_por.measure_growth",
 }
 """The strategies of `check`, each with a function in `modelcheck` that disables it by returning None."""
 

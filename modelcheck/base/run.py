@@ -75,6 +75,16 @@ class PendingChecks:
 
 
 @immutable
+class StageRun:
+    """One attempt of a stage or a strategy. `subject` names the model and the property, unless it is about all."""
+
+    name: str
+    subject: str
+    result: str
+    cpu_seconds: float
+
+
+@immutable
 class RunContext:
     """The resources of a run. By default it has all cores and no deadline, and it neither reports nor saves anything.
 
@@ -92,6 +102,7 @@ class RunContext:
         pending: The checks that a verdict still has to wait for, or None if each check runs at once.
         budgets: The amounts of CPU time after which the run stops.
         is_superseded: Returns whether other work has found the answer, which stops the run as its deadline would.
+        on_stage: Receives each stage of this process when it ends.
     """
 
     deadline: float = math.inf
@@ -106,6 +117,7 @@ class RunContext:
     pending: PendingChecks | None = None
     budgets: tuple[CpuBudget, ...] = ()
     is_superseded: Callable[[], bool] | None = None
+    on_stage: Callable[[StageRun], None] | None = None
 
     def __reduce__(self) -> tuple[Callable[[float, str], RunContext], tuple[float, str]]:
         """Send only the limits to another process. The deadline becomes a duration, because clocks differ."""

@@ -1,17 +1,18 @@
 """Run named strategies in order until one of them has a result.
 
-The tables of strategies are in `modelcheck.search.checks`, `modelcheck.proof.prove` and `modelcheck.proof.induction`.
+The tables of strategies are in `modelcheck.proof`. The model checker has many questions at once; see `search.plan`.
 """
 
 from __future__ import annotations
 
 import math
+import os
 import time
 from collections.abc import Callable, Iterable
 from enum import Enum, auto
 from typing import Generic, TypeVar
 
-from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, StageRun
 from oneleader.spec.immutable import immutable
 
 TaskT = TypeVar("TaskT")
@@ -68,3 +69,17 @@ def run_strategies(strategies: Iterable[Strategy[TaskT, ResultT]], task: TaskT, 
             return outcome
         reason = outcome
     return reason
+
+
+def time_stage(name: str, subject: str, run: RunContext) -> Callable[[str], None]:
+    """Start measuring a stage, and return a function that logs its result.
+
+    The time includes that of the compilers and other child processes that end meanwhile.
+    """
+    start = sum(os.times()[:4])
+
+    def log(result: str) -> None:
+        if run.on_stage is not None:
+            run.on_stage(StageRun(name, subject, result, sum(os.times()[:4]) - start))
+
+    return log

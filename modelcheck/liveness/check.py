@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -21,7 +21,6 @@ from oneleader.modelcheck.liveness.results import (
     RecoversResult,
     StaysResult,
 )
-from oneleader.modelcheck.liveness.searches.early_proofs import try_proofs, try_proofs_in_background
 from oneleader.modelcheck.liveness.searches.larger_arguments import allow_for_larger_arguments
 from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, check_recovers, try_proof
 from oneleader.modelcheck.native.bindings.checkpoint import SUFFIX
@@ -49,10 +48,9 @@ def check_liveness(
     *,
     native: bool,
     checkpoints: CheckpointSettings | None = None,
-    before: Callable[[], None] | None = None,
+    claims: Sequence[Property] | None = None,
     prover: RecoveryProver | None = None,
     is_large: bool = False,
-    has_short_searches: bool = False,
     may_reduce: bool = False,
     recovery_budget: int = 0,
     may_abstract: bool = False,
@@ -62,56 +60,36 @@ def check_liveness(
     Checking stops after a violation or an interruption.
 
     Args:
-        model: A model whose safety properties have been checked.
+        model: The model. A result other than a violation counts only once its safety properties hold.
         limits: The limits for each property.
         reductions: The reductions to use where they are sound.
         native: Whether to try the compiled engine before the reference semantics.
         checkpoints: The directory from which undecided properties resume.
-        before: Called before the first property. Interrupting it interrupts that property.
+        claims: The properties to check, if not all that the model selects.
         prover: Tried before the search if the model `is_large`, and otherwise only if the search leaves a question
             open.
         is_large: Whether proving a `recovers` is probably quicker than searching its graph.
-        has_short_searches: Whether a search probably takes a few seconds at most. One `leads_to` may then be checked
-            out of order, during the proofs.
         may_reduce: Whether partial-order reduction has worked for the safety properties.
         recovery_budget: Unless this is 0, a `recovers` that needs a larger graph is tested on random states instead.
         may_abstract: Whether an over-approximation may show that a `stays` holds.
     """
-    known: dict[str, LivenessResult] = {}
-    claims = liveness_properties(model)
-
-    def prove_early(prover: RecoveryProver) -> None:
-        recovers = [claim for claim in claims if _is_plain_recovers(claim)]
-        leads_to = next((claim for claim in claims if claim.kind is PropertyKind.LEADS_TO), None)
-        may_overlap = has_short_searches and native and checkpoints is None and can_use_second_process(limits)
-        if recovers and leads_to is not None and may_overlap:
-            run = replace(limits.run, jobs=limits.threads)
-            known.update(try_proofs_in_background(model, recovers, prover, partial(check_early, leads_to), run))
-        else:
-            known.update(try_proofs(model, recovers, prover))
-
-    def check_early(claim: Property) -> None:
-        known[claim.name] = _check_property(model, claim, limits, reductions, native=native)
-        if known[claim.name].stopped is Status.CANCELLED:
-            raise KeyboardInterrupt
 
     def may_save(result: LivenessResult) -> bool:
         if result.holds and limits.run.cache.is_active:
             wait_for_checks(limits.run)
         return _is_decided(result)
 
-    for index, claim in enumerate(claims):
+    for claim in liveness_properties(model) if claims is None else claims:
         is_abstract = may_abstract and claim.kind is PropertyKind.STAYS and checkpoints is None
         cache_key = "liveness", model, claim, reductions, native, limits.max_depth, limits.max_states, is_abstract
         tape = None
         failures = list[str]()
         try:
-            if index == 0 and before is not None:
-                before()
-            if index == 0 and prover is not None and is_large:
-                prove_early(prover)
-            if prover is not None and is_large and native and claim.name not in known:
-                known.update(_prove_with_inputs(model, claim, prover, limits))
+            proved = None
+            if prover is not None and is_large and is_plain_recovers(claim):
+                proved = try_proof(model, claim, prover)
+                if proved is None and native:
+                    proved = _prove_with_inputs(model, claim, prover, limits)
             tape = None if checkpoints is None else checkpoints.folder / (digest(cache_key)[:32] + SUFFIX)
             with checkpoint_graphs(tape, limits, failures.append) as taped_limits:
                 is_reduced = may_reduce and tape is None
@@ -126,7 +104,7 @@ def check_liveness(
                     budget=recovery_budget,
                     may_abstract=is_abstract,
                 )
-                outcome = known.get(claim.name) or limits.run.cache.compute(cache_key, search, may_save)
+                outcome = proved or limits.run.cache.compute(cache_key, search, may_save)
             outcome = allow_for_larger_arguments(model, outcome)
             if (
                 prover is not None
@@ -163,23 +141,21 @@ def can_use_second_process(limits: Limits) -> bool:
     return not limits.seconds and has_free_core(replace(limits.run, jobs=limits.threads))
 
 
-def _prove_with_inputs(
-    model: Model, claim: Property, prover: RecoveryProver, limits: Limits
-) -> dict[str, RecoversResult]:
-    """Return the result by name, if the property is a large cluster's `recovers` that a proof with inputs decides."""
-    if not _is_plain_recovers(claim) or max(model.sizes) <= SMALL_SIZE or not list_inputs(model.protocol):
-        return {}
+def _prove_with_inputs(model: Model, claim: Property, prover: RecoveryProver, limits: Limits) -> RecoversResult | None:
+    """Return the result of a large cluster's `recovers`, if a proof with inputs decides it."""
+    if max(model.sizes) <= SMALL_SIZE or not list_inputs(model.protocol):
+        return None
     from oneleader.modelcheck.liveness.searches.sampled_recovers import try_proof_with_inputs
 
-    result = try_proof_with_inputs(model, claim, prover, limits.run.labelled(claim.name))
-    return {} if result is None else {claim.name: result}
+    return try_proof_with_inputs(model, claim, prover, limits.run.labelled(claim.name))
 
 
 def _has_open_question(result: RecoversResult) -> bool:
     return (result.holds is None and result.stopped is None) or summarize_certainty(result.needs) is None
 
 
-def _is_plain_recovers(claim: Property) -> bool:
+def is_plain_recovers(claim: Property) -> bool:
+    """Return whether a property is a `recovers` without a deadline."""
     return claim.kind is PropertyKind.RECOVERS and claim.within is None
 
 

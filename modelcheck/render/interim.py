@@ -7,7 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from oneleader.modelcheck.render.columns import describe_sizes_without_given, merge_sizes
 from oneleader.modelcheck.render.conditions import describe_conditions
 from oneleader.modelcheck.render.report import describe_bounds
-from oneleader.modelcheck.search.verdict import Exploration
+from oneleader.modelcheck.search.record import Record
+from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.model import Model
 
 
@@ -21,12 +22,15 @@ def describe_walks(walked: Sequence[Model], searches: Sequence[Exploration]) -> 
     return [f"{scope}: safety, in random walks{constants}" for scope in scopes]
 
 
-def describe_interim(planned: Sequence[Model], passed: Sequence[Exploration], walked: Sequence[Model]) -> Iterator[str]:
-    """Yield a heading and indented lines. `passed` has the searches of the announced sizes, with the latest last."""
-    latest = [next((item for item in reversed(passed) if item.model == model), None) for model in planned]
-    missing = [model for model, item in zip(planned, latest, strict=True) if item is None]
-    deferred = [_name_scope(item.model) for item in latest if item is not None and item.is_deferred]
-    final = [item for item in latest if item is not None and _name_scope(item.model) not in deferred]
+def describe_interim(record: Record, walked: Sequence[Model]) -> Iterator[str]:
+    """Yield a heading and indented lines. A size is listed as decided only if all of its models have passed."""
+    results = [entry.result for entry in record.entries if entry.result and not entry.model.for_proofs]
+    missing = [entry.model for entry in record.entries if entry.result is None]
+    unknown = [_name_scope(item.model) for item in results if item.answer is not Answer.HOLDS and not item.is_deferred]
+    unfinished = {*unknown, *(_name_scope(model) for model in missing if not model.for_proofs)}
+    passed = [item for item in results if _name_scope(item.model) not in unfinished]
+    deferred = [_name_scope(item.model) for item in passed if item.is_deferred]
+    final = [item for item in passed if _name_scope(item.model) not in deferred]
     conditions = describe_conditions(final)
     running = [
         *_merge_scopes(_name_scope(model) for model in missing if not model.for_proofs),
@@ -36,6 +40,7 @@ def describe_interim(planned: Sequence[Model], passed: Sequence[Exploration], wa
     for scope in _merge_scopes(_name_scope(item.model) for item in final):
         yield f"  Decided:  {scope}: holds" + (f" ({conditions})" if conditions else "")
     yield from (f"  Decided:  {scope}: safety holds" for scope in _merge_scopes(deferred))
+    yield from (f"  Unknown:  {scope}" for scope in _merge_scopes(unknown))
     yield from (f"  Tested:   {line}" for line in describe_walks(walked, passed))
     yield from (f"  Running:  {line}" for line in running or ["proof-only invariants" if missing else "coverage"])
 

@@ -1,1 +1,5 @@
-"""Run a check: build its models, choose an engine, and combine the results into a verdict."""
+"""Answer the `questions` of a check.
+
+The `plan` orders the `stages`, the `runner` tries them, and the `record` keeps their `evidence`, from which
+`conclusions` derives the verdicts. The other modules are the engines and analyses that the stages use.
+"""

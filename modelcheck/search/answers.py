@@ -25,7 +25,7 @@ from oneleader.modelcheck.semantics.properties import (
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec import protocol as ir
 
-PROVED_REASON = "safety was proved by induction, because the search took long"
+PROVED_REASON = "safety was proved by induction, because the search is large"
 
 
 def decide_exploration(

@@ -7,18 +7,15 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import field, replace
 from typing import TYPE_CHECKING, Literal
 
-from oneleader.modelcheck.analysis.abstraction import Abstraction, find_abstraction
-from oneleader.modelcheck.analysis.flooding import can_flood
-from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, steps_commute
+from oneleader.modelcheck.analysis.reductions import SYMMETRY, Reductions
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Watch
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.compilation_check.requests import (
-    request_abstraction_check,
     request_safety_check,
     request_search_check,
 )
@@ -41,19 +38,17 @@ from oneleader.modelcheck.native.partial_order.expand_trace import as_asked, exp
 from oneleader.modelcheck.native.states.fingerprints import bound_collision_probability
 from oneleader.modelcheck.native.states.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.search import no_compiler
-from oneleader.modelcheck.search.adaptive_abstraction import AbstractingSearch
-from oneleader.modelcheck.search.adaptive_por import ReducingSearch, RestartingSearch, Search
-from oneleader.modelcheck.search.flooded_search import FloodedSearch, allows_flooding
 from oneleader.modelcheck.search.memoizing_engine import MemoizingSearch, can_memoize
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.semantics.properties import list_checked_properties
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
 
 if TYPE_CHECKING:
     from oneleader.modelcheck.sharded.search import ShardedSearch
+
+Search = Callable[[Limits], AbstractContextManager[RunningSearch]]
 
 
 @immutable
@@ -74,6 +69,9 @@ class Engine:
     """Whether the limits of `no_compiler` apply."""
     has_abandoned_messages: bool = False
     """Whether the analysis of dead messages gave up."""
+    analysis: Reductions | None = None
+    """The reductions of an exhaustive native search, with which `compile_search` builds variants of it."""
+    analysis_seconds: float = 0.0
 
 
 class EngineUnavailableError(Exception):
@@ -86,7 +84,7 @@ def prepare_engine(model: Model, options: Options) -> Engine:
     Raises:
         EngineUnavailableError: The native engine is unavailable, but was requested or is needed by an option.
     """
-    option = _find_native_option(options)
+    option = find_native_option(options)
     if option is None and options.choice.engine is EngineKind.PYTHON:
         return prepare_python_engine(model)
     try:
@@ -102,7 +100,7 @@ def prepare_engine(model: Model, options: Options) -> Engine:
         return prepare_python_engine(model, (no_compiler.describe_fallback(problem),), state_limit=state_limit)
 
 
-def _find_native_option(options: Options) -> str | None:
+def find_native_option(options: Options) -> str | None:
     """Return a command-line option in use that only the native engine supports."""
     if options.choice.fingerprints is not None:
         return "--hash-compaction"
@@ -139,46 +137,8 @@ def prepare_native_engine(model: Model, options: Options, *, is_long: bool = Fal
     seconds = options.limits.seconds if options.checkpoint_directory is None else 0.0
     reductions = find_reductions(_drop_unselected_properties(model), choice.reductions, seconds, options.run)
     spent = time.monotonic() - start
-    words = Layout(model, reductions.armed).words
-    shortening_states = math.ceil(choice.shortening_words / words)
-    if words > 1:  # A one-word state is no larger than its fingerprint.
+    if Layout(model, reductions.armed).words > 1:  # A one-word state is no larger than its fingerprint.
         reductions = replace(reductions, fingerprints=choice.fingerprints)
-    plain = _compile_search(model, reductions, options, is_long=is_long)
-    after = choice.reduced_after if choice.reductions == ALL else None
-
-    def reduced(witnessed: frozenset[str], is_long: bool) -> Search:
-        left = replace(model, only=frozenset(item.name for item in list_checked_properties(model)) - witnessed)
-        try:
-            return _compile_search(left, replace(reductions, partial_order=True), options, is_long=is_long)
-        except (CompilerNotFoundError, CompilationError) as problem:
-            raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
-
-    def abstract(abstraction: Abstraction) -> Search:
-        request_abstraction_check(model, abstraction, options.run)
-        exact = replace(options, choice=replace(choice, floods=False), on_large_search=None)
-        try:
-            return prepare_native_engine(abstraction.model, exact, is_long=True).search
-        except (CompilerNotFoundError, CompilationError) as problem:
-            raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
-
-    def search(limits: Limits) -> AbstractContextManager[RunningSearch]:
-        left = replace(limits, seconds=max(limits.seconds - spent, limits.seconds / 2))
-        if after is None or limits.max_depth is not None or not limits.stop_at_violation:
-            return plain(left)
-        may_abstract = not limits.max_states and _find_native_option(options) is None
-        on_large = options.on_large_search if may_abstract else None
-        if may_abstract and (abstraction := find_abstraction(model)) is not None:
-            return AbstractingSearch(plain, abstract, abstraction, after, left, on_large)
-        if steps_commute(model):
-            may_flood = choice.floods and _find_native_option(options) is None and allows_flooding(left)
-            flooded = (
-                FloodedSearch(model, left, is_repeatable=choice.is_repeatable)
-                if may_flood and can_flood(model)
-                else None
-            )
-            return ReducingSearch(plain, reduced, after, shortening_states, left, on_large, flooded)
-        return plain(left) if on_large is None else RestartingSearch(plain, after, left, on_large)
-
     active_reductions = tuple(sorted(reductions.names - {SYMMETRY}))
     return Engine(
         "native",
@@ -186,8 +146,10 @@ def prepare_native_engine(model: Model, options: Options, *, is_long: bool = Fal
         describe_symmetry(model, choice),
         active_reductions,
         reductions.left_out,
-        search,
+        compile_search(model, reductions, options, is_long=is_long),
         has_abandoned_messages=reductions.has_abandoned_messages,
+        analysis=reductions,
+        analysis_seconds=spent,
     )
 
 
@@ -208,7 +170,7 @@ def _drop_unselected_properties(model: Model) -> Model:
     return replace(model, protocol=replace(model.protocol, properties=selected))
 
 
-def _compile_search(model: Model, reductions: Reductions, options: Options, *, is_long: bool = False) -> Search:
+def compile_search(model: Model, reductions: Reductions, options: Options, *, is_long: bool = False) -> Search:
     """Compile a model and return a factory for its search.
 
     Raises CompilerNotFoundError, CompilationError or UnsupportedModelError.

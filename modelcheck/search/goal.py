@@ -9,15 +9,17 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import chain, count, groupby
 
-from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import OutOfTimeError
 from oneleader.modelcheck.search.answers import decide_exploration, describe_stop
 from oneleader.modelcheck.search.engines import prepare_engine
-from oneleader.modelcheck.search.exploration import RemarkCallback, report_bad_initial_state, watch_search
+from oneleader.modelcheck.search.exact_search import search_exactly
+from oneleader.modelcheck.search.exploration import RemarkCallback, report_bad_initial_state
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.named_processes import bind_names, find_process_names, format_binder, rename_witnesses
 from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.searcher import Searcher, limit_memory, watch_search
+from oneleader.modelcheck.search.shortening import recover_trace
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model, Name, Successor
 from oneleader.modelcheck.semantics.reference import attempt_step, take_initial_step
@@ -167,24 +169,26 @@ def _search(
     claim = goal.get_property(model)
     never = replace(claim, kind=PropertyKind.SAFETY, expression=Not(claim.expression))
     negated = replace(model, protocol=replace(model.protocol, properties=(never,)), only=frozenset({goal.name}))
-    engine = prepare_engine(negated, replace(options, choice=replace(options.choice, floods=False)))
+    engine = prepare_engine(negated, options)
     for remark in engine.remarks:
         on_remark(remark)
-    limits = replace(options.limits, memory_bytes=options.limits.memory_bytes or get_default_memory_limit())
-    has_errors = False
-    while True:
-        with engine.search(replace(limits, stop_at_violation=not has_errors)) as search:
+    outcome, trace, *_ = search_exactly(Searcher(negated, engine), options)
+    limits, has_errors = (
+        limit_memory(options.limits),
+        any(hit.checked.name != goal.name for hit in outcome.violations[:1]),
+    )
+    if has_errors and outcome.status is not Status.CANCELLED:  # A runtime error has stopped the search.
+        with engine.search(replace(limits, stop_at_violation=False)) as search:
             outcome = search.run(watch_search(options.run))
-            if outcome.status is Status.CANCELLED:
-                raise KeyboardInterrupt
-            if (hit := next((hit for hit in outcome.hits if hit.checked.name == goal.name), None)) is not None:
-                if (trace := search.trace(hit)) is None:
-                    return GoalSearch(model, limit="such a state exists, but its run could not be reconstructed")
-                trace = replace(trace, model=replace(model, given=trace.model.given), witness=goal.name)
-                return GoalSearch(model, _restore_spec(goal, trace), hit.is_shortest)
-        if has_errors or outcome.status is not Status.VIOLATION:
-            break
-        has_errors = True  # A runtime error has stopped the search, so repeat it without stopping.
+            outcome = replace(outcome, hits=tuple(hit for hit in outcome.hits if hit.checked.name == goal.name))
+            outcome, trace = recover_trace(outcome, search.trace)
+    if outcome.status is Status.CANCELLED:
+        raise KeyboardInterrupt
+    if outcome.violations:
+        if trace is None:
+            return GoalSearch(model, limit="such a state exists, but its run could not be reconstructed")
+        trace = replace(trace, model=replace(model, given=trace.model.given), witness=goal.name)
+        return GoalSearch(model, _restore_spec(goal, trace), outcome.violations[0].is_shortest)
     is_deep_enough = is_depth_enough and outcome.status is Status.DEPTH and outcome.depth == limits.max_depth
     if outcome.status in (Status.EXHAUSTED, Status.VIOLATION) or is_deep_enough:
         return GoalSearch(model, has_errors=has_errors)

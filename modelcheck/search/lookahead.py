@@ -23,8 +23,6 @@ from oneleader.spec.protocol import PropertyKind
 
 LARGE_SEARCH_STATES = 20_000
 """With this many states, proving a `recovers` is quicker than searching its graph."""
-SHORT_SEARCH_STATES = 200_000
-"""Up to this many states, checking a `leads_to` usually takes a few seconds at most."""
 LONG_LIVENESS_STEPS, LONG_SAFETY_STEPS = 200_000, 2_000_000
 """If a model's safety search has this many steps, a specialized build pays off for a `leads_to` or for that search."""
 GROWTH_PER_PROCESS = 10

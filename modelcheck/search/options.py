@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import typing
-from collections.abc import Callable
-from dataclasses import field, replace
+from dataclasses import replace
 from enum import Enum
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -13,9 +12,7 @@ from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.budgets import SHORTENING_WORDS
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.checkpoint.serialization import TRANSIENT
 from oneleader.modelcheck.liveness.check import SMALL_SIZE
-from oneleader.modelcheck.search.proof_race import ProofRace
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import Fairness
@@ -116,13 +113,6 @@ class Options:
     """Whether constants that are only compared get one assignment for each order, instead of all."""
     python_states: int = 0
     """The states that the Python engine has already explored in this command. See `no_compiler`."""
-    race: ProofRace | None = field(default=None, compare=False, metadata=TRANSIENT)
-    """The proof that may replace the safety searches."""
-    on_large_search: Callable[..., None] | None = field(default=None, compare=False, metadata=TRANSIENT)
-    """Called when a safety search has passed its first budget of states, with its model if that is safe.
-
-    It may raise to end the search.
-    """
 
     @property
     def run(self) -> RunContext:

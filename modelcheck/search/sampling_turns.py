@@ -15,8 +15,7 @@ from oneleader.modelcheck.base.budgets import FIRST_TURN_WALKS, PROOF_INVARIANT_
 from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.search.answers import decide_exploration
-from oneleader.modelcheck.search.checks import ends_check, plan_models, rank_by_size
-from oneleader.modelcheck.search.combine import build_verdict
+from oneleader.modelcheck.search.combine import build_verdict, ends_check
 from oneleader.modelcheck.search.exploration import (
     RemarkCallback,
     report_bad_initial_state,
@@ -25,6 +24,7 @@ from oneleader.modelcheck.search.exploration import (
 )
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import Options, Sampling
+from oneleader.modelcheck.search.questions import plan_models, rank_by_size
 from oneleader.modelcheck.search.sampling import Walker, prepare_walker
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model

@@ -13,9 +13,9 @@ from itertools import groupby, islice
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.liveness.check import SMALL_SIZE
-from oneleader.modelcheck.search.checks import plan_models
 from oneleader.modelcheck.search.models import DEFAULT_CHANNEL, configure
 from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.questions import plan_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
@@ -106,7 +106,7 @@ def _divide(
                 models = plan_models(protocol, Check("", (row,)), options)
                 for variant, group in groupby(models, lambda model: replace(model, given=())):
                     if not variant.for_proofs:
-                        yield _spread_assignments(list(group)), row, original
+                        yield spread_assignments(list(group)), row, original
 
     variants = list(islice(iter_variants(), MAX_VARIANTS))
     for models, row, original in variants:
@@ -114,7 +114,7 @@ def _divide(
         yield from (WalkTarget(model, row, original, steps) for model in models)
 
 
-def _spread_assignments(models: list[Model]) -> list[Model]:
+def spread_assignments(models: list[Model]) -> list[Model]:
     """Select a few assignments of the constants, from the most varied to the most uniform."""
     ranked = sorted(models, key=lambda model: -sum(len(set(values)) for _, values in model.given))
     positions = {number * (len(ranked) - 1) // (MAX_ASSIGNMENTS - 1) for number in range(MAX_ASSIGNMENTS)}

@@ -16,8 +16,7 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.search.answers import add_liveness_answers, iter_property_results
-from oneleader.modelcheck.search.checks import ends_check
-from oneleader.modelcheck.search.combine import build_verdict
+from oneleader.modelcheck.search.combine import build_verdict, ends_check
 from oneleader.modelcheck.search.exploration import search_safety, search_witnesses
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import Options
@@ -107,7 +106,7 @@ def _add_runs(known: Exploration, real: Outcome) -> Exploration:
 def _search_exactly(known: Exploration, options: Options) -> Exploration:
     """Replace the safety search of a model, and keep its liveness results."""
     model, run = known.model, options.run
-    options = replace(options, choice=replace(options.choice, floods=False), race=None)
+    options = replace(options, choice=replace(options.choice, floods=False))
     inputs, shared = ("exact search", model, options), (model, model.protocol, *model.protocol.properties)
     exact: Exploration = recall(inputs, run, shared) or search_safety(model, options, lambda _: None)
     assert exact.outcome is not None
@@ -123,5 +122,4 @@ def _search_exactly(known: Exploration, options: Options) -> Exploration:
         reason=reason if known.answer is Answer.HOLDS else known.reason,
         properties=tuple(iter_property_results(model, exact.outcome, False, known.liveness)),
         liveness=known.liveness,
-        is_deferred=known.is_deferred,
     )

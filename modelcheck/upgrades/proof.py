@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from functools import partial
 
 from oneleader.modelcheck.base.budgets import CLAUSE_SEARCH_SECONDS, UPGRADE_PROOF_SECONDS
 from oneleader.modelcheck.base.outcome import Limits
@@ -20,7 +19,7 @@ from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
-from oneleader.modelcheck.search.checks import Options, explore_within_cpu, run_check
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.modelcheck.upgrades.renaming import apply_renaming
 from oneleader.spec import syntax
@@ -108,8 +107,7 @@ def _find_refuted_clause(cluster: MixedCluster, clauses: dict[str, str], run: Ru
     """Return the name of a clause that a bounded search refutes, or None."""
     whole = _add_clauses(cluster, clauses)
     options = Options(Limits(run=run), only=frozenset(clauses))
-    decide = partial(explore_within_cpu, CLAUSE_SEARCH_SECONDS)
-    for exploration in run_check(whole, cluster.check, options, decide=decide).explorations:
+    for exploration in run_check(whole, cluster.check, options, model_seconds=CLAUSE_SEARCH_SECONDS).explorations:
         if exploration.is_interrupted:
             raise KeyboardInterrupt
         if exploration.trace is not None and exploration.trace.violation is not None:

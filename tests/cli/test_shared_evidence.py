@@ -22,7 +22,7 @@ from oneleader.modelcheck.proof.explain.saved_violations import (
 )
 from oneleader.modelcheck.proof.search.guarantees import prove as guarantees
 from oneleader.modelcheck.proof.trusted.certificate.manifest import read_manifest
-from oneleader.modelcheck.search import checks
+from oneleader.modelcheck.search.stages import safety
 from oneleader.tools.compare import preview, run, sizes
 from oneleader.tools.report import certificates
 from oneleader.tools.report.certificates import read_records
@@ -171,7 +171,7 @@ def test_comment_repeats_no_search_and_moves_the_lines(monkeypatch):
     assert run_on(text, "prove", "--nodes", "3,any").returncode == 0
     (line,), sizes = answer(text)
     assert sizes[0]["proof"]["status"] == "proved"
-    for module, name in ((checks, "search_safety"), (prove, "run_strategies"), (run, "start_workers")):
+    for module, name in ((safety, "choose_engine"), (prove, "run_strategies"), (run, "start_workers")):
         monkeypatch.delattr(module, name)
     assert answer("# A comment.\n\n" + text) == ([line + 2], sizes)
 

@@ -6,7 +6,6 @@ import math
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import field, fields, replace
-from functools import partial
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
@@ -344,7 +343,7 @@ def explore_checks(
     With `max_states`, the searches are shallow and check only safety. Raises like `run.check`.
     """
     # Importing the search engines takes half a second, and not every proof needs them.
-    from oneleader.modelcheck.search.checks import Options, explore_within_cpu, run_check
+    from oneleader.modelcheck.search.checks import Options, run_check
     from oneleader.modelcheck.search.engines import EngineUnavailableError
     from oneleader.modelcheck.search.options import CHECK_ENGINE, RECOVERY_BUDGET_STATES, EngineOptions
     from oneleader.modelcheck.search.witnesses import complete_coverage
@@ -355,7 +354,6 @@ def explore_checks(
     choice = EngineOptions(reduced_after=None) if max_states else CHECK_ENGINE  # This shares results with `check`.
     options = Options(limits, choice, network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver())
     options = replace(options, recovery_budget=RECOVERY_BUDGET_STATES)
-    decide = partial(explore_within_cpu, seconds)
     for check in proof.original.checks if checks is None else checks:
         protocol = proof.original
         # The proof needs the network faults that a check may disable, but liveness is not claimed under them.
@@ -363,7 +361,7 @@ def explore_checks(
             safety = tuple(claim for claim in protocol.properties if claim.kind not in LIVENESS_KINDS)
             protocol = replace(protocol, properties=safety)
         try:
-            verdict = run_check(protocol, check, options, reuse=is_reuse_enabled(), decide=decide)
+            verdict = run_check(protocol, check, options, reuse=is_reuse_enabled(), model_seconds=seconds)
             if on_verdict is not None:
                 verdict = complete_coverage(verdict, check, options.with_run(options.run.within_cpu(seconds)))
                 on_verdict(verdict)

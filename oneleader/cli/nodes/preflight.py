@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
 from click.exceptions import Exit
@@ -18,7 +17,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import RunContext, make_plain_run
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
 from oneleader.modelcheck.render.violation import format_violation
-from oneleader.modelcheck.search.checks import Options, explore_within_cpu, run_check
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import CHECK_ENGINE
@@ -162,13 +161,12 @@ def _explore(protocol: Protocol, check: Check, run: RunContext) -> tuple[Explora
     if earlier := recall_explorations(protocol, check, run.jobs):
         return earlier
     properties = tuple(claim for claim in protocol.properties if claim.kind in CHECKED_BY_EXPLORATION)
-    decide = partial(explore_within_cpu, GENERATION_CHECK_SECONDS)
     verdict = run_check(
         replace(protocol, properties=properties),
         check,
         Options(choice=CHECK_ENGINE).with_run(run),
         reuse=is_reuse_enabled(),
-        decide=decide,
+        model_seconds=GENERATION_CHECK_SECONDS,
     )
     if any(exploration.is_interrupted for exploration in verdict.explorations):
         raise KeyboardInterrupt  # the search caught the original interrupt

@@ -40,7 +40,7 @@ def test_check_reports_holds_within_bounds() -> None:
     assert done.returncode == HOLDS
     assert done.stdout.startswith("raft: holds within bounds (check quick; spec ")
     assert "the bound term <= 2 was reached" in done.stdout
-    assert done.stderr == ""
+    assert done.stderr.startswith("Stage ") and "oneleader:" not in done.stderr
 
 
 def test_random_walks_report_unknown_or_violation(forgetful: str) -> None:

@@ -1,12 +1,12 @@
 """A result that says that safety holds has been checked, even if the rest of it is violated or unknown."""
 
+from unittest.mock import patch
+
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.search.checks import Options, explore, plan_models, recall_check, run_check
-from oneleader.modelcheck.search.exploration import report_unstarted
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.tools.compare import safety
 from oneleader.tools.compare.check_results import check_size
@@ -37,10 +37,11 @@ def report(protocol):
 
 
 def check_without_time_for_proofs(protocol):
-    def decide(model, options, **_):
-        return report_unstarted(model, Status.TIME) if model.for_proofs else explore(model, options)
+    def limit(task, options):
+        return options.run.within_cpu(0) if task.model.for_proofs else options.run
 
-    run_check(protocol, protocol.checks[0], OPTIONS, decide=decide)
+    with patch("oneleader.modelcheck.search.attempts._limit_model", limit):
+        run_check(protocol, protocol.checks[0], OPTIONS)
 
 
 @pytest.mark.parametrize("command", [compare, report])

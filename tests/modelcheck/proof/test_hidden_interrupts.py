@@ -1,18 +1,20 @@
 """Ctrl-C is not mistaken for a limit, after which a proof would go on."""
 
 import signal
+from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
 
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.liveness.check import liveness_properties, make_stopped_result
 from oneleader.modelcheck.native.bindings.engine import run_cancellable
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, make_unattempted_proof
 from oneleader.modelcheck.search import checks
 from oneleader.modelcheck.search.combine import build_verdict
-from oneleader.modelcheck.search.exploration import report_unstarted, report_unstarted_liveness
+from oneleader.modelcheck.search.exploration import report_unstarted
 from tests.modelcheck.proof.search.ic3.specs_support import load_commits
 
 
@@ -30,7 +32,8 @@ def test_native_call_that_ends_for_another_reason_raises(status, seconds):
 def test_interrupted_liveness_check_stops_the_proof(monkeypatch):
     def interrupt(protocol, check, options, **_):
         model, *_ = checks.plan_models(protocol, check, options)
-        stopped = report_unstarted_liveness(report_unstarted(model, Status.MEMORY), Status.CANCELLED, DEFAULT_RUN)
+        liveness = make_stopped_result(liveness_properties(model)[0], Status.CANCELLED)
+        stopped = replace(report_unstarted(model, Status.MEMORY), liveness=(liveness,))
         return build_verdict(protocol, check.name, [stopped], ())
 
     monkeypatch.setattr(checks, "run_check", run_check := Mock(side_effect=interrupt))

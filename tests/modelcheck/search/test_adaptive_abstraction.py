@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from contextlib import nullcontext
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pytest
 
 from oneleader.modelcheck.analysis.abstraction import SLICED, UNTIMED, find_abstraction
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.search import adaptive_abstraction
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
+from oneleader.modelcheck.search.searcher import SearchResult
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
@@ -102,18 +101,14 @@ def test_smaller_model_decides(plain_states, plain_status, abstract_states, abst
     searched = []
 
     def make_search(total, status):
-        def start(limits):
-            searched.append(states := min(limits.max_states or total, total))
-            outcome = replace(complete, states=states, status=status if states == total else Status.DEPTH)
-            return nullcontext(SimpleNamespace(run=lambda _: outcome, resume_remarks=()))
+        def start(max_states):
+            searched.append(states := min(max_states or total, total))
+            return SearchResult(replace(complete, states=states, status=status if states == total else Status.DEPTH))
 
         return start
 
     plain, abstract = make_search(plain_states, plain_status), make_search(abstract_states, Status.EXHAUSTED)
-    with adaptive_abstraction.AbstractingSearch(
-        plain, lambda _: abstract, find_abstraction(model), 1, Limits()
-    ) as search:
-        outcome = search.run()
+    outcome = adaptive_abstraction.search_in_turns(find_abstraction(model), plain(1), plain, abstract).outcome
     assert (outcome.status, outcome.abstractions) == (Status.EXHAUSTED, abstractions)
     assert sum(searched) < 10**9
 

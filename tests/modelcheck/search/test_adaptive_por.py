@@ -10,9 +10,10 @@ from oneleader.modelcheck.analysis.reductions import ALL, PARTIAL_ORDER, SYMMETR
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.bindings.engine import NativeSearch
-from oneleader.modelcheck.search.adaptive_por import ABANDONED_REMARK, ReducingSearch
+from oneleader.modelcheck.search.adaptive_por import ABANDONED_REMARK
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.options import EngineOptions
+from oneleader.modelcheck.search.searcher import Searcher
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.compiler import needs_compiler
@@ -58,13 +59,13 @@ def test_counterexample_matches_unreduced_search() -> None:
 
 @pytest.mark.parametrize("status", [Status.MEMORY, Status.CANCELLED])
 def test_por_trace_is_shown_if_shortest_search_is_cut_short(status: Status, monkeypatch: pytest.MonkeyPatch) -> None:
-    searched, outcomes = ReducingSearch._run_search, []
+    searched, outcomes = Searcher.run, []
 
     def the_third_is_cut_short(*arguments):
         outcomes.append(searched(*arguments))
-        return outcomes[-1] if len(outcomes) < 3 else replace(outcomes[0], status=status)
+        return outcomes[-1] if len(outcomes) < 3 else outcomes[0].with_status(status)
 
-    monkeypatch.setattr(ReducingSearch, "_run_search", the_third_is_cut_short)
+    monkeypatch.setattr(Searcher, "run", the_third_is_cut_short)
     found = explore(WRONG, EARLY)
     assert found.answer is Answer.VIOLATED and is_behaviour(found.trace)
     assert found.reason.endswith(f"violated after {len(found.trace)} steps; a shorter counterexample may exist")
@@ -73,13 +74,13 @@ def test_por_trace_is_shown_if_shortest_search_is_cut_short(status: Status, monk
 
 
 def test_progress_names_a_known_violation_during_the_search_for_a_shorter_run(monkeypatch) -> None:
-    run_search, subjects = ReducingSearch._run_search, []
+    run_search, subjects = NativeSearch.run, []
 
-    def report_once(self, search, watch, *arguments):
+    def report_once(self, watch):
         watch(Progress(1, 1, 1, 0))
-        return run_search(self, search, None, *arguments)
+        return run_search(self, None)
 
-    monkeypatch.setattr(ReducingSearch, "_run_search", report_once)
+    monkeypatch.setattr(NativeSearch, "run", report_once)
     explore(WRONG, EARLY.with_run(RunContext(report=subjects.append)))
     assert ["violated" in subject for subject in subjects if "states" in subject] == [False, False, True]
 

@@ -14,7 +14,7 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.partial_order import flooded
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
-from oneleader.modelcheck.search import checks, flooded_search, series, witnesses
+from oneleader.modelcheck.search import conclusions, flooded_search, witnesses
 from oneleader.modelcheck.search.checks import Options, plan_models
 from oneleader.modelcheck.search.options import CHECK_ENGINE
 from oneleader.tools.report import collect
@@ -167,7 +167,8 @@ def test_ctrl_c_in_a_flooded_search_decides_nothing(check, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("module", "name"), [(witnesses, "recall_or_walk"), (checks, "wait_for_checks"), (series, "complete_coverage")]
+    ("module", "name"),
+    [(witnesses, "recall_or_walk"), (conclusions, "wait_for_checks"), (conclusions, "complete_coverage")],
 )
 def test_ctrl_c_keeps_an_announced_size(check, monkeypatch, module, name):
     monkeypatch.setattr(module, name, interrupt)

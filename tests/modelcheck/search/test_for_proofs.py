@@ -6,7 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from oneleader.modelcheck.search.checks import Options, explore, run_check
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.combine import combine_answers
 from oneleader.modelcheck.search.exploration import report_unstarted
 from oneleader.modelcheck.search.verdict import Answer, Verdict
@@ -74,9 +75,10 @@ def test_interrupted_proof_only_search_leaves_the_check_unknown() -> None:
     assert combine_answers([first, report_unstarted(last.model)], found.coverage)[0] is Answer.UNKNOWN
 
 
-def test_spent_budget_leaves_only_the_proof_only_model_undecided() -> None:
-    models = [exploration.model for exploration in verdict(TEXT).explorations]
-    results = [explore(model, Options(), proof_seconds=0.0) for model in models]
+def test_spent_budget_leaves_only_the_proof_only_model_undecided(monkeypatch) -> None:
+    monkeypatch.setattr(budgets, "PROOF_INVARIANT_SECONDS", 0.0)
+    monkeypatch.setattr(budgets, "PROOF_INVARIANT_FACTOR", 0)
+    results = verdict(TEXT).explorations
     assert [(result.answer, result.is_interrupted) for result in results] == [
         (Answer.HOLDS, False),
         (Answer.UNKNOWN, False),

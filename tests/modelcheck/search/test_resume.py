@@ -5,9 +5,9 @@ from dataclasses import replace
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.result_cache import open_result_cache
-from oneleader.modelcheck.search import checks
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
+from oneleader.modelcheck.search.stages import safety as safety_stages
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
@@ -25,8 +25,8 @@ check small:
 
 
 def test_decided_explorations_are_cached_per_options(tmp_path, monkeypatch):
-    protocol, explore, made = check(Source("lamps.elect", TEXT))[0], checks.search_safety, []
-    monkeypatch.setattr(checks, "search_safety", lambda *given: made.append(given) or explore(*given))
+    protocol, explore, made = check(Source("lamps.elect", TEXT))[0], safety_stages.choose_engine, []
+    monkeypatch.setattr(safety_stages, "choose_engine", lambda *given: made.append(given) or explore(*given))
 
     def checked(**changes):
         made.clear()

@@ -24,6 +24,7 @@ from oneleader.modelcheck.native.compilation.build import find_compilers
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search import checks, reuse
 from oneleader.modelcheck.search.options import build_default_options
+from oneleader.modelcheck.search.stages import safety as safety_stages
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking import typecheck
 from tests.support.commands import run_cli
@@ -81,7 +82,7 @@ check quick: 3 nodes
 @pytest.fixture
 def searches(monkeypatch, tmp_path):
     """Enable reuse with an empty store, and return the list of the models that are searched."""
-    searched, explore = [], checks.search_safety
+    searched, explore = [], safety_stages.choose_engine
 
     def record(model, *arguments):
         searched.append(model)
@@ -90,7 +91,7 @@ def searches(monkeypatch, tmp_path):
     monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "1")
     monkeypatch.setattr(earlier_runs, "cache_directory", lambda: tmp_path)
     monkeypatch.setattr(reuse, "IMPORT_TIME", math.inf)
-    monkeypatch.setattr(checks, "search_safety", record)
+    monkeypatch.setattr(safety_stages, "choose_engine", record)
     return searched
 
 

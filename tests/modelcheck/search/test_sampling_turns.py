@@ -8,7 +8,7 @@ from oneleader import api
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.search import sampling, sampling_turns
 from oneleader.modelcheck.search.options import Options, Sampling
-from oneleader.modelcheck.search.series import run_series
+from oneleader.modelcheck.search.sampling_turns import sample_in_turns
 from oneleader.modelcheck.search.verdict import Answer
 from tests.compiler import needs_compiler
 
@@ -38,7 +38,7 @@ def sample(monkeypatch):
         monkeypatch.setattr(sampling, "walk", record)
         monkeypatch.setattr(sampling_turns, "FIRST_TURN_WALKS", 2)
         protocol = api.parse(text)
-        verdicts = run_series(protocol, protocol.checks, Options(sampling=Sampling(walks=walks)), print, print)
+        verdicts = sample_in_turns(protocol, protocol.checks, Options(), Sampling(walks=walks), print)
         return list(verdicts), turns
 
     return run
@@ -70,7 +70,7 @@ def test_last_turn_gets_most_of_the_time_limit(monkeypatch, walks_per_second):
 
     monkeypatch.setattr(sampling, "walk", simulate)
     protocol, options = api.parse(SPEC), Options(sampling=Sampling()).with_limits(seconds=1000.0)
-    (verdict,) = run_series(protocol, protocol.checks[:1], options, print, print)
+    (verdict,) = sample_in_turns(protocol, protocol.checks[:1], options, options.sampling, print)
     outcome = verdict.explorations[0].outcome
     assert outcome.status is Status.TIME and outcome.seconds >= 875
     assert sum(durations) == pytest.approx(1000)

@@ -103,7 +103,9 @@ def prove_recovers(
         tuple(model.caps.declared.items()) if assumes_bounds else (),
     )
     if goal not in results:
-        results[goal] = attempt()
+        if not (has_succeeded := attempt()):
+            run.check()  # An attempt with more time may succeed.
+        results[goal] = has_succeeded
     return results[goal]
 
 

@@ -23,6 +23,9 @@ from oneleader.modelcheck.native.compilation.precompile import (
 )
 from oneleader.modelcheck.search import lookahead
 from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.plan import MODEL_BY_MODEL
+from oneleader.modelcheck.search.runner import Runner
+from oneleader.modelcheck.search.tasks import Request
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.overrides import check_from
@@ -165,7 +168,8 @@ def test_long_searches_are_analyzed_once_and_use_their_early_builds(monkeypatch)
 @needs_compiler
 def test_interrupt_while_precompiling_keeps_the_safety_result(monkeypatch):
     monkeypatch.setattr(
-        "oneleader.modelcheck.search.exploration.precompile_ahead", lambda *_, **__: signal.raise_signal(signal.SIGINT)
+        "oneleader.modelcheck.search.stages.liveness.precompile_ahead",
+        lambda *_, **__: signal.raise_signal(signal.SIGINT),
     )
     (exploration,) = check_raft("3, 4 nodes, term <= 2").explorations
     results = {result.name: result.result for result in exploration.properties}
@@ -180,8 +184,7 @@ def test_next_check_is_compiled_ahead_and_only_once(monkeypatch):
     first, second = (check_from(f"{size} nodes, term <= 2", protocol, "--within") for size in (2, 3))
     options = Options(only=frozenset({"a_leader_emerges"}))
     runs = count_calls(monkeypatch, build, "run_compiler")
-    with allow_precompilation(DEFAULT_RUN) as run:
-        run_check(protocol, first, options.with_run(run), next_check=second)
-        started = len(runs)
-        assert run_check(protocol, second, options.with_run(run)).explorations[0].answer is Answer.HOLDS
-    assert len(runs) == started
+    counts = []
+    request = Request(protocol, (first, second), options, on_size=lambda _: counts.append(len(runs)))
+    assert Runner(request).run(MODEL_BY_MODEL)[1].explorations[0].answer is Answer.HOLDS
+    assert counts == [len(runs)] * 2

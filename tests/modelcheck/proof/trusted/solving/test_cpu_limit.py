@@ -9,7 +9,7 @@ from oneleader import api
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, make_unattempted_proof
 from oneleader.modelcheck.proof.trusted import solvers
-from oneleader.modelcheck.search import checks
+from oneleader.modelcheck.search.stages import safety
 
 DEAD_END = """protocol dead_end
 process node:
@@ -42,12 +42,12 @@ def test_query_is_repeated_only_if_it_had_part_of_a_core(core_share, expected, s
 
 @pytest.mark.parametrize(("clock", "is_found"), [("process_time", False), ("monotonic", True)])
 def test_liveness_check_is_limited_only_by_cpu_time(clock, is_found, monkeypatch):
-    explore, read = checks.explore, getattr(time, clock)
+    explore, read = safety.choose_engine, getattr(time, clock)
 
     def explore_an_hour_later(*arguments, **options):
         monkeypatch.setattr(time, clock, lambda: read() + 3600)
         return explore(*arguments, **options)
 
-    monkeypatch.setattr(checks, "explore", explore_an_hour_later)
+    monkeypatch.setattr(safety, "choose_engine", explore_an_hour_later)
     proof = make_unattempted_proof(api.parse(DEAD_END), ProofOptions())
     assert (counterexamples.explore_checks(proof, 600.0) is not None) == is_found

@@ -13,7 +13,8 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.graphs import samples
 from oneleader.modelcheck.render.summary import summarize_findings
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
-from oneleader.modelcheck.search import checks
+from oneleader.modelcheck.search import lookahead
+from oneleader.modelcheck.search.stages import liveness
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.tools.report.applicability import Cluster, find_status, is_tested
 from oneleader.tools.report.claims import list_exclusions
@@ -44,7 +45,7 @@ STUCK = DIALS.replace("clear():", "clear() if position < 4 or size(node) != 4:")
 @pytest.fixture(autouse=True)
 def _small_limits(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(checking, "RECOVERY_BUDGET_STATES", 50)
-    monkeypatch.setattr(checks, "LARGE_SEARCH_STATES", 50)
+    monkeypatch.setattr(lookahead, "LARGE_SEARCH_STATES", 50)
     monkeypatch.setattr(samples, "SAMPLE_COUNT", 100)
     monkeypatch.setenv("ONELEADER_REUSE", "0")
 
@@ -118,10 +119,10 @@ def test_safety_violation_precedes_liveness_of_a_large_size() -> None:
 
 
 def test_interrupt_in_the_second_pass_keeps_all_safety_results(monkeypatch: pytest.MonkeyPatch) -> None:
-    def interrupt(*_):
+    def interrupt(*_, **__):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(checks, "search_liveness", interrupt)
+    monkeypatch.setattr(liveness, "check_liveness", interrupt)
     result = checking.run_checks(checking.plan_checks(api.parse(DIALS.replace("4, 2", "4"))), RunContext(jobs=1))
     assert list_results(result, "is_small") == {4: Result.HOLDS, 5: Result.HOLDS}
     assert result.exit_status == 3 and result.verdicts[0].is_interrupted

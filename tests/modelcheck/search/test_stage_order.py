@@ -1,0 +1,119 @@
+"""`check` tries each cheap stage before any expensive one, and a spent budget decides nothing."""
+
+import math
+from dataclasses import replace
+
+import pytest
+
+from oneleader import api
+from oneleader.api import checking
+from oneleader.cli.output.stages import format_stages
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.liveness.graphs import samples
+from oneleader.modelcheck.proof.checked_models import prove_models
+from oneleader.modelcheck.search.options import CHECK_ENGINE
+from oneleader.modelcheck.search.plan import CHEAPEST_FIRST
+from oneleader.modelcheck.search.runner import Runner
+from oneleader.modelcheck.search.tasks import Request, Round
+from oneleader.modelcheck.search.verdict import Answer
+from tests.compiler import needs_compiler
+from tests.golden import assert_golden
+from tests.paths import ROOT
+
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled", "default_walks")]
+
+# The queues rule out a recovery proof and any reduced search. Only the model with one node is small.
+DIALS = """protocol dials
+process node:
+    position: int 0..4 = 0
+network: reliable
+action turn if position < 4: position := position + 1
+action clear if position < 4 or size(node) != 9: position := 0
+safety is_low: position < 5
+recovers is_cleared: position == 0
+check quick: 3, 1 nodes
+"""
+COUNTERS = """protocol counters
+process node:
+    count: nat = 0
+    copy: nat = 0
+    spare: nat = 0
+network: reliable
+action add: count := count + 1
+action save: spare := count
+action move: copy := spare
+safety behind: copy <= count
+check quick: 4 nodes, count <= 1, copy <= 1, spare <= 1
+"""
+
+
+@pytest.fixture(autouse=True)
+def _few_samples(monkeypatch):
+    monkeypatch.setattr(samples, "SAMPLE_COUNT", 100)
+    monkeypatch.setattr(budgets, "WALK_STEPS", 10_000)
+
+
+def check(text, *properties, seconds=math.inf, **changes):
+    """Return the verdict and the stages. Every CPU budget of a model's stage is replaced with `seconds`."""
+
+    def set_budgets(row):
+        if not isinstance(row, Round):
+            return replace(row, cpu_seconds=math.inf)
+        stages = (item if item.cpu_seconds == math.inf else replace(item, cpu_seconds=seconds) for item in row.stages)
+        return replace(row, stages=tuple(stages))
+
+    stages, plan = [], checking.plan_checks(api.parse(text), properties=properties)
+    options = replace(plan.options, choice=replace(CHECK_ENGINE, reduced_after=5))
+    options = options.with_run(RunContext(jobs=1, on_stage=stages.append))
+    request = replace(Request(plan.protocol, plan.checks, options, walks=plan.walks), **changes)
+    (verdict,) = Runner(request).run(tuple(map(set_budgets, CHEAPEST_FIRST)))
+    return verdict, stages
+
+
+def test_order_matches_golden():
+    verdict, stages = check(DIALS)
+    assert verdict.answer is Answer.HOLDS
+    assert_golden(
+        ROOT / "tests/cli/golden/check_stages.txt", format_stages([replace(item, cpu_seconds=0) for item in stages])
+    )
+
+
+@pytest.mark.parametrize(("size", "last"), [(3, "sampled recovery"), (1, "brief liveness")])
+def test_dead_end_is_found_before_the_long_search(size, last):
+    verdict, stages = check(DIALS.replace("!= 9", f"!= {size}"))
+    (search,) = verdict.explorations
+    assert (verdict.answer, search.model.sizes, len(search.trace), search.is_safe) == (
+        Answer.VIOLATED,
+        (size,),
+        4,
+        size == 1,
+    )
+    assert stages[-1].name == last and "exact search" not in [item.name for item in stages]
+
+
+def test_named_liveness_property_comes_before_safety():
+    verdict, stages = check(DIALS, "is_cleared")
+    names = [item.name for item in stages]
+    assert verdict.answer is Answer.HOLDS
+    assert names.index("liveness") < names.index("exact search") < names.index("random walks")
+
+
+@pytest.mark.parametrize(("size", "answer"), [(9, Answer.HOLDS), (3, Answer.VIOLATED), (1, Answer.VIOLATED)])
+def test_last_stages_decide_what_the_budgets_leave_open(size, answer):
+    verdict, stages = check(DIALS.replace("!= 9", f"!= {size}"), seconds=0)
+    assert verdict.answer is answer and "out of time" in [item.result for item in stages]
+
+
+def test_stored_invariant_is_proved_again_after_an_edit(reused_results):
+    def check_edit(old, new):
+        text = COUNTERS.replace(old, new)
+        verdict, stages = check(
+            text, seconds=0, walks=None, prover=lambda *given: prove_models(api.parse(text), *given)
+        )
+        return verdict.answer, "proved" in [item.result for item in stages]
+
+    assert check_edit("add:", "add if count < 7:") == (Answer.HOLDS, False)
+    assert api.prove(api.parse(COUNTERS), sizes=[3], jobs=1)
+    assert check_edit("add:", "add if count < 7:") == (Answer.HOLDS, True)
+    assert check_edit("add: count := count + 1", "add: count := 1 - count") == (Answer.VIOLATED, False)
