@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.scope import expand_size, resolve_assumptions
+from oneleader.modelcheck.proof.trusted.statements import describe_claims_under, extract_claim_names
+from oneleader.modelcheck.search.evidence import SafetyProof
 from oneleader.modelcheck.search.reuse import recall, remember
+from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
@@ -57,3 +61,15 @@ def load_records(protocol: Protocol, run: RunContext) -> Records:
 def save_records(protocol: Protocol, records: Records, run: RunContext) -> None:
     """Add the records of a proof that has passed all checks of a verdict. No record replaces a stronger one."""
     remember(("proved sizes", protocol), choose_stronger(load_records(protocol, run), records), run)
+
+
+def state_safety(protocol: Protocol, size: int) -> SafetyProof:
+    """Return what a complete proof of a spec for one size would establish. Raises UnprovableError."""
+    claims = extract_claim_names(describe_claims_under(protocol, resolve_assumptions(protocol)))
+    return SafetyProof(protocol, expand_size(protocol, size), frozenset((FAILURE, *claims)))
+
+
+def list_safety_proofs(protocol: Protocol, records: Records, sizes: Container[int] | None = None) -> list[SafetyProof]:
+    """Return the proved fixed sizes, or only those among `sizes`, as evidence for the model checker."""
+    proved = sorted(size for size, record in records.items() if size is not None and not record.obstacle)
+    return [state_safety(protocol, size) for size in proved if sizes is None or size in sizes]

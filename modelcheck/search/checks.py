@@ -3,22 +3,21 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Sequence
 from contextlib import suppress
-from types import MappingProxyType
 
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.search.background import BackgroundExplorer
-from oneleader.modelcheck.search.evidence import Search
+from oneleader.modelcheck.search.evidence import Evidence
 from oneleader.modelcheck.search.exploration import RemarkCallback, report_unstarted
 from oneleader.modelcheck.search.options import Options as Options
 from oneleader.modelcheck.search.plan import MODEL_BY_MODEL
 from oneleader.modelcheck.search.questions import plan_models as plan_models
 from oneleader.modelcheck.search.reuse import EarlierRun, is_reusable
 from oneleader.modelcheck.search.runner import Runner
-from oneleader.modelcheck.search.tasks import Request, ignore
+from oneleader.modelcheck.search.tasks import Plan, Request, ignore
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import defer_checks, is_deferring, wait_for_checks
@@ -31,21 +30,18 @@ def run_check(
     options: Options,
     *,
     on_remark: RemarkCallback = ignore,
-    known: Mapping[int, Exploration] = MappingProxyType({}),
+    evidence: Sequence[Evidence] = (),
     reuse: bool = False,
     background: BackgroundExplorer | None = None,
     model_seconds: float = math.inf,
+    plan: Plan = MODEL_BY_MODEL,
 ) -> Verdict:
-    """Decide the models of a check in their declared order. Returns and raises like `Runner.run`.
+    """Decide one check without random walks. Returns and raises like `Runner.run`.
 
-    `known` has the results of an earlier run by model index, and `background` the workers that may have others. The
-    remaining arguments are those of a `Request`.
+    `background` has workers that the caller has started. The other arguments are those of a `Request`.
     """
-    request = Request(protocol, (check,), options, reuse, model_seconds, on_remark=on_remark)
-    runner = Runner(request, workers=background)
-    for exploration in known.values():
-        runner.agenda.record.add(Search(exploration))
-    (verdict,) = runner.run(MODEL_BY_MODEL)
+    request = Request(protocol, (check,), options, reuse, model_seconds, evidence=evidence, on_remark=on_remark)
+    (verdict,) = Runner(request, workers=background).run(plan)
     return verdict
 
 

@@ -30,7 +30,7 @@ class Conclusions:
     def is_violated(self) -> bool:
         return (
             any(entry.is_violated for entry in self._agenda.record.entries)
-            or any(verdict.answer is Answer.VIOLATED for verdict in self.verdicts)
+            or (self._request.needs_coverage and any(verdict.answer is Answer.VIOLATED for verdict in self.verdicts))
             or (self._request.is_strict and self._agenda.walks.beyond is not None)
         )
 

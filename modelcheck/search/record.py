@@ -32,6 +32,7 @@ from oneleader.modelcheck.search.questions import Question
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
+from oneleader.spec.protocol import Property
 
 DEFERRED_REASON = "the check ended before its liveness properties"
 
@@ -41,6 +42,7 @@ class Entry:
     """What is known about one model. Only a `Record` changes it.
 
     Attributes:
+        claims: The liveness properties that are asked about.
         result: What a verdict shows for the model, or None if safety is still open.
         partial: The furthest safety search that has not ended.
         liveness: The liveness results by name, including those that wait for safety.
@@ -48,6 +50,7 @@ class Entry:
     """
 
     model: Model
+    claims: list[Property]
     result: Exploration | None = None
     partial: Exploration | None = None
     liveness: dict[str, LivenessResult] = field(default_factory=dict)
@@ -67,7 +70,7 @@ class Entry:
 
     def list_open_questions(self) -> list[Question]:
         """Return safety first, and then the liveness properties in the order of the spec."""
-        claims = [claim for claim in liveness_properties(self.model) if claim.name not in self.liveness]
+        claims = [claim for claim in self.claims if claim.name not in self.liveness]
         safety = [Question(self.model)] if self.result is None else []
         return [*safety, *(Question(self.model, claim) for claim in claims if self.is_open)]
 
@@ -75,12 +78,12 @@ class Entry:
 class Record:
     """One entry for each distinct model. A violation replaces any other result, and nothing replaces a violation."""
 
-    def __init__(self, models: Iterable[Model], options: Options) -> None:
+    def __init__(self, models: Iterable[Model], options: Options, *, asks_liveness: bool = True) -> None:
         self.entries: list[Entry] = []
         self._options = options
         for model in models:
             if not any(is_same_model(entry.model, model) for entry in self.entries):
-                self.entries.append(Entry(model))
+                self.entries.append(Entry(model, liveness_properties(model) if asks_liveness else []))
 
     def get_entry(self, model: Model) -> Entry:
         return next(entry for entry in self.entries if is_same_model(entry.model, model))
@@ -124,7 +127,7 @@ class Record:
         if entry.is_open or exploration.answer is Answer.VIOLATED:
             entry.result = exploration
             entry.liveness |= {result.claim.name: result for result in exploration.liveness}
-            lacks_liveness = len(exploration.liveness) < len(liveness_properties(entry.model))
+            lacks_liveness = len(exploration.liveness) < len(entry.claims)
             if lacks_liveness and (exploration.answer is Answer.HOLDS or exploration.is_deferred):
                 entry.result = self._combine(exploration, entry.liveness)
 

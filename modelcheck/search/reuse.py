@@ -20,6 +20,7 @@ from oneleader.build_id import build_id, list_sources
 from oneleader.modelcheck.base.earlier_runs import RESULTS, REUSE_VARIABLE, Store, may_reuse
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
+from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.native.compilation.build import identify_compilers
 from oneleader.modelcheck.search.options import Options, RecoveryProver
 from oneleader.modelcheck.search.verdict import Answer, Exploration
@@ -73,6 +74,7 @@ class EarlierRun:
         self._unlimited_key = subject.extend(search.with_limits(seconds=0.0))
         self._tested_key = self._key.extend(options.recovery_budget)
         self._proved_key = self._tested_key.extend("proved")
+        self._safety_key = self._key.extend("only safety")
         self._shared = (model, model.protocol, *model.protocol.properties)
         self._is_loaded = False
 
@@ -86,13 +88,22 @@ class EarlierRun:
                 return exploration
         return None
 
+    def load_safety(self) -> Exploration | None:
+        """Return the search of a command that has not asked about the liveness properties."""
+        exploration: Exploration | None = _load(RESULTS, self._safety_key, self._shared)
+        return exploration
+
     def save(self, exploration: Exploration) -> None:
         is_final = exploration.answer is Answer.HOLDS and not any(
             result.reached_limit for result in exploration.liveness
         )
-        if is_final and not self._is_loaded:
+        if not is_final or self._is_loaded:
+            return
+        if len(exploration.liveness) == len(liveness_properties(exploration.model)):
             key = self._tested_key if exploration.tested else self._key
             _save(RESULTS, self._proved_key if exploration.is_proved else key, exploration, self._shared)
+        elif not exploration.is_proved:
+            _save(RESULTS, self._safety_key, exploration, self._shared)
 
 
 def recall(inputs: object, run: RunContext, shared: Sequence[object] = ()) -> Any:

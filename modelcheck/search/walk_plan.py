@@ -38,6 +38,8 @@ class WalkScope:
 
     sizes: tuple[tuple[int, ...], ...] | None = None
     raises_bounds: bool = True
+    checks: tuple[Check, ...] = ()
+    """The checks that provide the bounds, if they are not those that are searched."""
 
 
 @immutable

@@ -21,7 +21,8 @@ def load_result(task: Task, options: Options) -> Search | None:
         return Search(task.checkpoint.found)
     if task.request.reuse and is_reusable(options):
         task.earlier_run = EarlierRun(task.model, options)
-        if (exploration := task.earlier_run.load(accepts_proof=task.request.prover is not None)) is not None:
+        whole = task.earlier_run.load(accepts_proof=task.request.prover is not None)
+        if (exploration := whole or task.earlier_run.load_safety()) is not None:
             task.request.on_remark(REUSE_REMARK)
             return Search(exploration)
     return None
@@ -31,6 +32,8 @@ def save_result(task: Task, options: Options) -> None:
     """Store a final result once the compilation checks have passed. Raises KeyboardInterrupt."""
     result, run = task.entry.result, options.run
     if result is None or result.is_interrupted:
+        return
+    if task.entry.is_proved and task.request.prover is None:  # The caller may not have confirmed its proof yet.
         return
     if run.cache.is_active and task.checkpoint is not None:
         # A checkpoint of a liveness violation also says that safety holds, and a resumed run would not check that.

@@ -9,25 +9,29 @@ from pathlib import Path
 
 from click.exceptions import Exit
 
-from oneleader.api.checking import recall_explorations
 from oneleader.cli.output.console import fail, print_prose
 from oneleader.modelcheck.base.budgets import GENERATION_CHECK_SECONDS
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import RunContext, make_plain_run
+from oneleader.modelcheck.proof.established import list_safety_proofs, load_records
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.violation import format_violation
-from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.options import CHECK_ENGINE
-from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.search.options import build_default_options
+from oneleader.modelcheck.search.plan import CHEAPEST_FIRST
+from oneleader.modelcheck.search.runner import Runner
+from oneleader.modelcheck.search.tasks import Request
+from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.search.walk_plan import WalkScope
 from oneleader.modelcheck.search.walks import WalkViolation, find_walk_violation
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Check, Protocol
+from oneleader.spec.protocol import Check, Protocol
 
 EXIT_VIOLATED = 1
 
@@ -77,16 +81,12 @@ def list_warnings(
     checks = protocol.checks if refuse_unsafe else tuple(map(shrink_check, protocol.checks[:1]))
     if refuse_unsafe and not checks:
         fail(f"--refuse-unsafe: {spec} has no check to run; add `check quick: 3 nodes, ...`")
-    for check in checks:
-        try:
-            explorations = _explore(protocol, check, run)
-        except (SpecError, EngineUnavailableError) as error:
-            if refuse_unsafe:
-                fail(f"--refuse-unsafe: the check `{check.name}` cannot run ({error}); run `oneleader check {spec}`")
-            continue
-        if violated := next((result for result in explorations if result.answer is Answer.VIOLATED), None):
-            return conclude(describe(violated.model, f"{describe_sizes(violated.model)}: {violated.reason}", "check"))
-        if all(result.answer is Answer.HOLDS for result in explorations):
+    verdicts, tested = _search(protocol, checks, spec, run, must_run=refuse_unsafe)
+    searches = (search for verdict in verdicts for search in verdict.explorations)
+    if violated := next((search for search in searches if search.answer is Answer.VIOLATED), None):
+        return conclude(describe(violated.model, f"{describe_sizes(violated.model)}: {violated.reason}", "check"))
+    for check, verdict in zip(checks, verdicts, strict=False):
+        if all(result.answer is Answer.HOLDS for result in verdict.explorations):
             on_holds(check)
         elif refuse_unsafe:
             warnings.append(
@@ -95,7 +95,7 @@ def list_warnings(
             )
     failures: list[str] = []
     elsewhere: list[str] = []
-    for walked, command in _walk(protocol, intended if refuse_unsafe else (), run, failures.append):
+    for walked, command in _walk(protocol, intended if refuse_unsafe else (), tested, run, failures.append):
         problem = describe(walked.trace.model, f"{walked.within}: {walked.property_name}: violated", command)
         if walked.trace.model.sizes in intended:
             return conclude(problem)
@@ -122,17 +122,20 @@ def _format_assumption(protocol: Protocol, intended: Sequence[tuple[int, ...]]) 
 
 
 def _walk(
-    protocol: Protocol, clusters: Sequence[tuple[int, ...]], run: RunContext, on_failure: Callable[[str], None]
+    protocol: Protocol,
+    clusters: Sequence[tuple[int, ...]],
+    tested: Sequence[Model],
+    run: RunContext,
+    on_failure: Callable[[str], None],
 ) -> Iterator[tuple[WalkViolation, str]]:
     """Take the random walks of `check`, and then those of the `clusters`, unless the spec is a correct built-in one.
 
-    Yield each violation with the command that shows it.
+    Skip the models that are already `tested`, and yield each violation with the command that shows it.
     """
-    built_in = list_builtin_specs(PROTOCOLS).get(protocol.name)
-    if built_in is not None and built_in.read_text(encoding="utf-8") == protocol.source.text:
+    if _is_built_in(protocol):
         return
     options = Options(Limits(threads=run.jobs, run=run))
-    passed: list[Model] = []
+    passed = list(tested)
     for scope in (WalkScope(), *(WalkScope((sizes,)) for sizes in clusters)):
         if found := find_walk_violation(protocol, protocol.checks, scope, options, passed, on_failure, passed.append):
             if found.outcome.status is Status.CANCELLED:
@@ -156,18 +159,32 @@ def shrink_check(check: Check) -> Check:
     return replace(check, rows=(replace(row, sizes=(min(row.sizes, key=sum),)),))
 
 
-def _explore(protocol: Protocol, check: Check, run: RunContext) -> tuple[Exploration, ...]:
-    """Search briefly for a safety violation in a check. Raises SpecError or EngineUnavailableError."""
-    if earlier := recall_explorations(protocol, check, run.jobs):
-        return earlier
-    properties = tuple(claim for claim in protocol.properties if claim.kind in CHECKED_BY_EXPLORATION)
-    verdict = run_check(
-        replace(protocol, properties=properties),
-        check,
-        Options(choice=CHECK_ENGINE).with_run(run),
+def _is_built_in(protocol: Protocol) -> bool:
+    built_in = list_builtin_specs(PROTOCOLS).get(protocol.name)
+    return built_in is not None and built_in.read_text(encoding="utf-8") == protocol.source.text
+
+
+def _search(
+    protocol: Protocol, checks: Sequence[Check], spec: Path | str, run: RunContext, *, must_run: bool
+) -> tuple[list[Verdict], list[Model]]:
+    """Ask briefly about safety, sharing results with `check`. Return the verdicts, and the models that were walked."""
+    request = Request(
+        protocol,
+        checks,
+        build_default_options(ScheduleProver(), run.jobs).with_run(run),
         reuse=is_reuse_enabled(),
         model_seconds=GENERATION_CHECK_SECONDS,
+        asks_liveness=False,
+        walks=None if _is_built_in(protocol) else WalkScope(checks=protocol.checks),
+        evidence=list_safety_proofs(protocol, load_records(protocol, run)),
     )
-    if any(exploration.is_interrupted for exploration in verdict.explorations):
-        raise KeyboardInterrupt  # the search caught the original interrupt
-    return verdict.explorations
+    try:
+        runner = Runner(request)
+        verdicts = runner.run(CHEAPEST_FIRST)
+    except (SpecError, EngineUnavailableError) as error:
+        if must_run:
+            fail(f"--refuse-unsafe: a check cannot run ({error}); run `oneleader check {spec}`")
+        return [], []
+    if runner.is_interrupted:
+        raise KeyboardInterrupt
+    return verdicts, runner.agenda.walks.tested

@@ -56,7 +56,7 @@ def test_ctrl_c_in_split_brain_search_propagates(pressed_before_each_search: Non
 def test_ctrl_c_in_upgrade_check_aborts_generate(
     pressed_before_each_search: None, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    monkeypatch.setattr("oneleader.cli.nodes.preflight._explore", lambda *_: ())
+    monkeypatch.setattr("oneleader.cli.nodes.preflight._search", lambda *_, **__: ([], []))
     done = run_cli("generate", "prevote", "--upgrades", "raft", "--out", str(tmp_path / "elector"))
     assert (done.returncode, list(tmp_path.iterdir())) == (3, [])
     assert done.stderr.endswith("oneleader: nothing was written: the upgrade check was interrupted\n")

@@ -13,6 +13,7 @@ from unittest.mock import patch
 import pytest
 
 from oneleader import api
+from oneleader.cli.nodes.preflight import list_warnings
 from oneleader.cli.nodes.unattended import warn_about_requests
 from oneleader.modelcheck.base import earlier_runs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
@@ -246,6 +247,13 @@ def test_later_command_does_not_repeat_the_search_of_check(searches, tmp_path, c
     (model,) = searches
     assert run_cli(command[0], "vote.elect", *command[1:], cwd=tmp_path).returncode == 0
     assert [other.caps for other in searches if other.sizes == model.sizes] == [model.caps]
+
+
+def test_check_takes_safety_from_generate_but_still_checks_liveness(searches):
+    protocol = parse(SPEC.replace("n in node: n.ready", "n in node: not n.ready"))
+    assert list_warnings(protocol, "spec") == []
+    assert checks.recall_check(protocol, protocol.checks[0], build_default_options(ScheduleProver())) is None
+    assert (api.check(protocol).counterexample.violated_property, len(searches)) == ("all_get_ready", 1)
 
 
 def test_generate_still_warns_about_an_edit_after_check(searches, tmp_path):
