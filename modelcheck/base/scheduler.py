@@ -61,10 +61,12 @@ def run_strategies(strategies: Iterable[Strategy[TaskT, ResultT]], task: TaskT, 
             reason = Reason.OUT_OF_TIME
             continue
         run.report(strategy.name)
+        log = time_stage(strategy.name, "", run)
         try:
             outcome = strategy.attempt(task, run.until(deadline).within_cpu(budget))
         except OutOfTimeError:
             outcome = Reason.OUT_OF_TIME
+        log("out of time" if outcome is Reason.OUT_OF_TIME else "done" if isinstance(outcome, Reason) else "decided")
         if not isinstance(outcome, Reason) or (outcome is Reason.OUT_OF_TIME and run.is_expired):
             return outcome
         reason = outcome

@@ -28,6 +28,7 @@ from oneleader.modelcheck.proof.trusted.scope import (
     resolve_assumptions,
 )
 from oneleader.modelcheck.render.violation import format_violation
+from oneleader.modelcheck.search.evidence import Evidence
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.traces.trace import Trace
@@ -308,18 +309,19 @@ def explore_requested_sizes(
     checks: Sequence[Check] | None = None,
     on_verdict: Callable[[Verdict], None] | None = None,
     max_states: int = 0,
+    evidence: Sequence[Evidence] = (),
 ) -> ProofFailure | None:
     """Run `checks` as `explore_checks` does, but return only a violation with one of the requested sizes.
 
     A check that fails with another size runs again with the requested ones, because most bugs affect many sizes.
     """
     if None in requested:
-        return explore_checks(proof, seconds, run, checks, on_verdict, max_states=max_states)
+        return explore_checks(proof, seconds, run, checks, on_verdict, max_states=max_states, evidence=evidence)
     sizes = tuple(
         tuple(n or 0 for n in expand_size(proof.original, size)) for size in sorted(n or 0 for n in requested)
     )
     for check in proof.original.checks if checks is None else checks:
-        violation = explore_checks(proof, seconds, run, [check], on_verdict, max_states=max_states)
+        violation = explore_checks(proof, seconds, run, [check], on_verdict, max_states=max_states, evidence=evidence)
         if violation is not None and violation.sizes not in sizes:
             resized = replace(check, rows=tuple(dict.fromkeys(replace(row, sizes=sizes) for row in check.rows)))
             violation = explore_checks(proof, seconds, run, [resized])
@@ -336,16 +338,19 @@ def explore_checks(
     on_verdict: Callable[[Verdict], None] | None = None,
     only: frozenset[str] | None = None,
     max_states: int = 0,
+    evidence: Sequence[Evidence] = (),
 ) -> ProofFailure | None:
     """Run `checks` (by default the spec's own) with `seconds` of CPU time per model, and return the first violation.
 
     Each verdict is passed to `on_verdict`. If `only` is given, it names the properties to check.
-    With `max_states`, the searches are shallow and check only safety. Raises like `run.check`.
+    With `max_states`, the searches are shallow and check only safety. What the `evidence` answers is not searched.
+    Raises like `run.check`.
     """
     # Importing the search engines takes half a second, and not every proof needs them.
     from oneleader.modelcheck.search.checks import Options, run_check
     from oneleader.modelcheck.search.engines import EngineUnavailableError
     from oneleader.modelcheck.search.options import CHECK_ENGINE, RECOVERY_BUDGET_STATES, EngineOptions
+    from oneleader.modelcheck.search.plan import CHEAPEST_FIRST
     from oneleader.modelcheck.search.witnesses import complete_coverage
 
     # Override the faults only if the user did, so that a check's own restrictions otherwise apply.
@@ -361,7 +366,15 @@ def explore_checks(
             safety = tuple(claim for claim in protocol.properties if claim.kind not in LIVENESS_KINDS)
             protocol = replace(protocol, properties=safety)
         try:
-            verdict = run_check(protocol, check, options, reuse=is_reuse_enabled(), model_seconds=seconds)
+            verdict = run_check(
+                protocol,
+                check,
+                options,
+                reuse=is_reuse_enabled(),
+                model_seconds=seconds,
+                evidence=evidence,
+                plan=CHEAPEST_FIRST,
+            )
             if on_verdict is not None:
                 verdict = complete_coverage(verdict, check, options.with_run(options.run.within_cpu(seconds)))
                 on_verdict(verdict)
