@@ -66,5 +66,16 @@ def drop_harmful_types(trial: Trial, types: frozenset[str], max_states: int) -> 
     return types, outcome
 
 
+def screen_types(is_violated: Callable[[frozenset[str]], bool], types: frozenset[str]) -> frozenset[str]:
+    """Return as many of the types as random walks can have without a violation."""
+    if not is_violated(types):
+        return types
+    harmless = frozenset[str]()
+    for name in sorted(types):
+        if harmless | {name} != types and not is_violated(harmless | {name}):
+            harmless |= {name}
+    return harmless
+
+
 def _rank(outcome: Outcome) -> tuple[bool, bool, int]:
     return outcome.status is Status.EXHAUSTED, not outcome.hits, outcome.depth

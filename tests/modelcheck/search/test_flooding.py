@@ -11,6 +11,7 @@ from oneleader.api import checking
 from oneleader.cli.checking import check as command
 from oneleader.modelcheck.analysis.flooding import can_flood
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.partial_order import flooded
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
@@ -100,6 +101,24 @@ def test_options_keep_the_search_exact(check, options):
 def test_type_that_is_harmful_only_in_a_large_cluster_is_dropped(check):
     verdict = check(GREETINGS + "safety few: size({n in node if n.is_fooled}) < 4\n", "--nodes", "3,4")
     assert (verdict["exit_status"], list_flooded(verdict)) == (0, [["bye", "hello"], ["hello"]])
+
+
+def test_walks_name_the_harmful_type_before_a_long_search(check, reused_results, monkeypatch):
+    def record(source, limits, types, max_states, *others):
+        outcome = search(source, limits, types, max_states, *others)
+        if source.layout.model.sizes != (4,):
+            return outcome
+        tried.append(sorted(types))
+        is_brief = max_states == budgets.BRIEF_FLOODED_STATES
+        return replace(outcome, status=Status.DEPTH, hits=()) if is_brief else outcome
+
+    tried, search = [], flooded_search.search_flooded
+    monkeypatch.setattr(flooded_search, "search_flooded", record)
+    monkeypatch.setattr(budgets, "FLOOD_SCREENING_STEPS", 100_000)
+    text = GREETINGS + "safety few: size({n in node if n.is_fooled}) < 4\n"
+    for edit in (text, text.replace("< 9", "< 8")):
+        assert list_flooded(check(edit, "--nodes", "4")) == [["hello"]]
+    assert tried == [["bye", "hello"], *[["hello"]] * 3]
 
 
 def test_real_violation_comes_from_the_exact_search(check):
