@@ -37,6 +37,7 @@ from oneleader.cli.output.console import (
 )
 from oneleader.cli.output.formats import CHART, MAX_CHART_COLUMNS, format_chart
 from oneleader.cli.output.progress import open_announcer
+from oneleader.cli.output.stages import list_stages
 from oneleader.cli.proving.clause_file import ClauseFile
 from oneleader.cli.shared.batch import Emit, run_for_each_spec
 from oneleader.cli.shared.distribution import count_cluster_cores
@@ -80,8 +81,9 @@ def _run(request: ProveOptions, emit: Emit) -> None:
             )
             clause_file = ClauseFile(request, plan)
             try:
-                with open_announcer(request.progress) as show:
-                    result = run_proof(plan, context, _make_listener(request, clause_file, emit, show))
+                with list_stages(request.verbose) as on_stage, open_announcer(request.progress) as show:
+                    listener = _make_listener(request, clause_file, emit, show)
+                    result = run_proof(plan, replace(context, on_stage=on_stage), listener)
             except FalseClauseError as error:
                 show_trace(error.counterexample.trace, CHART)
                 raise
