@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import chain, combinations, permutations
-from operator import eq, ge, gt, le, lt, ne
+from operator import ge, gt, le, lt
 from typing import Any, assert_never
 
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, link_order, packet_order
+from oneleader.modelcheck.semantics.unknown_numbers import are_equal
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.types import kind_of
@@ -107,7 +108,7 @@ def _eval_arithmetic(expression: ir.Arithmetic, scope: Scope) -> types.Value:
 
 def _eval_one_of(expression: ir.OneOf, scope: Scope) -> types.Value:
     value = evaluate(expression.value, scope)
-    return any(evaluate(alternative, scope) == value for alternative in expression.alternatives)
+    return any(are_equal(evaluate(alternative, scope), value) for alternative in expression.alternatives)
 
 
 def _eval_member(expression: ir.Member, scope: Scope) -> types.Value:
@@ -244,8 +245,8 @@ def _eval_next(expression: ir.Next, scope: Scope) -> types.Value:
 
 
 COMPARISONS: dict[ir.Comparison, Callable[[types.Value, types.Value], object]] = {
-    ir.Comparison.EQUAL: eq,
-    ir.Comparison.DIFFERENT: ne,
+    ir.Comparison.EQUAL: are_equal,
+    ir.Comparison.DIFFERENT: lambda left, right: not are_equal(left, right),
     ir.Comparison.LESS: lt,
     ir.Comparison.LESS_EQUAL: le,
     ir.Comparison.GREATER: gt,

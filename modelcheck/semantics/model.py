@@ -6,6 +6,7 @@ from enum import Enum
 from functools import cached_property, lru_cache
 from typing import Any, NamedTuple
 
+from oneleader.modelcheck.semantics.unknown_numbers import UnknownNumber
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.immutable import immutable
@@ -81,6 +82,8 @@ def value_order(value: Value) -> Any:
             return (tuple(sorted(value)),)
         case tuple():
             return tuple(value_order(entry) for entry in value)
+        case UnknownNumber():
+            return value.low, value.high
         case _:
             return (value,)
 
