@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.checkpoint.serialization import digest
-from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
+from oneleader.modelcheck.fault_tolerance.reference import NoElectionCheck, ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     MAX_SUSPECTS,
     Answer,
@@ -34,6 +34,7 @@ from oneleader.modelcheck.liveness.counterexamples.dead_ends import sample_evenl
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids
 from oneleader.modelcheck.liveness.searches.elections import CUT, ELECTS, IN_OFFICE, Elections, explore_elections
+from oneleader.modelcheck.liveness.searches.pipeline import make_time_check
 from oneleader.modelcheck.native.bindings.engine import NumberOverflowError
 from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
@@ -227,7 +228,7 @@ class NativeEngine:
     ) -> _ScenarioResult:
         """Return the answer, the winning sides and the reason. Raises SearchStoppedError or StateLimitError."""
         winning = set(range(len(scenario.sides)))
-        states, omits_arguments = space.states, self.plain.omits_arguments(sizes)
+        states, check = space.states, NoElectionCheck(space.model, withheld, make_time_check(space.limits))
         kept_at, stuck_at = np.zeros(states, np.bool_), np.zeros(states, np.bool_)
         open_cases: list[tuple[int, tuple[Side, ...]]] = []
         for sides in permute_sides(space.model.protocol, space.model.names, scenario.sides):
@@ -238,15 +239,16 @@ class NativeEngine:
             winning &= {i for i in winning if bool((electing[i] | office[i]).all())}
             can_elect = np.logical_or.reduce(electing)
             in_office = ~can_elect & np.logical_or.reduce(office)
-            is_bounded = np.logical_or.reduce([(flags & CUT) > 0 for flags in bits]) | omits_arguments
-            cut = ~can_elect & ~in_office & is_bounded
-            kept_at |= in_office
-            stuck_at |= cut
-            open_cases += [(number, sides) for number in sample_evenly(np.flatnonzero(cut).tolist(), MAX_SUSPECTS)]
-            if not bool((can_elect | in_office | cut).all()):
+            is_bounded = np.logical_or.reduce([(flags & CUT) > 0 for flags in bits])
+            cut = ~can_elect & ~in_office
+            dead_ends = sample_evenly(np.flatnonzero(cut & ~is_bounded).tolist())
+            if any(_confirm_dead_end(space, check, number, sides) for number in dead_ends):
                 return _ScenarioResult(
                     Answer.DOES_NOT, (), "there is a reachable state from which no leader can be elected"
                 )
+            kept_at |= in_office
+            stuck_at |= cut
+            open_cases += [(number, sides) for number in sample_evenly(np.flatnonzero(cut).tolist(), MAX_SUSPECTS)]
         kept, stuck = int(kept_at.sum()), int(stuck_at.sum())
         of_all = f"of {states:,} reachable states"
         winners = tuple(sorted(winning))
@@ -259,3 +261,14 @@ class NativeEngine:
             reason = f"from {kept:,} {of_all} no new election was found, but those states already have a leader"
             return _ScenarioResult(Answer.KEEPS, winners, reason)
         return _ScenarioResult(Answer.SURVIVES, winners, f"a leader can be elected from each {of_all}")
+
+
+def _confirm_dead_end(space: Elections, check: NoElectionCheck, number: int, sides: tuple[Side, ...]) -> bool:
+    """Return whether a state in which the sides have no election within the bounds has none with any arguments."""
+    if not check.omits_calls:
+        return True
+    if not check.confirm(space.compiled.explorer.decode(space.reached.words(number)), sides):
+        return False
+    # The stored state lacks the messages that are dead within the bounds. A run has them, but may rename the processes.
+    _, state = space.reached.reconstruct_run(number)
+    return any(check.confirm(state, own) for own in permute_sides(space.model.protocol, space.model.names, sides))

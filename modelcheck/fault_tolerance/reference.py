@@ -9,12 +9,13 @@ from __future__ import annotations
 import math
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import Enum
 from functools import partial
 from typing import NamedTuple
 
+from oneleader.modelcheck.analysis.every_argument import EveryArgumentSearch, Future, list_argument_bounds
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.fault_tolerance.isolation import never_elects
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
@@ -29,13 +30,12 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     permute_sides,
 )
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import sample_evenly
-from oneleader.modelcheck.liveness.models.model_preparation import remove_inputs
+from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, remove_inputs
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids
-from oneleader.modelcheck.liveness.models.untried_calls import may_need_larger_arguments
 from oneleader.modelcheck.liveness.reference.recovers import are_survivors_running
 from oneleader.modelcheck.semantics.explore import list_valid_targets, pause_garbage_collector
 from oneleader.modelcheck.semantics.initial_states import Beginning
-from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, State, Step, StepKind
+from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import (
     CandidateStep,
     crash_process,
@@ -184,7 +184,8 @@ class ReferenceEngine:
         ]
         states = self._explore(model, expired)
         winning = set(range(len(searches)))
-        keeping_count, omits_arguments = 0, self.omits_arguments(sizes)
+        keeping_count, doubts = 0, 0
+        check = NoElectionCheck(self._further(sizes), withheld, partial(_check_budget, expired))
         stuck: list[State] = []
         for number, state in enumerate(states, 1):
             views = [impose_scenario(model, state, search.side) for search in searches]
@@ -198,7 +199,10 @@ class ReferenceEngine:
                 continue
             if any(in_office):
                 keeping_count += 1
-            elif ElectionOutcome.BOUND in outcomes or omits_arguments:
+            elif ElectionOutcome.BOUND in outcomes or doubts == MAX_SUSPECTS:
+                stuck.append(state)
+            elif not check.confirm(state, scenario.sides):
+                doubts += 1
                 stuck.append(state)
             else:
                 return _ScenarioResult(
@@ -263,13 +267,6 @@ class ReferenceEngine:
         return replace(
             model, caps=compute_caps(self.protocol, sizes, bounds), faults=(), channel=model.channel + self.further
         )
-
-    def omits_arguments(self, sizes: tuple[int, ...], searched: Model | None = None) -> bool:
-        """Return whether an argument of an input beyond the bounds might enable an election.
-
-        `searched` is the model with the raised bounds in which elections were sought, if it is not this engine's.
-        """
-        return any(map(may_need_larger_arguments, (self.build_model(sizes), searched or self._further(sizes))))
 
     def describe_bounds(self, sizes: tuple[int, ...]) -> str:
         """Format the raised bounds that limit the search for elections."""
@@ -388,6 +385,19 @@ class ElectionSearch:
             token = get_leader_token(self.model, after.state, actor) if actor is not None else None
             yield ElectionOutcome.YES if token is not None and token > before.floor else after
 
+    def build_future(self, floor: int) -> Future:
+        """Return the runs of this side, with the goal that one of its processes leads with a token above `floor`."""
+
+        def follow(_: State, successor: Successor) -> State | None:
+            after = successor.state
+            return self._restrict(after, floor).state if after and self._is_allowed(successor.step) else None
+
+        def is_goal(state: State) -> bool:
+            tokens = (get_leader_token(self.model, state, name) for name in sorted(self.side))
+            return any(token is not None and token > floor for token in tokens)
+
+        return Future(follow, is_goal)
+
     def _is_allowed(self, step: Step) -> bool:
         """Return whether a step is a tick or a non-fault step on this side, other than a withheld input."""
         is_withheld = step.kind is StepKind.INPUT and step.name in self.withheld
@@ -403,6 +413,40 @@ class ElectionSearch:
             ),
             floor,
         )
+
+
+class NoElectionCheck:
+    """Shows that a side stays without a leader, whatever arguments its inputs get."""
+
+    def __init__(self, model: Model, withheld: Aids, on_visit: Callable[[], None]) -> None:
+        self._model, self._withheld = model, withheld
+        self._search = EveryArgumentSearch(model, on_visit)
+        self._answers: dict[tuple[RestrictedState, frozenset[Name]], bool] = {}
+        self.omits_calls = bool(list_argument_bounds(model, withheld))
+
+    def confirm(self, state: State, sides: Iterable[frozenset[Name]]) -> bool:
+        """Return whether a scenario certainly fails in a state, given that a search met neither election nor bound."""
+        return not self.omits_calls or all(self._has_no_leader(state, side) for side in sides)
+
+    def never_elects(self, state: State, side: frozenset[Name]) -> bool:
+        """Return whether a side provably elects no new leader from a state, regardless of all bounds."""
+        view = impose_scenario(self._model, state, side)
+        if (view, side) not in self._answers:
+            future = ElectionSearch(self._model, side, withheld=self._withheld).build_future(view.floor)
+            never_leads = never_elects(remove_inputs(self._model, self._withheld), side, view.state)
+            self._answers[view, side] = never_leads or self._search.is_unreachable(view.state, future)
+        return self._answers[view, side]
+
+    def _has_no_leader(self, state: State, side: frozenset[Name]) -> bool:
+        """Return whether a side elects no leader and keeps none. That counts if it can elect from the initial state."""
+        is_in_office = ElectionSearch(self._model, side).is_in_office(impose_scenario(self._model, state, side))
+        starts = (get_initial_state(self._model), state) if is_in_office else (state,)
+        return all(self.never_elects(start, side) for start in starts)
+
+
+def _check_budget(expired: Callable[[], bool]) -> None:
+    if expired():
+        raise BudgetExceededError
 
 
 def _rank_offer(offer: CandidateStep) -> tuple[bool, int]:

@@ -12,13 +12,13 @@ from dataclasses import replace
 from functools import cache
 from itertools import count
 
+from oneleader.modelcheck.analysis.every_argument import list_argument_bounds
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance.elections import Outcome, Survivors, iter_reachable_states
 from oneleader.modelcheck.fault_tolerance.isolation import never_elects
 from oneleader.modelcheck.fault_tolerance.listing import are_interchangeable, report_bug
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, Survives, describe_scenario
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, raise_caps, remove_inputs
-from oneleader.modelcheck.liveness.models.untried_calls import may_need_larger_arguments
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.initial_states import Beginning
@@ -167,7 +167,7 @@ class _Replay:
             return Outcome.IMPOSSIBLE
         outcome = Outcome.ELECTED if survivors.try_runs(budget // 2) else survivors.search(budget)
         self._sampled_steps += survivors.steps if number else 0
-        if outcome is Outcome.IMPOSSIBLE and may_need_larger_arguments(model):
+        if outcome is Outcome.IMPOSSIBLE and list_argument_bounds(model, withheld):
             outcome = Outcome.NOT_WITHIN_BOUNDS
         largest = max(model.caps.variables.values(), default=-1)
         is_open = outcome in (Outcome.OUT_OF_STEPS, Outcome.NOT_WITHIN_BOUNDS)

@@ -21,3 +21,7 @@ class UnfairRunError(InvalidCounterexampleError):
 
 class UnverifiableCounterexampleError(InvalidCounterexampleError):
     """The run may violate the property, but a bound or a limit prevents its verification."""
+
+
+class LargerArgumentsError(UnverifiableCounterexampleError):
+    """The run violates the property within the bounds, but a larger argument of an input may lead to the goal."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from oneleader.modelcheck.liveness.counterexamples.blocked_run import CHANNEL
-from oneleader.modelcheck.liveness.results import BlockedRun, LeadsToResult, LivenessResult, RecoversResult
+from oneleader.modelcheck.liveness.results import BlockedRun, LeadsToResult, LivenessResult, Reason, RecoversResult
 from oneleader.modelcheck.render.layout import format_section, join_words
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.model import Model
@@ -30,7 +30,10 @@ def format_blocked_run(model: Model, result: LivenessResult, width: int) -> Iter
             raised += f"; channels now hold {result.extra_capacity} more"
         lines.insert(run.stabilizes_after, f"(no faults from here on{gone}{raised})")
     blocked = f"the next step ({run.blocked})" if run.blocked else "a later step"
-    lines.append(f"{blocked} would exceed the bound {join_words(run.bounds, 'or')}")
+    if result.reason is Reason.LARGER_ARGUMENTS:
+        lines.append(f"this is a dead end, unless an argument beyond {join_words(run.bounds, 'or')} leads out of it")
+    else:
+        lines.append(f"{blocked} would exceed the bound {join_words(run.bounds, 'or')}")
     if isinstance(result, LeadsToResult) and result.rebased:
         lines.append(f"(the bound limits the gap between the highest and the lowest {join_words(result.rebased)})")
     heading = f"with {describe_sizes(model)}, a bound cuts this run short before it satisfies {result.claim.name}"
@@ -41,7 +44,12 @@ def format_blocked_run(model: Model, result: LivenessResult, width: int) -> Iter
 def suggest_for_bound(result: LivenessResult) -> Iterator[str]:
     """Yield what to try next. A higher bound is suggested only if nothing indicates that it would be reached too."""
     name = result.claim.name
-    if isinstance(result, RecoversResult) and result.blocked_run is not None:
+    if result.reason is Reason.LARGER_ARGUMENTS and result.blocked_run is not None:
+        yield (
+            f"If a larger argument can reach the goal of {name} from this run, raise {join_words(result.bounds, 'or')} "
+            "in --within. If recovery must not depend on an input, exclude it with `without input`."
+        )
+    elif isinstance(result, RecoversResult) and result.blocked_run is not None:
         yield from _suggest_for_recovers(name, result.blocked_run)
     elif (
         isinstance(result, LeadsToResult) and result.blocked_run is not None and result.blocked_run.runaway is not None

@@ -19,7 +19,7 @@ from oneleader.modelcheck.replay.event_models import (
     require_initial_start,
 )
 from oneleader.modelcheck.replay.events import Event, list_prerequisites, match_event, may_be_queued_later, read_events
-from oneleader.modelcheck.replay.run import is_about_the_future, replay
+from oneleader.modelcheck.replay.run import UnconfirmedViolationError, is_about_the_future, replay
 from oneleader.modelcheck.replay.trace_file import (
     decode_trace,
     list_constants,
@@ -91,7 +91,11 @@ def replay_events(text: str, protocol: Protocol) -> Regression:
         answer = ReplayAnswer.NO_VIOLATION if is_complete else ReplayAnswer.UNKNOWN
         return replace(result, answer=answer, notes=(*result.notes, *describe_omitted_properties(result.trace)))
     if file.spec.sha256 == protocol.source.sha256:
-        return _report_failure(replay(read_trace(text, protocol)))
+        try:
+            return _report_failure(replay(read_trace(text, protocol)))
+        except UnconfirmedViolationError as error:
+            answer = ReplayAnswer.PASSES if error.is_refuted else ReplayAnswer.UNKNOWN
+            return Regression(answer, error.reason, error.trace)
     return _search_events(file, protocol, file.shows.property)
 
 

@@ -48,6 +48,14 @@ class ReplayError(Exception):
         self.possible = possible
 
 
+class UnconfirmedViolationError(ReplayError):
+    """The spec allows every step of a trace, but the goal that it misses is not known to be out of reach."""
+
+    def __init__(self, trace: Trace, reason: str, *, is_refuted: bool) -> None:
+        super().__init__(len(trace), reason)
+        self.trace, self.is_refuted = trace, is_refuted
+
+
 def replay(saved: SavedTrace) -> Trace:
     """Replay a saved trace and return it with recomputed states and explanation, trusting nothing in the file.
 
@@ -186,14 +194,23 @@ def explain_violation(trace: Trace, name: str) -> Violation:
     if is_about_the_future(trace.model, name):
         # These modules are slow to import, and few traces are about liveness.
         from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
-        from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
+        from oneleader.modelcheck.liveness.errors import (
+            InvalidCounterexampleError,
+            LargerArgumentsError,
+            RefutedCounterexampleError,
+        )
 
+        claim = next(claim for claim in trace.model.protocol.properties if claim.name == name)
         try:
-            return confirm_violation(
-                trace, next(claim for claim in trace.model.protocol.properties if claim.name == name)
-            )
+            return confirm_violation(trace, claim, for_all_arguments=True)
+        except LargerArgumentsError as error:
+            raise UnconfirmedViolationError(trace, f"{name} may still fail: {error}", is_refuted=False) from None
         except InvalidCounterexampleError as error:
-            raise ReplayError(len(trace), f"the trace ends here without violating `{name}`: {error}") from None
+            reason = f"the trace ends here without violating `{name}`: {error}"
+            # The file omits inferred bounds, so it is intact even if its author tried fewer arguments.
+            if trace.model.caps.inputs and isinstance(error, RefutedCounterexampleError):
+                raise UnconfirmedViolationError(trace, reason, is_refuted=True) from None
+            raise ReplayError(len(trace), reason) from None
     if trace.loop is not None:
         raise ReplayError(len(trace), f"the trace has a cycle, but `{name}` is not a liveness property")
     checked = _find_property(trace, name, True)

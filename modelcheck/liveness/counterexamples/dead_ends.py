@@ -15,6 +15,7 @@ from oneleader.modelcheck.liveness.counterexamples.blocked_run import (
     find_runaway,
     find_sufficient_bounds,
 )
+from oneleader.modelcheck.liveness.counterexamples.dead_end_check import DeadEndCheck
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_dead_end
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
@@ -26,7 +27,7 @@ from oneleader.modelcheck.liveness.models.needs import NO_AIDS, OLD_MESSAGES, Ai
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.liveness.reference import recovers as reference
-from oneleader.modelcheck.liveness.results import BlockedRun
+from oneleader.modelcheck.liveness.results import BlockedRun, Reason, RecoversResult
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import list_successors
 from oneleader.modelcheck.traces.step_text import describe_step
@@ -68,7 +69,9 @@ class TraceBuilder:
         taken, _, gone = self.follow_to_seed(number)
         return describe_unaided_run(self.compiled.model, taken, gone, self.withheld)
 
-    def find_proved_dead_end(self, asked: int, limits: Limits) -> int | None:
+    def find_proved_dead_end(
+        self, goal: DeadEndCheck | UnreachabilityAnalysis, asked: int, limits: Limits
+    ) -> int | None:
         """Return a seed from which the goal is provably unreachable beyond the bounds too, or None if none is found."""
         from oneleader.modelcheck.liveness.graphs.arrays import (  # NumPy is slow to import
             rank_dead_end_candidates,
@@ -76,8 +79,6 @@ class TraceBuilder:
         )
 
         until = time.monotonic() + limits.seconds
-        (claim,) = self.compiled.model.protocol.properties
-        goal = UnreachabilityAnalysis(self.compiled.model, claim, self.withheld)
         sample = sample_evenly(
             [i for i, flags in enumerate(read_recovery_flags(self.stable)[:asked].tolist()) if not flags & 1]
         )
@@ -122,6 +123,15 @@ class TraceBuilder:
             if seed is not None and is_seed(seed):
                 return taken, seed, gone
         raise AssertionError("a seed state has no reachable predecessor")
+
+
+def doubt_dead_end(result: RecoversResult, gone: Sequence[Name], bounds: tuple[str, ...]) -> RecoversResult:
+    """Return an unknown result with the run to a dead end that an argument beyond `bounds` may escape."""
+    trace = result.trace
+    assert trace is not None
+    run = BlockedRun(tuple(describe_steps(trace.model, trace.start, trace.steps)), "", bounds, tuple(gone), len(trace))
+    trace = replace(trace, violation=describe_dead_end(trace.model, result.claim, gone, 0, False, bounds))
+    return replace(result, reason=Reason.LARGER_ARGUMENTS, bounds=bounds, trace=trace, blocked_run=run)
 
 
 def describe_unaided_run(

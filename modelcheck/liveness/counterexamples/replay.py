@@ -14,6 +14,7 @@ from typing import NamedTuple, assert_never
 from oneleader.modelcheck.analysis.shiftable_numbers import find_epochs
 from oneleader.modelcheck.liveness.counterexamples.bounded_response_replay import replay_bounded_response
 from oneleader.modelcheck.liveness.counterexamples.cycle_replay import MAX_CYCLE_STEPS, CycleChecker
+from oneleader.modelcheck.liveness.counterexamples.dead_end_check import DeadEndCheck
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import is_same_state
 from oneleader.modelcheck.liveness.counterexamples.stabilization_replay import replay_stabilization
 from oneleader.modelcheck.liveness.counterexamples.violations import (
@@ -25,6 +26,7 @@ from oneleader.modelcheck.liveness.counterexamples.violations import (
 )
 from oneleader.modelcheck.liveness.errors import (
     InvalidCounterexampleError,
+    LargerArgumentsError,
     RefutedCounterexampleError,
     UnverifiableCounterexampleError,
 )
@@ -43,7 +45,6 @@ from oneleader.modelcheck.liveness.models.recovers_model import (
 )
 from oneleader.modelcheck.liveness.models.stays_model import has_protected_quorum
 from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
-from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.liveness.models.untried_calls import has_fair_inputs, list_blocking_input_bounds
 from oneleader.modelcheck.liveness.reference import recovers as reference
 from oneleader.modelcheck.liveness.reference.stays import is_steady, is_true, iter_timely_steps
@@ -63,7 +64,8 @@ def confirm_violation(trace: Trace, claim: Property, *, for_all_arguments: bool 
     """Return the violation that a valid trace demonstrates, or raise `InvalidCounterexampleError` if it demonstrates
     none.
 
-    With `for_all_arguments`, a violation does not count if an argument beyond the bounds may lead to the goal.
+    With `for_all_arguments`, a fair run does not count if an argument beyond the bounds may make it unfair. A dead end
+    is always confirmed for all arguments.
     """
     if trace.steps and trace.steps[-1].failure is not None:
         raise InvalidCounterexampleError("the last step is a runtime error, so the run cannot continue")
@@ -72,11 +74,11 @@ def confirm_violation(trace: Trace, claim: Property, *, for_all_arguments: bool 
         case PropertyKind.RECOVERS:
             if claim.within is not None:
                 return replay_bounded_response(trace, claim)
-            return _replay_recovers(trace, claim, for_all_arguments=for_all_arguments)
+            return _replay_recovers(trace, claim)
         case PropertyKind.LEADS_TO:
             violation = _replay_leads_to(trace, claim)
             if for_all_arguments and has_fair_inputs(trace.model):
-                _require_sufficient_arguments(trace.model, claim, 0)
+                _reject_argument_bounds(list_blocking_input_bounds(trace.model, claim, 0))
             return violation
         case PropertyKind.STAYS:
             return _replay_stays(trace, claim) if claim.quorum_of is not None else replay_stabilization(trace, claim)
@@ -86,9 +88,9 @@ def confirm_violation(trace: Trace, claim: Property, *, for_all_arguments: bool 
             assert_never(claim.kind)
 
 
-def _require_sufficient_arguments(model: Model, claim: Property, raised_by: int) -> None:
-    if bounds := list_blocking_input_bounds(model, claim, raised_by):
-        raise UnverifiableCounterexampleError(f"the goal may be reachable beyond the bound {bounds[0]}")
+def _reject_argument_bounds(bounds: Sequence[str]) -> None:
+    if bounds:
+        raise LargerArgumentsError(f"the goal may be reachable beyond the bound {' or '.join(bounds)}")
 
 
 def _follow_trace(prepared: Model, trace: Trace) -> list[State]:
@@ -109,7 +111,7 @@ def _follow_trace(prepared: Model, trace: Trace) -> list[State]:
 # recovers ------------------------------------------------------------------------------------------------------------
 
 
-def _replay_recovers(trace: Trace, claim: Property, *, for_all_arguments: bool) -> Violation:
+def _replay_recovers(trace: Trace, claim: Property) -> Violation:
     if trace.loop is not None:
         raise InvalidCounterexampleError(
             f"the trace has a cycle, but a counterexample to `{claim.name}` ends in a single state"
@@ -117,6 +119,7 @@ def _replay_recovers(trace: Trace, claim: Property, *, for_all_arguments: bool) 
     model = trace.model
     groups, phase = list_crash_groups(model, claim)
     reasons: list[str] = []
+    doubts: tuple[str, ...] = ()
     extra_capacities = () if model.network.is_growing_set else range(1, MAX_EXTRA_CAPACITY + 1)
     attempts = [(raised_by, 0) for raised_by in list_bound_increments(model)] + [
         (list_bound_increments(model)[-1], extra) for extra in extra_capacities
@@ -129,22 +132,27 @@ def _replay_recovers(trace: Trace, claim: Property, *, for_all_arguments: bool) 
         for gone in groups:
             if (seed := reference.begin_stable_phase(prepared, claim, last, gone, phase)) is None:
                 continue
+            check = DeadEndCheck(prepared, phase)
             try:
-                reason, size, bounds = _explore_suffix(prepared, claim, seed, gone, phase)
+                reason, size, bounds = _explore_suffix(prepared, check, seed, gone, phase)
             except InvalidCounterexampleError as error:
                 too_large = error  # Another group of survivors may still be stuck.
                 continue
             if not reason:
-                if for_all_arguments:
-                    _require_sufficient_arguments(model, claim, raised)
-                return describe_dead_end(trace.model, claim, gone, size, True, bounds)
+                if check.confirm(seed, gone):
+                    return describe_dead_end(trace.model, claim, gone, size, True, bounds)
+                doubts = check.argument_bounds
+                continue
             if not extra_capacity and not is_blocked:
                 reasons.append(reason)
             is_blocked = is_blocked or bool(bounds)
+        if not is_blocked:
+            _reject_argument_bounds(doubts)
         if too_large is not None:
             raise too_large
         if reasons and not is_blocked and not extra_capacity:  # Higher bounds only add paths to the goal.
             raise RefutedCounterexampleError(reasons[-1])
+    _reject_argument_bounds(doubts)
     raise UnverifiableCounterexampleError(
         reasons[-1] if reasons else "a process is down, but the property has no `with a quorum` that covers this"
     )
@@ -158,20 +166,23 @@ class _SuffixResult(NamedTuple):
     blocking_bounds: tuple[str, ...]
 
 
-def _explore_suffix(prepared: Model, claim: Property, seed: State, gone: Sequence[Name], phase: Phase) -> _SuffixResult:
+def _explore_suffix(
+    prepared: Model, check: DeadEndCheck, seed: State, gone: Sequence[Name], phase: Phase
+) -> _SuffixResult:
     """Explore the fault-free states after `seed`.
 
     Returns:
         The reason why the goal may still be reached (empty if it cannot), the number of reachable states (0 if there
             are too many to count), and the bounds that blocked steps.
     """
+    (claim,) = prepared.protocol.properties
     goal_text = quote(prepared.protocol, claim.expression)
 
     list_steps = partial(reference.iter_stable_steps, prepared, phase=phase)
     try:
         successors, cut = reference.explore_from([seed], list_steps, reference.limit_visits(MAX_STATES))
     except InvalidCounterexampleError:
-        if UnreachabilityAnalysis(prepared, claim).is_unreachable(seed, gone):
+        if check.is_unreachable(seed, gone):
             return _SuffixResult("", 0, ())
         raise
     without = f" with {' and '.join(map(str, gone))} down" if gone else ""
@@ -179,7 +190,7 @@ def _explore_suffix(prepared: Model, claim: Property, seed: State, gone: Sequenc
         return _SuffixResult(f"`{goal_text}` can still be reached from here{without}", len(successors), ())
     if cut:
         bounds = tuple(sorted(reference.find_blocking_bounds(cut, list_steps)))
-        if UnreachabilityAnalysis(prepared, claim).is_unreachable(seed, gone):
+        if check.is_unreachable(seed, gone):
             return _SuffixResult("", len(successors), bounds)
         return _SuffixResult(
             f"`{goal_text}` may be reachable beyond the bound {bounds[0]}{without}",

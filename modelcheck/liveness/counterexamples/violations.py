@@ -147,6 +147,9 @@ def _describe_dead_end(
     who = " and ".join(map(str, gone))
     without = "".join(f" or calls of `{name}`" for name in sorted(claim.without_inputs))
     without += f" and with {who} permanently down and disconnected" if gone else ""
+    if not state_count and not is_dead_end:
+        yield f"with no further faults{without}, the goal is unreachable within {', '.join(bounds)}"
+        return
     if not state_count:
         yield f"with no further faults{without}, the goal is false in every state that can follow, so it is unreachable"
         return

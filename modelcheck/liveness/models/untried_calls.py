@@ -52,14 +52,6 @@ def list_blocking_input_bounds(model: Model, claim: ir.Property, raised_by: int)
     return tuple(bound for bound in bounds if bound.partition(".")[0] not in claim.without_inputs)
 
 
-def may_need_larger_arguments(model: Model) -> bool:
-    """Return whether an argument beyond the bounds of a model might enable an election."""
-    if (leader := model.protocol.leader) is None or not model.caps.inputs:
-        return False
-    limits = tuple(ir.Bound(*place, limit) for place, limit in model.caps.declared.items())
-    return bool(find_restrictive_input_caps(model.protocol, model.sizes, limits, leader))
-
-
 def has_fair_inputs(model: Model) -> bool:
     promises = model.protocol.fairness.promises if model.protocol.fairness is not None else ()
     return any(promise.what is ActionClass.INPUT for promise in promises)

@@ -69,21 +69,22 @@ def find_reachable_states(model: Model, on_visit: VisitCallback = ignore_progres
 def iter_stable_steps(model: Model, state: State, phase: Phase) -> Iterator[Successor]:
     """Yield the steps of a fault-free phase. Runtime errors are omitted, but steps that exceed a bound are not."""
     for successor in list_successors(model, state):
-        step = successor.step
-        if successor.failure is not None or step.kind in FAULT_STEPS:
-            continue
-        if step.kind is StepKind.INPUT and step.name in model.withheld:
-            continue
-        if step.kind is StepKind.RECOVER and phase is not Phase.CALM:
-            continue
-        packet = step.packet
-        if phase is Phase.CUT_OFF and packet is not None and not process_state(model, state, packet.sender).up:
-            continue
-        if phase in (Phase.LEFT, Phase.CUT_OFF) and successor.state is not None:
-            successor = successor._replace(state=drop_undeliverable(model, successor.state))
-            if successor.state == state:
-                continue
-        yield successor
+        if (after := follow_stable_step(model, state, successor, phase)) is not None and after != state:
+            yield successor._replace(state=after)
+
+
+def follow_stable_step(model: Model, state: State, successor: Successor, phase: Phase) -> State | None:
+    """Return the state after a step from `state`, or None if the step fails or the phase excludes it."""
+    step = successor.step
+    if successor.state is None or step.kind in FAULT_STEPS:
+        return None
+    if step.kind is StepKind.INPUT and step.name in model.withheld:
+        return None
+    if step.kind is StepKind.RECOVER and phase is not Phase.CALM:
+        return None
+    if phase is Phase.CUT_OFF and step.packet is not None and not process_state(model, state, step.packet.sender).up:
+        return None
+    return drop_undeliverable(model, successor.state) if phase in (Phase.LEFT, Phase.CUT_OFF) else successor.state
 
 
 def drop_undeliverable(model: Model, state: State) -> State:

@@ -34,8 +34,11 @@ def count_untried_calls(model: Model, result: ResultT, search: Callable[[Model],
 
 
 def allow_for_larger_arguments(model: Model, result: LivenessResult) -> LivenessResult:
-    """Return the result, or an unknown one if it relies on the absence of steps that larger arguments may enable."""
-    relies_on_absence = result.reason in (Reason.DEAD_END, Reason.PREMISE_NEVER_TRUE) or (
+    """Return the result, or an unknown one if it relies on the absence of steps that larger arguments may enable.
+
+    A dead end is left as it is, because its search has confirmed it for all arguments.
+    """
+    relies_on_absence = result.reason is Reason.PREMISE_NEVER_TRUE or (
         result.reason is Reason.FAIR_COUNTEREXAMPLE and has_fair_inputs(model)
     )
     bounds = list_blocking_input_bounds(model, result.claim, result.raised_by)

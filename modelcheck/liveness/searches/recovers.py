@@ -6,7 +6,7 @@ the language cannot name a process.
 
 A bound could change an answer by blocking a recovery. The bounds are therefore raised after faults stop. If they still
 block steps, the goal is reported as unreachable only if that can be shown regardless of the bounds (see
-`modelcheck.liveness.models.unreachable_goals`).
+`modelcheck.liveness.counterexamples.dead_end_check`). The same applies if an input takes a `nat`.
 
 A message in a monotonic set disables no step. If the goal can be reached from every reachable combination of local
 states without any message, it can therefore be reached from every state. A large model tries that first.
@@ -33,9 +33,11 @@ from oneleader.modelcheck.compilation_check.requests import request_safety_check
 from oneleader.modelcheck.liveness.counterexamples.blocked_run import (
     CHANNEL,
 )
+from oneleader.modelcheck.liveness.counterexamples.dead_end_check import DeadEndCheck
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import (
     MAX_RANKED_CANDIDATES,
     TraceBuilder,
+    doubt_dead_end,
     explain_blocked_run,
     replay_in_checked_model,
     sample_evenly,
@@ -70,7 +72,7 @@ from oneleader.modelcheck.liveness.models.survivors import count_max_down, list_
 from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.liveness.reference import recovers as reference
 from oneleader.modelcheck.liveness.results import Reason, RecoversResult
-from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask
+from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask, make_time_check
 from oneleader.modelcheck.native.bindings.engine import build_explorer
 from oneleader.modelcheck.native.bindings.trace_reconstruction import follow_path
 from oneleader.modelcheck.native.compilation.build import CompilationError
@@ -261,7 +263,7 @@ def _check_natively(task: LivenessTask[RecoversResult], compiled: CompiledModel,
         pause = FIRST_STAGE_STATES
         while not reached.add_reachable_states(pause):
             result = _check_reached(task, reached, limits, is_partial=True)
-            if result.is_violated:
+            if result.failing_states:
                 return result
             # Blocked states are expensive, and only the last stage can decide them.
             pause = pause * STAGE_GROWTH if result.holds else 2**63
@@ -284,11 +286,17 @@ def _check_reached(
         is_last_search = _is_last_search(task.model, task.blank.raised_by, bounds)
         builder = TraceBuilder(task.model, compiled, reached, stable, phase, groups)
         failing, blocked = recovery.dead_ends, recovery.blocked
-        trace = blocked_run = None
-        if recovery.first_dead_end is not None:
-            trace = builder.trace(recovery.first_dead_end, is_dead_end=True, bounds=())
+        trace = blocked_run = doubtful = None
+        check = DeadEndCheck(compiled.model, phase, make_time_check(task.remaining_limits()))
+        if (first := recovery.first_dead_end) is not None:
+            if check.confirm(*builder.read_seed(first)):
+                trace = builder.trace(first, is_dead_end=True, bounds=())
+            elif (other := builder.find_proved_dead_end(check, start_states, limits)) is not None:
+                failing, trace = 1, builder.trace(other, is_dead_end=True, bounds=(*bounds, *check.argument_bounds))
+            else:
+                doubtful, trace = first, builder.trace(first, is_dead_end=False, bounds=check.argument_bounds)
         elif recovery.first_blocked is not None:
-            dead_end = builder.find_proved_dead_end(start_states, limits) if is_last_search else None
+            dead_end = builder.find_proved_dead_end(check, start_states, limits) if is_last_search else None
             if dead_end is not None:
                 failing, blocked = 1, blocked - 1
                 trace = builder.trace(dead_end, is_dead_end=True, bounds=bounds)
@@ -308,6 +316,8 @@ def _check_reached(
             blocked_run=blocked_run,
             is_partial=is_partial,
         )
+        if doubtful is not None:
+            return doubt_dead_end(result, builder.follow_to_seed(doubtful)[2], check.argument_bounds)
     if not result.holds:
         return result
     return replace(result, needs=_find_needs_natively(task, reached, list_aids(task.model, task.claim), has_runs=True))
@@ -348,7 +358,8 @@ def _search_without(task: LivenessTask[RecoversResult], reached: Graph, withheld
         if not recovery.dead_ends and not recovery.blocked:
             return Attempt(True)
         builder = TraceBuilder(task.model, compiled, reached, stable, phase, groups, withheld, has_runs)
-        dead_end = recovery.first_dead_end if recovery.dead_ends else builder.find_proved_dead_end(seeds, limits)
+        goal = UnreachabilityAnalysis(compiled.model, task.claim, withheld)
+        dead_end = recovery.first_dead_end if recovery.dead_ends else builder.find_proved_dead_end(goal, seeds, limits)
         if dead_end is None:
             return Attempt(None)
         run, (seed, _) = builder.describe_run(dead_end) if has_runs else (), builder.read_seed(dead_end)
@@ -398,14 +409,15 @@ def _check_with_reference(
     ]
     origin, gone, seed = seeds[0]
     is_last_search = result.raised_by >= list_bound_increments(task.model)[-1]
-    if not failing and is_last_search:
-        analysis = UnreachabilityAnalysis(prepared, claim)
+    check = DeadEndCheck(prepared, phase, on_visit)
+    is_doubtful = bool(failing) and not check.confirm(seed, gone)
+    if is_doubtful or (not failing and is_last_search):
         # Without SCCs to rank the candidates, try more of them.
         for candidate in dict.fromkeys((*sample_evenly(seeds), *sample_evenly(seeds, MAX_RANKED_CANDIDATES))):
             on_visit()
-            if analysis.is_unreachable(candidate[2], candidate[1]):
+            if check.is_unreachable(candidate[2], candidate[1]):
                 origin, gone, seed = candidate
-                failing, blocked = {seed}, blocked - {seed}
+                failing, blocked, is_doubtful = {seed}, blocked - {seed}, False
                 break
     path = [origin]
     while (parent := parents[path[-1]]) is not None:
@@ -418,7 +430,7 @@ def _check_with_reference(
     bounds = tuple(sorted(reference.find_blocking_bounds(at_bound, list_steps)))
     violation = describe_dead_end(prepared, claim, gone, len(successors), bool(failing), bounds)
     is_explained = is_last_search and not failing
-    return replace(
+    result = replace(
         result,
         reason=_classify(len(failing), len(blocked)),
         failing_states=len(failing),
@@ -427,6 +439,7 @@ def _check_with_reference(
         trace=replace(replay_in_checked_model(task.model, taken), violation=violation),
         blocked_run=explain_blocked_run(prepared, taken, seed, gone, phase, bounds) if is_explained else None,
     )
+    return doubt_dead_end(result, gone, check.argument_bounds) if is_doubtful else result
 
 
 def _try_with_reference(

@@ -13,7 +13,12 @@ from functools import cache, partial
 
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.liveness.counterexamples.dead_ends import describe_unaided_run, replay_in_checked_model
+from oneleader.modelcheck.liveness.counterexamples.dead_end_check import DeadEndCheck
+from oneleader.modelcheck.liveness.counterexamples.dead_ends import (
+    describe_unaided_run,
+    doubt_dead_end,
+    replay_in_checked_model,
+)
 from oneleader.modelcheck.liveness.counterexamples.escapes import find_escape
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_dead_end
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
@@ -104,6 +109,7 @@ class _RecoveryTest:
         self._cases = list(self._choose_cases())
         self._is_easy = cache(partial(samples.try_runs, withheld=self._aids))
         self._get_analysis = cache(partial(UnreachabilityAnalysis, samples.model, claim))
+        self._check = DeadEndCheck(samples.model, list_crash_groups(model, claim)[1], samples.walks.context.check)
 
     def decide(self, blank: RecoversResult) -> RecoversResult:
         result = replace(blank, start_states=len({number for number, _ in self._cases}))
@@ -113,7 +119,9 @@ class _RecoveryTest:
             case Reach.DEAD_END, (number, gone):
                 trace = replay_in_checked_model(self._model, self._samples.walks.reconstruct_run(number)[0])
                 trace = replace(trace, violation=describe_dead_end(self._model, self._claim, gone, 0, True, ()))
-                return replace(result, reason=Reason.DEAD_END, failing_states=1, trace=trace)
+                result = replace(result, reason=Reason.DEAD_END, failing_states=1, trace=trace)
+                is_certain = self._check.confirm(self._samples.read_start(number, gone, NO_AIDS), gone)
+                return result if is_certain else doubt_dead_end(result, gone, self._check.argument_bounds)
         return replace(result, reason=Reason.NO_PATH_FROM_SAMPLE, blocked_states=1)
 
     def _choose_cases(self) -> Iterator[Case]:
@@ -140,7 +148,7 @@ class _RecoveryTest:
         return (Reach.OPEN, open_cases[0]) if open_cases else None
 
     def _is_hopeless(self, withheld: Aids, gone: Gone, start: State) -> bool:
-        return self._get_analysis(withheld).is_unreachable(start, gone)
+        return (self._get_analysis(withheld) if withheld else self._check).is_unreachable(start, gone)
 
     def _try_without(self, withheld: Aids) -> Attempt:
         match self._find_failure(withheld):

@@ -23,7 +23,13 @@ from oneleader.cli.output.console import (
 )
 from oneleader.cli.output.formats import CHART
 from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
-from oneleader.modelcheck.replay.run import ReplayError, find_differing_assumptions, is_about_the_future, replay
+from oneleader.modelcheck.replay.run import (
+    ReplayError,
+    UnconfirmedViolationError,
+    find_differing_assumptions,
+    is_about_the_future,
+    replay,
+)
 from oneleader.modelcheck.replay.trace_file import EVENTS_HINT, read_trace
 from oneleader.modelcheck.replay.trace_writer import TraceError
 from oneleader.modelcheck.scenario.parsing import is_scenario
@@ -50,6 +56,9 @@ def run(request: ReplayOptions) -> None:
         fail(f"{request.trace}: {error}")
     try:
         trace = replay(saved)
+    except UnconfirmedViolationError as error:
+        trace = error.trace
+        print_note(f"warning: the saved violation is not confirmed; {error.reason}")
     except ReplayError as error:
         fail(f"{request.trace}: {error}" + (f"\n{saved.other_text}\n{EVENTS_HINT}" if saved.other_text else ""))
     show_trace(trace, request.format)
