@@ -11,6 +11,11 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from typing import NamedTuple
 
+from oneleader.modelcheck.liveness.errors import (
+    InvalidCounterexampleError,
+    RefutedCounterexampleError,
+    UnverifiableCounterexampleError,
+)
 from oneleader.modelcheck.replay.event_models import (
     build_event_model,
     fit_bounds,
@@ -94,8 +99,9 @@ def replay_events(text: str, protocol: Protocol) -> Regression:
         try:
             return _report_failure(replay(read_trace(text, protocol)))
         except UnconfirmedViolationError as error:
-            answer = ReplayAnswer.PASSES if error.is_refuted else ReplayAnswer.UNKNOWN
-            return Regression(answer, error.reason, error.trace)
+            if isinstance(error.cause, RefutedCounterexampleError):
+                return Regression(ReplayAnswer.PASSES, str(error.cause), error.trace)
+            return Regression(ReplayAnswer.UNKNOWN, error.reason, error.trace)
     return _search_events(file, protocol, file.shows.property)
 
 
@@ -244,13 +250,8 @@ class _EventSearch:
         impossible = [f"saved step {i + 1} cannot happen: {self.events[i].saved.description}" for i in path.skipped[:1]]
         if not is_about_the_future(trace.model, self.name):
             return Regression(ReplayAnswer.PASSES, [*impossible, "its events violate no safety property"][0], trace)
-        # These modules are slow to import, and few traces are about liveness.
+        # This module is slow to import, and few traces are about liveness.
         from oneleader.modelcheck.liveness.counterexamples.changed_run import confirm_changed_run
-        from oneleader.modelcheck.liveness.errors import (
-            InvalidCounterexampleError,
-            RefutedCounterexampleError,
-            UnverifiableCounterexampleError,
-        )
 
         self.visits += LIVENESS_VISITS
         positions = (self.file.loop_from, self.file.calm_after, self.file.at_rest.after if self.file.at_rest else None)

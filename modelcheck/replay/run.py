@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
+from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError, LargerArgumentsError
 from oneleader.modelcheck.replay.trace_file import SavedStep, SavedTrace
 from oneleader.modelcheck.semantics.handlers import UNREACHABLE_REACHED
 from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
@@ -49,11 +50,24 @@ class ReplayError(Exception):
 
 
 class UnconfirmedViolationError(ReplayError):
-    """The spec allows every step of a trace, but the goal that it misses is not known to be out of reach."""
+    """The spec allows every step of a trace, but other arguments than its author tried may lead to the goal."""
 
-    def __init__(self, trace: Trace, reason: str, *, is_refuted: bool) -> None:
-        super().__init__(len(trace), reason)
-        self.trace, self.is_refuted = trace, is_refuted
+    def __init__(self, trace: Trace, name: str, cause: InvalidCounterexampleError) -> None:
+        super().__init__(len(trace), f"the trace is not known to violate `{name}`: {cause}")
+        self.trace, self.cause = trace, cause
+
+
+def replay_for_display(saved: SavedTrace) -> tuple[Trace, str]:
+    """Return a replayed trace and an empty string, or its bare steps and the reason to doubt its violation.
+
+    A file omits inferred bounds, so it is intact even if its author tried fewer arguments. Raises ReplayError.
+    """
+    try:
+        return replay(saved), ""
+    except UnconfirmedViolationError as error:
+        if saved.other_text and not isinstance(error.cause, LargerArgumentsError):
+            raise
+        return error.trace, error.reason
 
 
 def replay(saved: SavedTrace) -> Trace:
@@ -192,25 +206,17 @@ def is_about_the_future(model: Model, name: str) -> bool:
 def explain_violation(trace: Trace, name: str) -> Violation:
     """Explain how a trace violates the property `name`. Raises ReplayError if it does not."""
     if is_about_the_future(trace.model, name):
-        # These modules are slow to import, and few traces are about liveness.
+        # This module is slow to import, and few traces are about liveness.
         from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
-        from oneleader.modelcheck.liveness.errors import (
-            InvalidCounterexampleError,
-            LargerArgumentsError,
-            RefutedCounterexampleError,
-        )
 
         claim = next(claim for claim in trace.model.protocol.properties if claim.name == name)
         try:
             return confirm_violation(trace, claim, for_all_arguments=True)
-        except LargerArgumentsError as error:
-            raise UnconfirmedViolationError(trace, f"{name} may still fail: {error}", is_refuted=False) from None
         except InvalidCounterexampleError as error:
-            reason = f"the trace ends here without violating `{name}`: {error}"
-            # The file omits inferred bounds, so it is intact even if its author tried fewer arguments.
-            if trace.model.caps.inputs and isinstance(error, RefutedCounterexampleError):
-                raise UnconfirmedViolationError(trace, reason, is_refuted=True) from None
-            raise ReplayError(len(trace), reason) from None
+            # Only the subclasses depend on which calls are possible.
+            if trace.model.caps.inputs and type(error) is not InvalidCounterexampleError:
+                raise UnconfirmedViolationError(trace, name, error) from None
+            raise ReplayError(len(trace), f"the trace ends here without violating `{name}`: {error}") from None
     if trace.loop is not None:
         raise ReplayError(len(trace), f"the trace has a cycle, but `{name}` is not a liveness property")
     checked = _find_property(trace, name, True)

@@ -25,10 +25,9 @@ from oneleader.cli.output.formats import CHART
 from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
 from oneleader.modelcheck.replay.run import (
     ReplayError,
-    UnconfirmedViolationError,
     find_differing_assumptions,
     is_about_the_future,
-    replay,
+    replay_for_display,
 )
 from oneleader.modelcheck.replay.trace_file import EVENTS_HINT, read_trace
 from oneleader.modelcheck.replay.trace_writer import TraceError
@@ -55,12 +54,11 @@ def run(request: ReplayOptions) -> None:
     except TraceError as error:
         fail(f"{request.trace}: {error}")
     try:
-        trace = replay(saved)
-    except UnconfirmedViolationError as error:
-        trace = error.trace
-        print_note(f"warning: the saved violation is not confirmed; {error.reason}")
+        trace, doubt = replay_for_display(saved)
     except ReplayError as error:
         fail(f"{request.trace}: {error}" + (f"\n{saved.other_text}\n{EVENTS_HINT}" if saved.other_text else ""))
+    if doubt:
+        print_note(f"warning: {doubt}")
     show_trace(trace, request.format)
     if request.format == CHART:
         print()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from oneleader.modelcheck.replay.run import ReplayError, replay
+from oneleader.modelcheck.replay.run import ReplayError, replay_for_display
 from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import TraceError
 from oneleader.modelcheck.trace_validation.merge import build_merged_trace
@@ -51,7 +51,7 @@ def load_trace_files(protocol: Protocol, texts: Sequence[tuple[str, bytes]]) -> 
 
 
 def _load_saved(protocol: Protocol, text: bytes) -> LoadedRun:
-    trace = replay(read_trace(text.decode("utf-8-sig"), protocol))
+    trace, _ = replay_for_display(read_trace(text.decode("utf-8-sig"), protocol))
     run = convert_trace(trace)
     if any(part is not None for part in (trace.loop, trace.settled, trace.calm)):
         return LoadedRun(run=run)
