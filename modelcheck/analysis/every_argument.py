@@ -7,11 +7,10 @@ with `UnknownNumber`s. A state *covers* each concrete state that results from ch
 2. If a state covers another, its steps cover all steps of the other, because each undecided comparison goes both ways.
 3. A number above its cap is widened to "anything above the cap". That covers it, and keeps the search finite.
 4. A state is skipped only if another one has the same messages or more in a monotonic set, and is otherwise equal.
-   Such messages disable no step. Nothing is skipped if the goal reads messages.
+   Such messages disable no step, and the goal must not read them.
 
 By induction, every state that can follow is covered. The goal is therefore unreachable if no branch makes it true.
-There is no answer if a link overflows, if the budget runs out, if a token is unknown, or if the goal reads messages and
-one of them holds an unknown number, because that may stand for several messages.
+There is no answer if a link overflows, if the budget runs out, or if a token is unknown.
 
 The argument assumes nothing about the caps or the representatives. A poor choice can only cost an answer.
 """
@@ -53,7 +52,6 @@ class Future(NamedTuple):
 
     follow: Callable[[State, Successor], State | None]
     is_goal: Callable[[State], bool]
-    reads_messages: bool = False
 
 
 def list_argument_bounds(model: Model, withheld: Collection[str]) -> tuple[str, ...]:
@@ -96,13 +94,11 @@ class _Search:
         novel, others, values = [start], list[State](), set[object]()
         while novel or others:
             state = (novel or others).pop()
-            known = message_sets[state if future.reads_messages else state._replace(packets=frozenset())]
+            known = message_sets[state._replace(packets=frozenset())]
             if any(state.packets <= packets for packets in known):
                 continue
             known[:] = [state.packets, *(packets for packets in known if not packets <= state.packets)]
             self._on_visit()
-            if future.reads_messages and any(_has_unknown_number(packet.arguments) for packet in state.packets):
-                raise UndecidedError
             if any(self._iter_results(partial(future.is_goal, state))):
                 return True
             for after in self._list_successors(state, future):
@@ -128,7 +124,7 @@ class _Search:
                         raise UndecidedError
                     successors[self._widen_state(after, step)] = None
         sent = (after.packets for after in successors if after._replace(packets=state.packets) == state)
-        if not future.reads_messages and (packets := state.packets.union(*sent)) != state.packets:
+        if (packets := state.packets.union(*sent)) != state.packets:
             return [state._replace(packets=packets)]
         return list(successors)
 
@@ -189,7 +185,3 @@ class _Search:
         elif cap is not None:
             low, high = min(max(low, 0), cap + 1), high if high <= cap else inf
         return low if low == high else UnknownNumber(low, high, self._branches)
-
-
-def _has_unknown_number(value: Value) -> bool:
-    return any(map(_has_unknown_number, value)) if isinstance(value, tuple) else isinstance(value, UnknownNumber)

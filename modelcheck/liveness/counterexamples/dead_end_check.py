@@ -23,12 +23,12 @@ class DeadEndCheck:
     def __init__(self, prepared: Model, phase: Phase, on_visit: VisitCallback = ignore_progress) -> None:
         (claim,) = prepared.protocol.properties
         self.argument_bounds = list_argument_bounds(prepared, prepared.withheld)
+        self._may_search = bool(self.argument_bounds) and not reads_messages(prepared.protocol, claim)
         self._analysis = UnreachabilityAnalysis(prepared, claim)
         self._search = EveryArgumentSearch(prepared, on_visit)
         self._future = Future(
             partial(follow_stable_step, prepared, phase=phase),
             partial(holds, prepared, claim, claim.expression),
-            reads_messages(prepared.protocol, claim),
         )
 
     def confirm(self, seed: State, gone: Collection[Name]) -> bool:
@@ -39,4 +39,4 @@ class DeadEndCheck:
         """Return whether the goal is provably unreachable from a state, regardless of all bounds."""
         if self._analysis.is_unreachable(seed, gone):
             return True
-        return bool(self.argument_bounds) and self._search.is_unreachable(seed, self._future)
+        return self._may_search and self._search.is_unreachable(seed, self._future)
