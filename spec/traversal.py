@@ -283,3 +283,13 @@ def inline_definitions(expression: ir.Expression, protocol: Protocol, keep: Coll
 
     inlined: ir.Expression = inline(expression, None, {})
     return inlined
+
+
+def inline_all_definitions(protocol: Protocol) -> Protocol:
+    """Return a protocol whose code and properties use no definition. Only `quorum` remains, for `with a quorum`."""
+    parts: dict[str, Any] = {
+        name: getattr(protocol, name) for name in ("handlers", "procedures", "leader", "properties")
+    }
+    parts["definitions"] = tuple(item for item in protocol.definitions if item.name == "quorum")
+    inlined: dict[str, Any] = {name: inline_definitions(part, protocol) for name, part in parts.items()}
+    return replace(protocol, **inlined)

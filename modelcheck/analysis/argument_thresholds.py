@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.semantics.evaluate import apply_operator
 from oneleader.spec import protocol as ir
-from oneleader.spec.analysis.input_flow import Place, iter_bindings, iter_flows, iter_sources
+from oneleader.spec.analysis.input_flow import Place, iter_bindings, iter_flows, iter_quantified_flows, iter_sources
 from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.traversal import find_nodes, walk_with_callees
 from oneleader.spec.types import MAX_NUMBER, is_nat
@@ -65,9 +65,7 @@ class _Flow:
             for local, value in zip(protocol.definition(call.definition).parameters, call.arguments, strict=True):
                 self._bindings[local.identity].append(value)
                 flows += [(source, local.identity) for source in iter_sources(protocol, value)]
-        for node in find_nodes(self._code, ir.MessageQuantification):
-            for message, fields in filter(None, ((node.message, node.parameters), node.later)):
-                flows += [((message, position), local.identity) for position, local in enumerate(fields)]
+        flows += iter_quantified_flows(protocol, self._code)
         self._reached: set[Place] = {parameter.identity}
         while added := {target for source, target in flows if source in self._reached} - self._reached:
             self._reached |= added

@@ -11,25 +11,29 @@ that is too low would drop a step that the check's own bounds allow.
 Unless the check bounds it, a `nat` argument of an input goes up to one more than the variables that store it, or else
 than the numbers that it is compared with. The extra value lets it exceed them in every state, as it can on a real node.
 If it is only compared with constants, a search tries only the values around them. See `argument_thresholds`.
+
+The bounds on arguments are inferred once, from the whole spec. A model that keeps only some properties gets them
+through `derive_caps`, so it never lacks a call of the checked model.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import TypeVar, assert_never
 
 from oneleader.modelcheck.analysis.argument_thresholds import Thresholds, find_argument_thresholds, list_values_around
 from oneleader.spec import protocol as ir
-from oneleader.spec.analysis.input_flow import Uses, find_nat_parameters, find_uses, iter_bindings
+from oneleader.spec.analysis.input_flow import Uses, find_nat_parameters, find_uses
 from oneleader.spec.analysis.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.instance import Caps
+from oneleader.spec.instance import Caps, Instance
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import find_nodes, walk_with_callees
+from oneleader.spec.traversal import contains_node, find_nodes, inline_all_definitions, walk_with_callees
+from oneleader.spec.typechecking.size_limits import check_argument_counts
 from oneleader.spec.types import IntType, Type, find_numeric_type, is_nat
 
 Key = TypeVar("Key")
@@ -43,7 +47,11 @@ UNBOUNDED_THRESHOLD = 1 << 4096
 
 MAX_TRIED_THRESHOLD = 16
 """The largest number in a comparison that raises the bound of an argument above that of its variable."""
+MAX_ENUMERATED_THRESHOLD = 100
+"""The largest number in a property that may more than double the bound of an argument whose values are all tried."""
 
+Floors = Mapping[tuple[str, str], int]
+"""The least bounds of some arguments."""
 Trace = list[tuple[ir.Statement, frozenset[str], frozenset[str]]]
 """The statements of a handler and its procedures in order, each with the bounded variables that may still be lowered
 before and after it."""
@@ -59,6 +67,7 @@ class _Ranges:
     protocol: Protocol
     sizes: tuple[int, ...]
     limits: dict[tuple[str, str], int]
+    floors: Floors
     variables: dict[tuple[str, str], Interval] = field(default_factory=dict)
     arguments: dict[tuple[str, int], Interval] = field(default_factory=dict)
     locals: dict[int, Interval] = field(default_factory=dict)
@@ -82,12 +91,75 @@ def compute_caps(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bo
     Raises:
         SpecError: A `nat` variable or message argument is unbounded, or an initial value exceeds its bound.
     """
-    return _compute_caps(protocol, id(protocol), tuple(sizes), tuple(bounds))
+    return _infer_bounds(protocol, id(protocol), tuple(sizes), tuple(bounds))
+
+
+def derive_caps(caps: Caps, protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...]) -> Caps:
+    """Return the caps of a model that is derived from one with `caps`, and has the same bounds or higher ones."""
+    return replace(_build_caps(_derive_ranges(caps, protocol, sizes, bounds)), representatives=caps.representatives)
 
 
 @lru_cache(maxsize=64)  # A comparison asks for each scenario. Equality ignores some fields of a spec, so `id` counts.
-def _compute_caps(protocol: Protocol, _identity: int, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...]) -> Caps:
-    ranges = _infer_ranges(protocol, sizes, bounds)
+def _infer_bounds(protocol: Protocol, _identity: int, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...]) -> Caps:
+    thresholds = {}
+    for place, parameter in find_nat_parameters(protocol).items():
+        own = find_argument_thresholds(protocol, parameter)
+        if own is not None and max(own.everywhere, default=0) > MAX_TRIED_THRESHOLD:
+            thresholds[place] = own
+    return _build_caps(_infer_with_definitions(protocol, sizes, bounds, thresholds, {}))
+
+
+def _derive_ranges(caps: Caps, protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...]) -> _Ranges:
+    if any(bound.limit > caps.declared.get((bound.kind, bound.variable), bound.limit) for bound in bounds):
+        return _infer_with_definitions(protocol, sizes, bounds, {}, caps.inputs)
+    return _infer_ranges(protocol, sizes, bounds, {}, caps.inputs)
+
+
+def _infer_with_definitions(
+    protocol: Protocol,
+    sizes: tuple[int, ...],
+    bounds: tuple[ir.Bound, ...],
+    thresholds: dict[tuple[str, str], Thresholds],
+    floors: Floors,
+) -> _Ranges:
+    """Infer ranges in which an argument also exceeds the numbers that it meets in properties and through definitions.
+
+    These raise a bound only once, because two arguments that a property compares would raise each other forever.
+    """
+    infer = partial(_infer_ranges, protocol, sizes, bounds, thresholds)
+    stated = {(bound.kind, bound.variable) for bound in bounds}
+    parameters = {place: item for place, item in find_nat_parameters(protocol).items() if place not in stated}
+    if not parameters or protocol.has_early_argument_bounds:
+        return infer(floors)
+    ranges, inlined = infer({**dict.fromkeys(parameters, 0), **floors}), inline_all_definitions(protocol)
+    raised = dict(floors)
+    for place, parameter in parameters.items():
+        # An inherited bound already allows for all properties, and must not depend on which of them are left.
+        uses = find_uses(inlined, parameter, stated, () if place in floors else (inlined.properties, inlined.leader))
+        if numbers := _list_affordable_numbers(place, parameter, uses, ranges):
+            raised[place] = max(floors.get(place, 0), max(numbers) + 1)
+    ranges = infer(raised)
+    return infer(floors) if any(check_argument_counts(protocol, sizes, _build_caps(ranges))) else ranges
+
+
+def _list_affordable_numbers(place: tuple[str, str], parameter: ir.Local, uses: Uses, ranges: _Ranges) -> list[int]:
+    """Return the numbers that an argument meets, without those that would make a search far larger."""
+    if not ranges.limits.keys().isdisjoint(uses.variables):
+        return _list_small_constants(uses)
+    if place in ranges.thresholds:
+        return list(ranges.thresholds[place].everywhere)
+    others = (other for other in uses.compared if not contains_node(other, ir.ElapsedTicks))
+    limit = max(MAX_ENUMERATED_THRESHOLD, 2 * ranges.locals[parameter.identity][1])
+    return [number for other in others if (number := _interval_in(other, place[0], ranges)[1]) <= limit]
+
+
+def _list_small_constants(uses: Uses) -> list[int]:
+    constants = (int(other.value) for other in uses.compared if isinstance(other, ir.Constant))
+    return [value for value in constants if value <= MAX_TRIED_THRESHOLD]
+
+
+def _build_caps(ranges: _Ranges) -> Caps:
+    protocol = ranges.protocol
     token = 0
     if protocol.leader is not None:
         token = _interval_in(protocol.leader.token, protocol.leader.kind, ranges)[1]
@@ -96,7 +168,7 @@ def _compute_caps(protocol: Protocol, _identity: int, sizes: tuple[int, ...], bo
         {place: high for place, (_, high) in ranges.variables.items() if is_nat(_variable_type(protocol, place))},
         {place: high for place, (_, high) in _all_arguments(ranges) if is_nat(_argument_type(protocol, place))},
         token,
-        {(b.kind, b.variable): b.limit for b in bounds},
+        ranges.limits,
         inputs,
         {place: values for place, cap in inputs.items() if (values := _choose_arguments(place, cap, ranges))},
     )
@@ -134,23 +206,16 @@ def list_inferred_bounds(protocol: Protocol, row: ir.Row) -> tuple[ir.Bound, ...
     return tuple(ir.Bound(*place, min(own.inputs[place] for own in caps)) for place in places)
 
 
-def list_restrictive_input_bounds(
-    protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...], claim: ir.Property | ir.Leader
-) -> tuple[str, ...]:
-    """Return `find_restrictive_input_caps` as text."""
-    caps = find_restrictive_input_caps(protocol, sizes, bounds, claim)
-    return tuple(f"{name} <= {cap}" for (_, name), cap in caps.items())
-
-
-def find_restrictive_input_caps(
-    protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...], claim: ir.Property | ir.Leader
-) -> dict[tuple[str, str], int]:
+def find_restrictive_input_caps(model: Instance, claim: ir.Property, raised_by: int) -> dict[tuple[str, str], int]:
     """Return the bounds of the arguments for which a larger value may do something that no smaller one does.
 
     The largest argument stands for all larger ones if it is only copied, if it exceeds every number that it meets and
-    the bound of every variable that stores it, and if `claim` reads no copy of it.
+    the bound of every variable that stores it, and if `claim` reads no copy of it. Replacing each larger number in a
+    run with it then changes no comparison. It can make a run unfair, though. See `liveness.models.untried_calls`.
     """
-    ranges = _infer_ranges(protocol, sizes, bounds)
+    bounds = tuple(ir.Bound(*place, limit + raised_by) for place, limit in model.caps.attainable.items())
+    protocol = replace(model.protocol, properties=(), leader=None)
+    ranges, inlined = _derive_ranges(model.caps, protocol, model.sizes, bounds), inline_all_definitions(protocol)
     parts = list(walk_with_callees(protocol, claim))
     read = {part.variable for part in parts if isinstance(part, ir.Read)}
     reads_more = any(isinstance(part, ir.MessageQuantification | ir.LeaderQuantification) for part in parts)
@@ -163,7 +228,7 @@ def find_restrictive_input_caps(
     }
     restrictive = {}
     for (kind, name), parameter in find_nat_parameters(protocol).items():
-        uses, cap = find_uses(protocol, parameter, ends), ranges.locals[parameter.identity][1]
+        uses, cap = find_uses(inlined, parameter, ends), ranges.locals[parameter.identity][1]
         met = [_find_widest_interval(other, kind, ranges)[1] for other in uses.compared]
         met += [ranges.limits[place] for place in uses.variables if place in ranges.limits]
         is_read = reads_more or any(place[1] in read for place in uses.variables if place not in ranges.limits)
@@ -172,10 +237,16 @@ def find_restrictive_input_caps(
     return restrictive
 
 
-def _infer_ranges(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...]) -> _Ranges:
+def _infer_ranges(
+    protocol: Protocol,
+    sizes: tuple[int, ...],
+    bounds: tuple[ir.Bound, ...],
+    thresholds: dict[tuple[str, str], Thresholds],
+    floors: Floors,
+) -> _Ranges:
     if exceeded := tuple(_check_initial_values(protocol, bounds)):
         raise SpecError(protocol.source, exceeded)
-    ranges = _Ranges(protocol, sizes, {(b.kind, b.variable): b.limit for b in bounds})
+    ranges = _Ranges(protocol, sizes, {(b.kind, b.variable): b.limit for b in bounds}, floors, thresholds=thresholds)
     for kind in protocol.kinds:
         for variable in kind.variables:
             if find_numeric_type(variable.type) is not None:
@@ -186,10 +257,6 @@ def _infer_ranges(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.B
     traces = [(handler.kind, _trace_handler(handler, ranges)) for handler in protocol.handlers]
     parameters = find_nat_parameters(protocol)
     uses = {place: find_uses(protocol, parameter, ranges.limits) for place, parameter in parameters.items()}
-    for place, parameter in parameters.items():
-        thresholds = find_argument_thresholds(protocol, parameter)
-        if thresholds is not None and max(thresholds.everywhere, default=0) > MAX_TRIED_THRESHOLD:
-            ranges.thresholds[place] = thresholds
     while rounds_left:
         ranges.grown.clear()
         for place, parameter in parameters.items():
@@ -210,18 +277,18 @@ def _infer_input_cap(place: tuple[str, str], parameter: ir.Local, uses: Uses, ra
     protocol = ranges.protocol
     if place in ranges.limits:
         return ranges.limits[place]
+    floor = ranges.floors.get(place, 0)
     if limits := [ranges.limits[variable] for variable in uses.variables if variable in ranges.limits]:
-        thresholds = (other.value for other in uses.compared if isinstance(other, ir.Constant))
-        return max([*limits, *(int(value) for value in thresholds if value <= MAX_TRIED_THRESHOLD)]) + 1
+        return max(floor, max(limits + _list_small_constants(uses)) + 1)
     stored = (find_numeric_type(_variable_type(protocol, variable)) for variable in uses.variables)
     limits = [type_.high for type_ in stored if isinstance(type_, IntType)]
     limits += [_interval_in(other, place[0], ranges)[1] for other in uses.compared]
     limits += ranges.thresholds[place].in_handlers if place in ranges.thresholds else ()
     if limits:
-        return max(0, *limits) + 1
+        return max(floor, max(0, *limits) + 1)
     code = tuple((handler.guard, handler.body) for handler in protocol.handlers)
-    if all(local.identity != parameter.identity for local in find_nodes(code, ir.Local)):
-        return 0
+    if place in ranges.floors or all(local.identity != parameter.identity for local in find_nodes(code, ir.Local)):
+        return floor
     name = uses.variables[0][1] if uses.variables else place[1]
     problem = f"`{place[1]}` can be any number, and this check does not bound it"
     hint = f"add a bound such as `{name} <= 2` to the check"
@@ -461,7 +528,7 @@ def _interval_in(expression: ir.Expression, kind: str, ranges: _Ranges) -> Inter
 
 
 def _find_widest_interval(expression: ir.Expression, kind: str, ranges: _Ranges) -> Interval:
-    """Return the interval of an expression at any point of a handler, and in any call of the definition that has it."""
+    """Return the interval of an expression without definitions at any point of a handler."""
     scope, locals_ = _IntervalScope(kind, ranges), tuple(find_nodes(expression, ir.Local))
     held = {
         read.variable: hull(scope.variable(read), ranges.peaks[read.variable])
@@ -473,12 +540,6 @@ def _find_widest_interval(expression: ir.Expression, kind: str, ranges: _Ranges)
         for local in locals_
         if local.identity in ranges.peaks
     }
-    declared = {local.identity for definition in ranges.protocol.definitions for local in definition.parameters}
-    used = {local.identity for local in locals_} & declared
-    for target, value in iter_bindings(ranges.protocol) if used else ():
-        if isinstance(target, int) and target in used and find_numeric_type(value.type) is not None:
-            interval = _find_widest_interval(value, kind, ranges)
-            arguments[target] = hull(arguments.get(target, interval), interval)
     return interval_of(expression, _IntervalScope(kind, ranges, arguments, held))
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps
+from oneleader.modelcheck.analysis.number_bounds import derive_caps
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.source_check.result import report_mismatch
 from oneleader.modelcheck.source_check.state_text import describe_state
@@ -41,6 +41,6 @@ def _has_inferred_caps(model: Model) -> bool:
     """Return whether the caps come from the analysis, and were not chosen by the program that built the model."""
     bounds = tuple(Bound(*place, limit) for place, limit in model.caps.declared.items())
     try:
-        return compute_caps(model.protocol, model.sizes, bounds) == model.caps
+        return derive_caps(model.caps, model.protocol, model.sizes, bounds) == model.caps
     except SpecError:
         return False

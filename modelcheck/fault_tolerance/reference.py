@@ -16,7 +16,7 @@ from functools import partial
 from typing import NamedTuple
 
 from oneleader.modelcheck.analysis.every_argument import EveryArgumentSearch, Future, list_argument_bounds
-from oneleader.modelcheck.analysis.number_bounds import compute_caps
+from oneleader.modelcheck.analysis.number_bounds import derive_caps
 from oneleader.modelcheck.fault_tolerance.isolation import never_elects
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.scenarios import (
@@ -99,6 +99,7 @@ class ReferenceEngine:
     clock: Callable[[], float] = time.monotonic
     given: Beginning = ()
     _models: dict[tuple[int, ...], Model] = field(default_factory=dict)
+    _further_models: dict[tuple[int, ...], Model] = field(default_factory=dict)
     _reachable: dict[tuple[int, ...], list[State]] = field(default_factory=dict)
     _spent: dict[tuple[int, ...], float] = field(default_factory=dict)
     _looked_at: Counter[tuple[tuple[int, ...], bool]] = field(default_factory=Counter)
@@ -172,7 +173,8 @@ class ReferenceEngine:
             return _ScenarioResult(Answer.DOES_NOT, (), 0, "the spec has no `leader` declaration")
         if start is None:
             return _ScenarioResult(Answer.UNKNOWN, (), 0, "initialization fails")
-        searches = [ElectionSearch(self._further(sizes), side, expired, withheld) for side in scenario.sides]
+        further = self._further(sizes)
+        searches = [ElectionSearch(further, side, expired, withheld) for side in scenario.sides]
         initial_views = [impose_scenario(model, start, search.side) for search in searches]
         if self.never_elects(sizes, scenario, withheld):
             return _ScenarioResult(
@@ -185,7 +187,7 @@ class ReferenceEngine:
         states = self._explore(model, expired)
         winning = set(range(len(searches)))
         keeping_count, doubts = 0, 0
-        check = NoElectionCheck(self._further(sizes), withheld, partial(_check_budget, expired))
+        check = NoElectionCheck(further, withheld, partial(_check_budget, expired))
         stuck: list[State] = []
         for number, state in enumerate(states, 1):
             views = [impose_scenario(model, state, search.side) for search in searches]
@@ -262,11 +264,12 @@ class ReferenceEngine:
 
     def _further(self, sizes: tuple[int, ...]) -> Model:
         """Build the model used to search for elections, which has higher bounds and no faults."""
-        bounds = tuple(replace(bound, limit=bound.limit + self.further) for bound in self.row.bounds)
-        model = self.build_model(sizes)
-        return replace(
-            model, caps=compute_caps(self.protocol, sizes, bounds), faults=(), channel=model.channel + self.further
-        )
+        if sizes not in self._further_models:
+            bounds = tuple(replace(bound, limit=bound.limit + self.further) for bound in self.row.bounds)
+            model = self.build_model(sizes)
+            caps = derive_caps(model.caps, self.protocol, sizes, bounds)
+            self._further_models[sizes] = replace(model, caps=caps, faults=(), channel=model.channel + self.further)
+        return self._further_models[sizes]
 
     def describe_bounds(self, sizes: tuple[int, ...]) -> str:
         """Format the raised bounds that limit the search for elections."""

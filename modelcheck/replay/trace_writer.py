@@ -6,8 +6,11 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any, assert_never
 
+from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.semantics.model import (
     Model,
     Name,
@@ -18,8 +21,9 @@ from oneleader.modelcheck.semantics.model import (
     Successor,
 )
 from oneleader.modelcheck.traces.step_text import describe_step
-from oneleader.modelcheck.traces.trace import Trace
+from oneleader.modelcheck.traces.trace import Trace, fit_input_bounds
 from oneleader.spec import protocol as ir
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -73,7 +77,7 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         "protocol": protocol.name,
         "spec": {"name": protocol.source.name, "sha256": protocol.source.sha256},
         "sizes": {kind.name: size for kind, size in zip(protocol.kinds, model.sizes, strict=True)},
-        "bounds": {f"{kind}.{name}": limit for (kind, name), limit in model.caps.declared.items()},
+        "bounds": {f"{kind}.{name}": limit for (kind, name), limit in _choose_bounds(trace).items()},
         "channel": model.channel,
         "network": {
             "loss": model.network.loss,
@@ -94,6 +98,19 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         "start": _state_to_json(model, trace.start),
         "steps": [_step_to_json(model, successor) for successor in trace.steps],
     }
+
+
+def _choose_bounds(trace: Trace) -> dict[tuple[str, str], int]:
+    """Return the declared bounds, and those on arguments that the spec does not imply, as after `--find`."""
+    model = trace.model
+    inferred: Mapping[tuple[str, str], int] = {}
+    if model.caps.inputs:
+        with suppress(SpecError):
+            bounds = tuple(ir.Bound(*place, limit) for place, limit in model.caps.declared.items())
+            inferred = compute_caps(model.protocol, model.sizes, bounds).inputs
+    used = {(bound.kind, bound.variable): bound.limit for bound in fit_input_bounds(trace)} if model.caps.inputs else {}
+    missing = {place: cap for place, cap in model.caps.inputs.items() if used.get(place, 0) > inferred.get(place, -1)}
+    return {**model.caps.declared, **missing}
 
 
 def fault_to_json(fault: ir.Fault) -> dict[str, Any]:

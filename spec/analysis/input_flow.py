@@ -20,13 +20,17 @@ class Uses(NamedTuple):
         variables: The variables that receive it or a number computed from it, the nearest first.
         compared: The numbers that it is compared with and that do not depend on it.
         is_only_copied: Whether nothing is computed from it except a maximum, and no two copies are compared.
-        is_local: Whether it reaches neither a variable nor a message.
+        is_sent: Whether a message carries it.
     """
 
     variables: tuple[tuple[str, str], ...]
     compared: tuple[ir.Expression, ...]
     is_only_copied: bool
-    is_local: bool
+    is_sent: bool
+
+    @property
+    def is_local(self) -> bool:
+        return not self.variables and not self.is_sent
 
 
 def find_nat_parameters(protocol: ir.Protocol) -> dict[tuple[str, str], ir.Local]:
@@ -40,9 +44,12 @@ def find_nat_parameters(protocol: ir.Protocol) -> dict[tuple[str, str], ir.Local
     }
 
 
-def find_uses(protocol: ir.Protocol, parameter: ir.Local, ends: Collection[Place]) -> Uses:
-    """Return the uses of an input's argument, without following it beyond the variables in `ends`."""
-    flows = list(iter_flows(protocol))
+def find_uses(protocol: ir.Protocol, parameter: ir.Local, ends: Collection[Place], claims: object = ()) -> Uses:
+    """Return the uses of an input's argument, without following it beyond the variables in `ends`.
+
+    Uses in `claims` count too. These are properties or a `leader` clause, with their definitions inlined.
+    """
+    flows = [*iter_flows(protocol), *iter_quantified_flows(protocol, claims)]
     reached: list[Place] = [parameter.identity]
     for place in reached:
         if place not in ends:
@@ -51,7 +58,7 @@ def find_uses(protocol: ir.Protocol, parameter: ir.Local, ends: Collection[Place
     def is_reached(expression: ir.Expression) -> bool:
         return any(source in reached and source not in ends for source in iter_sources(protocol, expression))
 
-    code = (protocol.handlers, protocol.procedures, protocol.definitions)
+    code = (protocol.handlers, protocol.procedures, protocol.definitions, claims)
     pairs = [(test.left, test.right) for test in find_nodes(code, ir.Compare)]
     pairs += [(test.value, other) for test in find_nodes(code, ir.OneOf) for other in test.alternatives]
     compared = (
@@ -64,8 +71,8 @@ def find_uses(protocol: ir.Protocol, parameter: ir.Local, ends: Collection[Place
     variables = ((place[0], place[1]) for place in reached if isinstance(place, tuple) and isinstance(place[1], str))
     computed = (item for item in find_nodes(code, ir.Arithmetic) if item.operator is not ir.Operator.MAXIMUM)
     is_only_copied = not any(map(is_reached, computed)) and not any(all(map(is_reached, pair)) for pair in pairs)
-    is_local = not any(isinstance(place, tuple) for place in reached)
-    return Uses(tuple(variables), tuple(compared), is_only_copied, is_local)
+    is_sent = any(isinstance(place, tuple) and isinstance(place[1], int) for place in reached)
+    return Uses(tuple(variables), tuple(compared), is_only_copied, is_sent)
 
 
 def iter_flows(protocol: ir.Protocol) -> Iterator[tuple[Place, Place]]:
@@ -76,6 +83,16 @@ def iter_flows(protocol: ir.Protocol) -> Iterator[tuple[Place, Place]]:
                 yield (handler.event.message, position), parameter.identity
     for target, value in iter_bindings(protocol):
         yield from ((source, target) for source in iter_sources(protocol, value))
+
+
+def iter_quantified_flows(protocol: ir.Protocol, code: object) -> Iterator[tuple[Place, Place]]:
+    """Yield the flows into the locals that quantifiers over messages and over past leaders bind."""
+    for node in find_nodes(code, ir.MessageQuantification):
+        for message, fields in filter(None, ((node.message, node.parameters), node.later)):
+            yield from (((message, position), local.identity) for position, local in enumerate(fields))
+    if protocol.leader is not None:
+        for past in find_nodes(code, ir.LeaderQuantification):
+            yield from ((source, past.token.identity) for source in iter_sources(protocol, protocol.leader.token))
 
 
 def iter_bindings(protocol: ir.Protocol) -> Iterator[tuple[Place, ir.Expression]]:

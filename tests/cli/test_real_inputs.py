@@ -301,18 +301,6 @@ def test_step_property_sees_change_above_the_last_threshold(run, bounds):
 
 
 TOLD_APART = {
-    "pair of messages": """message m(v: nat)
-input f(x: nat) if x > 20: send m(x) to self
-on m(v) from p: pass
-safety single: forall m(a) from p to q beside m(c): false
-check c: 1 node, f.x <= 23""",
-    "fairness": """    last: nat = 0
-input f(x: nat):
-    if x > 20: last := x
-    else: idle := false
-fairness: weak input f
-leads_to ends: idle ~> not idle
-check c: 1 node, f.x <= 30""",
     "maximum": """    limit: nat = 25
 input f(x: nat) if x >= 20: limit := max(limit, x)
 step small: next(limit) < 20

@@ -4,6 +4,8 @@ import json
 
 import pytest
 
+from oneleader import api
+from oneleader.modelcheck.fault_tolerance.scenarios import Answer
 from tests.compiler import needs_compiler
 from tests.support.commands import HOLDS, UNKNOWN, VIOLATED, run_cli
 
@@ -25,13 +27,13 @@ def run(tmp_path):
 
 
 @pytest.mark.parametrize("guard", ["above(x, 8)", "far_above(x, 4)"])
-@pytest.mark.parametrize(("bounds", "status"), [("", UNKNOWN), ("put.x <= 6", UNKNOWN), ("put.x <= 10", HOLDS)])
+@pytest.mark.parametrize(("bounds", "status"), [("", HOLDS), ("put.x <= 6", UNKNOWN), ("put.x <= 10", HOLDS)])
 def test_dead_end_allows_for_a_threshold_that_a_definition_computes(run, guard, bounds, status):
     body = f"{ABOVE}input put(x: nat): ok := {guard}\n{RECOVERS}"
     assert run("check", body, "--engine", "python", bounds=bounds) == status
 
 
-@pytest.mark.parametrize(("bounds", "status"), [("", UNKNOWN), ("put.x <= 10", VIOLATED)])
+@pytest.mark.parametrize(("bounds", "status"), [("", VIOLATED), ("put.x <= 6", UNKNOWN), ("put.x <= 10", VIOLATED)])
 def test_leads_to_allows_for_a_threshold_that_a_definition_computes(run, bounds, status):
     body = f"{ABOVE}input put(x: nat): busy := not busy and above(x, 8)\naction finish if not busy: ok := true\n"
     body += "fairness: weak action finish\nleads_to ends: true ~> ok\n"
@@ -89,3 +91,41 @@ check c: 2 nodes, term <= 1, put.x <= 3
     result = run_cli("compare", "p.elect", "--nodes", "2", "--trials", "1", "--json", cwd=tmp_path)
     (size,) = json.loads(result.stdout)["sizes"]
     assert (result.returncode, size["crashes"]["scenarios"][0]["answer"]) == (UNKNOWN, "unknown")
+
+
+@pytest.mark.parametrize(("guard", "status"), [("x - 5 > 1", UNKNOWN), ("above(x, 8)", HOLDS)])
+def test_replay_confirms_no_false_dead_end_of_an_unchanged_spec(run, tmp_path, guard, status):
+    assert run("check", RECOVERS, "--engine", "python", "--trace", "run.json") == VIOLATED
+    body = f"{ABOVE}input put(x: nat) if {guard}: ok := true\n{RECOVERS}"
+    assert run("replay", body, "run.json", "--events") == status
+    saved = json.loads((tmp_path / "run.json").read_text())
+    saved["spec"]["sha256"] = api.parse((tmp_path / "p.elect").read_text()).source.sha256
+    (tmp_path / "run.json").write_text(json.dumps(saved))
+    assert run("replay", body, "run.json", "--events") == status
+    assert run("replay", body, "run.json") == HOLDS
+
+
+def test_run_to_a_number_that_only_the_goal_names_can_be_replayed(run, tmp_path):
+    body = "    lag: nat = 0\ninput put(x: nat): lag := x\naction stand if lag < 300: ok := true\n"
+    assert run("check", body, "--find", "lag >= 600", "--engine", "python", "--trace", "run.json") == HOLDS
+    assert json.loads((tmp_path / "run.json").read_text())["steps"][0]["arguments"] == [600]
+    assert run("replay", body, "run.json") == HOLDS
+
+
+@pytest.mark.parametrize("faults", ["restart", "crash"], ids=["compiled", "reference"])
+def test_compare_finds_dead_end_despite_unrelated_input(tmp_path, faults):
+    (tmp_path / "p.elect").write_text(f"""protocol p
+process node:
+    durable gave_up: bool = false
+    leads: bool = false
+    output late: bool = false
+faults: {faults}
+action give_up if not leads: gave_up := true
+action stand if not gave_up: leads := true
+input put(x: nat): late := x - 1 > 0
+leader if leads with token 1
+check c: 2 nodes, put.x <= 2
+""")
+    result = run_cli("compare", "p.elect", "--nodes", "2", "--trials", "1", "--no-prove", "--json", cwd=tmp_path)
+    (size,) = json.loads(result.stdout)["sizes"]
+    assert size["crashes"]["scenarios"][0]["answer"] == Answer.DOES_NOT.value

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps
+from oneleader.modelcheck.analysis.number_bounds import derive_caps
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch, lower_epochs
 from oneleader.modelcheck.liveness.graphs.packed_graph import CompiledModel, Graph
 from oneleader.modelcheck.liveness.models.bounded_response_model import DISPLAY_LINK_CAPACITY
@@ -87,9 +87,14 @@ class RunBuilder:
         top = len(before) + len(numbers) + max(prepared.caps.variables.values(), default=0) + 1
         bounds = tuple(Bound(kind, name, top) for kind, name in model.caps.declared)
         if self.compiled.epochs:
-            model = replace(model, caps=compute_caps(model.protocol, model.sizes, bounds), channel=prepared.channel)
+            model = replace(
+                model, caps=derive_caps(prepared.caps, model.protocol, model.sizes, bounds), channel=prepared.channel
+            )
             prepared = replace(
-                prepared, caps=compute_caps(prepared.protocol, prepared.sizes, bounds), lower=None, lower_channel=0
+                prepared,
+                caps=derive_caps(prepared.caps, prepared.protocol, prepared.sizes, bounds),
+                lower=None,
+                lower_channel=0,
             )
         else:
             model = replace(model, caps=prepared.caps, channel=prepared.channel)

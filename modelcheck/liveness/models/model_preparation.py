@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps
+from oneleader.modelcheck.analysis.number_bounds import derive_caps
 from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, REBASED, SYMMETRY
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import take_initial_step
@@ -101,8 +101,7 @@ def reads_messages(protocol: Protocol, claim: Property) -> bool:
 def raise_caps(model: Model, amount: int, protocol: Protocol | None = None) -> Caps:
     """Return the model's caps with each declared bound raised by `amount`, for its own protocol or a derived one."""
     bounds = tuple(Bound(*place, limit + amount) for place, limit in model.caps.attainable.items())
-    caps = compute_caps(protocol or model.protocol, model.sizes, bounds)
-    return replace(caps, representatives=model.caps.representatives)  # Each step must exist in the checked model too.
+    return derive_caps(model.caps, protocol or model.protocol, model.sizes, bounds)
 
 
 def allow_crashes(model: Model) -> tuple[Fault, ...]:

@@ -3,6 +3,14 @@
 A search offers no argument above its bound, so an application that has used the largest one seems to fall silent. A
 property of every run must not hold for that reason. The model built here has one more step wherever a larger argument
 may have an effect. That step exceeds the bound of an added variable, so a search sees that the run is cut short.
+
+An argument needs no such step in two cases:
+
+- Its input has no influence: it sends nothing, touches no timer, and assigns nothing that the property, another
+  handler or `quorum` reads. Its calls can then be left out of a run.
+- Its largest value stands for all larger ones (see `find_restrictive_input_caps`), and a fair run stays fair when they
+  are replaced with it. Fairness counts only steps that change the state, and applies to each distinct message. So no
+  fair step may overwrite one large number with another, and no message may carry one if any step is fair.
 """
 
 from __future__ import annotations
@@ -10,15 +18,17 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from functools import partial, reduce
+from typing import assert_never
 
 from oneleader.modelcheck.analysis.number_bounds import (
-    compute_caps,
+    derive_caps,
     find_restrictive_input_caps,
-    list_restrictive_input_bounds,
 )
+from oneleader.modelcheck.liveness.models.model_preparation import raise_caps
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.spec import protocol as ir
+from oneleader.spec.analysis.input_flow import find_nat_parameters, find_uses
 from oneleader.spec.fairness import ActionClass
 from oneleader.spec.traversal import find_reads, inline_definitions, list_free_locals, walk_with_callees
 from oneleader.spec.types import BOOL, NAT, NUMBER, is_number
@@ -37,8 +47,10 @@ def find_cutting_caps(model: Model, claim: ir.Property, raised_by: int) -> Argum
     if not model.caps.inputs:
         return {}
     protocol = model.protocol.written or model.protocol
-    limits = tuple(ir.Bound(*place, limit + raised_by) for place, limit in model.caps.attainable.items())
-    caps = find_restrictive_input_caps(model.protocol, model.sizes, limits, claim)
+    caps = find_restrictive_input_caps(model, claim, raised_by)
+    if claim.kind is ir.PropertyKind.LEADS_TO:
+        tried = raise_caps(model, raised_by).inputs
+        caps |= {place: cap for place, cap in tried.items() if _affects_fairness(model, place, cap)}
     read = find_reads(model.protocol, claim)
     return {place: cap for place, cap in caps.items() if _has_influence(protocol, place, read)}
 
@@ -47,8 +59,7 @@ def list_blocking_input_bounds(model: Model, claim: ir.Property, raised_by: int)
     """Return the bounds of the arguments for which a larger value may lead to the goal."""
     if not model.caps.inputs:
         return ()
-    limits = tuple(ir.Bound(*place, limit + raised_by) for place, limit in model.caps.attainable.items())
-    bounds = list_restrictive_input_bounds(model.protocol, model.sizes, limits, claim)
+    bounds = (f"{name} <= {cap}" for (_, name), cap in find_restrictive_input_caps(model, claim, raised_by).items())
     return tuple(bound for bound in bounds if bound.partition(".")[0] not in claim.without_inputs)
 
 
@@ -82,7 +93,9 @@ def add_untried_calls(model: Model, caps: ArgumentCaps) -> Model:
         points=(*written.points, ir.CoveragePoint("an argument exceeds its bound", True)),
     )
     limits = {**model.caps.declared, **{(kind, name): 0 for kind in guards}}
-    extended = compute_caps(protocol, model.sizes, tuple(ir.Bound(*place, limit) for place, limit in limits.items()))
+    extended = derive_caps(
+        model.caps, protocol, model.sizes, tuple(ir.Bound(*place, limit) for place, limit in limits.items())
+    )
     return replace(model, protocol=with_time(protocol, model.network, model.faults), caps=extended)
 
 
@@ -106,6 +119,38 @@ def _has_influence(protocol: ir.Protocol, place: tuple[str, str], observed: set[
         or (isinstance(node, ir.Assign) and (place[0], node.variable) in read)
         for node in walk_with_callees(protocol, own)
     )
+
+
+def _affects_fairness(model: Model, place: tuple[str, str], cap: int) -> bool:
+    """Return whether fairness can tell the largest argument from a larger one."""
+    protocol, bounded = model.protocol, model.caps.declared
+    uses = find_uses(protocol, find_nat_parameters(protocol)[place], bounded)
+    copies = set(uses.variables) - bounded.keys()
+    fair = [handler for handler in protocol.handlers if _is_fair(protocol, handler.event)]
+    return (uses.is_sent and bool(fair)) or any(
+        not (isinstance(node.value, ir.Constant) and (node.value.value is None or node.value.value < cap))
+        for handler in fair
+        for node in walk_with_callees(protocol, handler)
+        if isinstance(node, ir.Assign) and (handler.kind, node.variable) in copies
+    )
+
+
+def _is_fair(protocol: ir.Protocol, event: ir.Event) -> bool:
+    match event:
+        case ir.OnInput(name):
+            what = ActionClass.INPUT
+        case ir.OnAction(name):
+            what = ActionClass.ACTION
+        case ir.OnTimeout(name):
+            what = ActionClass.TIMEOUT
+        case ir.OnMessage(name):
+            what = ActionClass.DELIVERY
+        case ir.OnStart():
+            return False  # A recovery changes the state in any case.
+        case _:
+            assert_never(event)
+    promises = protocol.fairness.promises if protocol.fairness is not None else ()
+    return any(promise.what is what and promise.name in ("", name) for promise in promises)
 
 
 def _disjoin(conditions: Iterable[ir.Expression]) -> ir.Expression:

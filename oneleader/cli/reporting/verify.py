@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import NoReturn
@@ -150,7 +151,7 @@ def _compute_again(
         if isinstance(stored.violation, str):
             proved = ProverViolation(replay_violation(stored.violation, protocol), stored.violation)
         return build_report(
-            protocol,
+            replace(protocol, has_early_argument_bounds=received.has_early_argument_bounds),
             frozenset(stored.asked),
             lambda *_: proved,
             context,

@@ -112,6 +112,11 @@ class ReceivedReport:
         return None if author is None else author[1]
 
     @property
+    def has_early_argument_bounds(self) -> bool:
+        """Whether its author inferred the bounds on arguments without the numbers in properties."""
+        return self.version in ("0.6.0", "0.7.0") and not is_this_build(self.report.made_by)
+
+    @property
     def has_shortest_runs(self) -> bool:
         """Whether its author searched for the shortest counterexample without a budget. A claim has its length."""
         releases = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0")

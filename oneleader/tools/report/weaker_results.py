@@ -20,6 +20,7 @@ from oneleader.tools.report.properties import LIVENESS_KIND_NAMES
 
 EVIDENCE_ORDER = ("evidence.none", "evidence.tested", "evidence.bounded", "evidence.checked", "evidence.proved")
 SEARCHED_ROWS = ("tolerance.crashes", "tolerance.evidence")
+CERTAINTY = re.compile(r'"kind":"condition\.(assuming|only_if)"')
 LIMIT = re.compile(r"(?<=<= )[0-9]+")
 
 
@@ -87,7 +88,14 @@ def restrict_tolerance(stored: ToleranceSection, computed: ToleranceSection, pro
         else new
         for old, new in zip(stored.rows, computed.rows, strict=True)
     )
-    return msgspec.structs.replace(computed, rows=tuple(rows))
+    remarks = (next((old for old in stored.remarks if _is_less_certain(old, new)), new) for new in computed.remarks)
+    return msgspec.structs.replace(computed, rows=tuple(rows), remarks=tuple(remarks))
+
+
+def _is_less_certain(stored: Text, computed: Text) -> bool:
+    """Return whether two remarks are equal, except that the stored one may only assume a necessary condition."""
+    old, new = (CERTAINTY.split(msgspec.json.encode(remark).decode()) for remark in (stored, computed))
+    return len(old) == len(new) and all(a == b or a == "assuming" for a, b in zip(old, new, strict=True))
 
 
 def _has_foreign_bounds(cell: Text, protocol: Protocol) -> bool:
