@@ -20,6 +20,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.fault_tolerance.reference import NoElectionCheck, ReferenceEngine
+from oneleader.modelcheck.fault_tolerance.resumption import find_resuming_states
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     MAX_SUSPECTS,
     Answer,
@@ -218,7 +219,10 @@ class NativeEngine:
                 raise StateLimitError
             space.limits = replace(space.limits, seconds=self.seconds - spent if self.seconds else 0.0)
             try:
-                self._sides[key] = space.compute_flags(side, withheld)
+                flags = space.compute_flags(side, withheld)
+                if flags[0] & ELECTS and not (flags & (ELECTS | IN_OFFICE)).all():
+                    flags = np.where(find_resuming_states(space, side, withheld), flags | IN_OFFICE, flags)
+                self._sides[key] = flags
             except MemoryError:
                 raise SearchStoppedError(Status.MEMORY) from None
         return self._sides[key]
@@ -258,7 +262,7 @@ class NativeEngine:
             suspects = tuple((decode(space.reached.words(number)), sides) for number, sides in open_cases)
             return _ScenarioResult(Answer.UNKNOWN, (), reason, suspects)
         if kept:
-            reason = f"from {kept:,} {of_all} no new election was found, but those states already have a leader"
+            reason = f"from {kept:,} {of_all} no new election was found, but the latest leader can continue"
             return _ScenarioResult(Answer.KEEPS, winners, reason)
         return _ScenarioResult(Answer.SURVIVES, winners, f"a leader can be elected from each {of_all}")
 

@@ -38,14 +38,18 @@ class Outcome(Enum):
 class Survivors:
     """The processes of one side, after all others have crashed in `state`. They call none of the `withheld` inputs.
 
+    With `may_resume`, it also counts as an election if a process resumes with the greatest token so far.
+
     Attributes:
         start: The state right after the failure.
         steps: The number of steps that have been evaluated.
     """
 
-    def __init__(self, model: Model, state: State, side: frozenset[Name], withheld: frozenset[str]) -> None:
+    def __init__(
+        self, model: Model, state: State, side: frozenset[Name], withheld: frozenset[str], *, may_resume: bool = False
+    ) -> None:
         self._model = replace(model, faults=()) if model.faults else model
-        self._side, self._withheld = side, withheld
+        self._side, self._withheld, self._may_resume = side, withheld, may_resume
         self._greatest_token = max((token for _, token in state.led), default=-1)
         self._rng = Random(0)
         processes = tuple(
@@ -61,7 +65,7 @@ class Survivors:
     @property
     def has_leader(self) -> bool:
         """Whether one of them leads with the greatest token so far."""
-        return any(token == self._greatest_token for _, token in iter_leaders(self._model, self.start))
+        return self._has_latest_leader(self.start)
 
     def try_runs(self, max_steps: int) -> bool:
         """Return whether a random run elects a leader. The runs ignore the bounds, and become longer."""
@@ -139,7 +143,11 @@ class Survivors:
                     yield successor, self._isolate(successor.state)
 
     def _has_new_leader(self, state: State) -> bool:
-        return any(token > self._greatest_token for _, token in state.led)
+        is_elected = any(token > self._greatest_token for _, token in state.led)
+        return is_elected or (self._may_resume and self._has_latest_leader(state))
+
+    def _has_latest_leader(self, state: State) -> bool:
+        return any(token == self._greatest_token for _, token in iter_leaders(self._model, state))
 
     def _isolate(self, state: State) -> State:
         side = self._side

@@ -63,6 +63,10 @@ class RestrictedState(NamedTuple):
     state: State
     floor: int
 
+    def allow_resumption(self) -> RestrictedState:
+        """Lower the floor, so that leading with the greatest token so far counts as an election."""
+        return self._replace(floor=max(self.floor - 1, -1))
+
 
 class ElectionOutcome(Enum):
     """The outcome of a search for an election."""
@@ -193,8 +197,8 @@ class ReferenceEngine:
             views = [impose_scenario(model, state, search.side) for search in searches]
             outcomes = [search.find_election(view) for search, view in zip(searches, views, strict=True)]
             in_office = [
-                is_able and search.is_in_office(view)
-                for is_able, search, view in zip(can_elect_initially, searches, views, strict=True)
+                is_able and outcome is not ElectionOutcome.YES and search.is_in_office(view)
+                for is_able, outcome, search, view in zip(can_elect_initially, outcomes, searches, views, strict=True)
             ]
             winning &= {i for i in range(len(searches)) if outcomes[i] is ElectionOutcome.YES or in_office[i]}
             if ElectionOutcome.YES in outcomes:
@@ -218,7 +222,7 @@ class ReferenceEngine:
             suspects = tuple((state, scenario.sides) for state in sample_evenly(running, MAX_SUSPECTS))
             return _ScenarioResult(Answer.UNKNOWN, (), len(states), reason, suspects)
         if keeping_count:
-            reason = f"from {keeping_count} {of_all} no new election was found, but those states already have a leader"
+            reason = f"from {keeping_count} {of_all} no new election was found, but the latest leader can continue"
             return _ScenarioResult(Answer.KEEPS, winners, len(states), reason)
         return _ScenarioResult(Answer.SURVIVES, winners, len(states), f"a leader can be elected from each {of_all}")
 
@@ -366,7 +370,11 @@ class ElectionSearch:
         self._known |= dict.fromkeys(seen, outcome)
         return outcome
 
-    def is_in_office(self, restricted_state: RestrictedState) -> bool:
+    def is_in_office(self, start: RestrictedState) -> bool:
+        """Return whether a process of the side leads with the greatest token so far, or can resume with it."""
+        return self.has_leader(start) or self.find_election(start.allow_resumption()) is ElectionOutcome.YES
+
+    def has_leader(self, restricted_state: RestrictedState) -> bool:
         """Return whether a process of the side leads with the greatest token so far."""
         tokens = [get_leader_token(self.model, restricted_state.state, name) for name in self.side]
         return any(token == restricted_state.floor for token in tokens if token is not None)
@@ -431,9 +439,8 @@ class NoElectionCheck:
         """Return whether a scenario certainly fails in a state, given that a search met neither election nor bound."""
         return not self.omits_calls or all(self._has_no_leader(state, side) for side in sides)
 
-    def never_elects(self, state: State, side: frozenset[Name]) -> bool:
+    def _never_elects(self, view: RestrictedState, side: frozenset[Name]) -> bool:
         """Return whether a side provably elects no new leader from a state, regardless of all bounds."""
-        view = impose_scenario(self._model, state, side)
         if (view, side) not in self._answers:
             future = ElectionSearch(self._model, side, withheld=self._withheld).build_future(view.floor)
             never_leads = never_elects(remove_inputs(self._model, self._withheld), side, view.state)
@@ -442,9 +449,11 @@ class NoElectionCheck:
 
     def _has_no_leader(self, state: State, side: frozenset[Name]) -> bool:
         """Return whether a side elects no leader and keeps none. That counts if it can elect from the initial state."""
-        is_in_office = ElectionSearch(self._model, side).is_in_office(impose_scenario(self._model, state, side))
-        starts = (get_initial_state(self._model), state) if is_in_office else (state,)
-        return all(self.never_elects(start, side) for start in starts)
+        first, view = (impose_scenario(self._model, start, side) for start in (get_initial_state(self._model), state))
+        has_leader = ElectionSearch(self._model, side).has_leader(view)
+        if not has_leader and self._never_elects(view.allow_resumption(), side):
+            return True
+        return self._never_elects(first, side) and self._never_elects(view, side)
 
 
 def _check_budget(expired: Callable[[], bool]) -> None:

@@ -35,6 +35,7 @@ WALKS = 96
 """The number of random runs, which is divided by the number of processes."""
 PROVED_STATES = 3
 """The number of states for an answer that has a proof, whose schedules the encoding check has already compared."""
+BEST_FIRST = (Outcome.ELECTED, Outcome.OUT_OF_STEPS, Outcome.NOT_WITHIN_BOUNDS)
 HEADROOM = 2
 """The amount by which the searches raise the bounds after a failure."""
 
@@ -134,9 +135,10 @@ class _Replay:
         ):
             return Outcome.ELECTED
         outcomes = {self._search(*case, withheld) for case in cases}
-        return next(
-            (item for item in (Outcome.OUT_OF_STEPS, Outcome.NOT_WITHIN_BOUNDS) if item in outcomes), Outcome.IMPOSSIBLE
-        )
+        for side in sides if may_keep and number else ():
+            if self._judge(0, [side], withheld, may_keep=False) is Outcome.ELECTED:
+                outcomes.add(self._search(number, side, withheld, may_resume=True))
+        return next((outcome for outcome in BEST_FIRST if outcome in outcomes), Outcome.IMPOSSIBLE)
 
     def _fail(self, number: int, side: Side, withheld: frozenset[str]) -> Survivors:
         return Survivors(self._fault_free, self._states[number], side, withheld)
@@ -160,8 +162,11 @@ class _Replay:
         self._sampled_steps += survivors.steps if number and is_elected else 0
         return is_elected
 
-    def _search_uncached(self, number: int, side: Side, withheld: frozenset[str]) -> Outcome:
-        survivors, budget = self._fail(number, side, withheld), SAMPLE_STEPS if number else INITIAL_STEPS
+    def _search_uncached(
+        self, number: int, side: Side, withheld: frozenset[str], *, may_resume: bool = False
+    ) -> Outcome:
+        survivors = Survivors(self._fault_free, self._states[number], side, withheld, may_resume=may_resume)
+        budget = SAMPLE_STEPS if number else INITIAL_STEPS
         model = remove_inputs(self._model, withheld)
         if never_elects(model, side, survivors.start):
             return Outcome.IMPOSSIBLE

@@ -161,7 +161,7 @@ def test_leader_that_cannot_be_replaced_is_reported() -> None:
         stubborn, (2,), next(iter_crash_scenarios(stubborn, (2,)))
     )
     assert found.answer is K
-    assert "already have a leader" in found.reason
+    assert "the latest leader can continue" in found.reason
 
 
 def test_reached_bound_gives_unknown() -> None:
