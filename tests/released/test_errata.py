@@ -1,14 +1,23 @@
 """Some releases mistranslated some constructs. Their false claims are rejected, and their true ones verify."""
 
+import msgspec
 import pytest
 
 from oneleader.modelcheck.proof.trusted.certificate.recheck import ERRATA
-from tests.released.places import V0_3_0, V0_4_0, extract
-from tests.released.proofs_support import check_report, recheck
+from oneleader.tools.report import errata as report_errata
+from oneleader.tools.report.html import render_page
+from oneleader.tools.report.verify import parse_report
+from tests.paths import ROOT
+from tests.released.places import V0_3_0, V0_4_0, V0_7_0, extract
+from tests.released.proofs_support import check_report, read_report, recheck
 
 pytestmark = pytest.mark.slow
 
 AUTHOR = "oneleader 0.3.0 (build 64b6ab7daf3c)"
+
+
+def list_named(output):
+    return [erratum.construct for erratum in report_errata.ERRATA if erratum.construct in " ".join(output.split())]
 
 
 @pytest.fixture(scope="module")
@@ -40,6 +49,7 @@ def test_claim_about_a_quorum_with_own_and_other_constants_holds_only_if_true(na
     assert (status, result["open"], advice in result["wrong"]) == (expected, [], bool(expected))
     status, output = check_report((folder / f"{name}.html").read_text(encoding="utf-8"), tmp_path)
     assert (status, advice in output) == (expected, bool(expected)), output
+    assert list_named(output) == ["A `quorum` that reads a constant of other nodes"] * expected
 
 
 @pytest.mark.parametrize(("name", "expected"), [("sturdy", 0), ("prune", 1)])
@@ -48,3 +58,29 @@ def test_guarantee_for_changing_members_holds_only_if_its_axioms_do(name, expect
     assert (status, result["open"]) == (expected, [])
     assert any("is_small-of-node-exist" in problem for problem in result["wrong"]) == bool(expected)
     assert any("errata" in problem for problem in result["wrong"]) == bool(expected)
+
+
+def test_every_named_erratum_is_in_the_manual():
+    manual = (ROOT / "docs/errata.md").read_text(encoding="utf-8")
+    for erratum in report_errata.ERRATA:
+        section = manual.partition(f"## Fixed in {erratum.fixed_in}\n")[2].partition("\n## ")[0]
+        assert section.count(f"\n| {erratum.construct}") == 1, erratum
+
+
+@pytest.mark.parametrize(
+    ("name", "word"), [("catch_up", "`leads_to`"), ("gives_up", "`recovers`"), ("napping", "resume")]
+)
+def test_rejected_report_names_only_its_erratum(name, word, tmp_path):
+    html = (extract(V0_7_0 / "errata.tar.xz") / f"{name}.html").read_text(encoding="utf-8")
+    status, output = check_report(html, tmp_path)
+    assert (status, [word in construct for construct in list_named(output)]) == (1, [True]), output
+    status, output = check_report(html.replace("<body>", "<body><p>Proved.</p>"), tmp_path)
+    assert (status, list_named(output)) == (1, [])
+
+
+def test_forged_data_that_no_erratum_concerns_names_none(tmp_path):
+    received = parse_report(read_report("vote_forgotten", V0_7_0))
+    rows = tuple(msgspec.structs.replace(row, where="9 nodes") for row in received.report.properties[:1])
+    forged = msgspec.structs.replace(received.report, properties=rows + received.report.properties[1:])
+    status, output = check_report(render_page(forged, b"", received.measured, wording=received.wording), tmp_path)
+    assert (status, "properties[1].where" in output, list_named(output)) == (1, True, [])

@@ -45,6 +45,7 @@ from oneleader.tools.report.certificates import RecheckSummary, recheck_archive
 from oneleader.tools.report.changes import is_authentic
 from oneleader.tools.report.claims import HASH_DIGITS
 from oneleader.tools.report.collect import ProverResult, ProverViolation
+from oneleader.tools.report.errata import CERTIFICATE, Erratum, find_errata, list_changed_parts
 from oneleader.tools.report.model import (
     FIRST_FORMAT_WITH_DESIGN,
     FIRST_FORMAT_WITH_SHARED_EVIDENCE,
@@ -106,7 +107,7 @@ def check_report(request: ReportOptions) -> NoReturn:
     with disable_reuse(), open_run(request, "report --check", source.sha256) as context:
         rechecked = _recheck_certificate(received, protocol, context)
         if rechecked is not None and rechecked.certified is None:
-            _reject(stored, rechecked.wrong)
+            _reject(stored, rechecked.wrong, find_errata(received, protocol, [CERTIFICATE]))
         if rechecked is not None and is_this_build(stored.made_by) and not is_this_build(rechecked.found.made_by):
             _reject(
                 stored, [f"the certificate was written by {rechecked.found.made_by}, which did not write the report"]
@@ -114,7 +115,8 @@ def check_report(request: ReportOptions) -> NoReturn:
         computed = _compute_again(received, protocol, rechecked, context)
         result = compare_reports(received, computed, protocol)
         if result.wrong:
-            _reject(stored, result.wrong)
+            parts = list_changed_parts(stored, computed, protocol, result.wrong)
+            _reject(stored, result.wrong, find_errata(received, protocol, parts))
         if unconfirmed := [*result.open, *(() if rechecked is None else rechecked.found.open)]:
             _print_findings(stored, "the report is not confirmed", unconfirmed)
             raise Exit(OPEN)
@@ -212,8 +214,15 @@ def _name_spec(stored: Report) -> str:
     return sanitize_line(name_spec(stored.spec.protocol, Source(stored.spec.name, stored.spec.text)))
 
 
-def _reject(stored: Report, reasons: Sequence[str]) -> NoReturn:
+def _reject(stored: Report, reasons: Sequence[str], errata: Sequence[Erratum] = ()) -> NoReturn:
     _print_findings(stored, "the report is WRONG in the following points", reasons)
+    if errata:
+        with handle_output_errors():
+            print_prose(
+                f"These errata of {sanitize_line(stored.made_by)} may be the cause (see docs/errata.md):",
+                *(f"  - {erratum.construct} (fixed in {erratum.fixed_in})" for erratum in errata),
+                "That does not show that the report is unedited. Write it again with this version.",
+            )
     raise Exit(WRONG)
 
 

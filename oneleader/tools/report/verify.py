@@ -87,6 +87,7 @@ DESIGN_FIELDS = ("edit", "changes", "scenario", "tolerance", "notes", "losses")
 """The fields that describe the design. They must agree exactly, whichever build wrote them."""
 EXACT_COMPARISON_ROWS = 2
 """The first rows of a comparison, the smallest quorum and the crashes tolerated, do not depend on the engines."""
+OMITTED_CONDITION = "properties: the report omits that"
 MAX_QUOTE_CHARACTERS = 160
 """The maximum number of characters to quote from a mismatch."""
 
@@ -302,7 +303,7 @@ def _list_omitted_conditions(computed: Report, wording: Wording) -> Iterator[str
         remarks = row.remark.values.get("items", (row.remark,)) if isinstance(row.remark, Statement) else ()
         for remark in remarks if isinstance(remarks, tuple) else ():
             if isinstance(remark, Statement) and remark.kind == NEEDS_INPUTS:
-                yield f"properties: the report omits that `{row.name}` holds {load_wording().format(remark)}"
+                yield f"{OMITTED_CONDITION} `{row.name}` holds {load_wording().format(remark)}"
 
 
 def _list_unexplained_sections(stored: Report, computed: Report) -> Iterator[str]:
