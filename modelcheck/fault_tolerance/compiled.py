@@ -20,7 +20,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.fault_tolerance.reference import NoElectionCheck, ReferenceEngine
-from oneleader.modelcheck.fault_tolerance.resumption import find_resuming_states
+from oneleader.modelcheck.fault_tolerance.resumption import compute_flags
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     MAX_SUSPECTS,
     Answer,
@@ -219,10 +219,7 @@ class NativeEngine:
                 raise StateLimitError
             space.limits = replace(space.limits, seconds=self.seconds - spent if self.seconds else 0.0)
             try:
-                flags = space.compute_flags(side, withheld)
-                if flags[0] & ELECTS and not (flags & (ELECTS | IN_OFFICE)).all():
-                    flags = np.where(find_resuming_states(space, side, withheld), flags | IN_OFFICE, flags)
-                self._sides[key] = flags
+                self._sides[key] = compute_flags(space, side, withheld)
             except MemoryError:
                 raise SearchStoppedError(Status.MEMORY) from None
         return self._sides[key]

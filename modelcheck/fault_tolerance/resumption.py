@@ -1,4 +1,4 @@
-"""Find out with the compiled model whether the latest leader leads, or can resume with its token.
+"""Find out with the compiled model whether a side can elect, and whether its latest leader leads or can resume.
 
 A search that finds no election has visited the whole future of its start, so it has also met every such resumption.
 """
@@ -6,33 +6,65 @@ A search that finds no election has visited the whole future of its start, so it
 from __future__ import annotations
 
 from ctypes import POINTER, byref, c_uint32
+from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
 
 from oneleader.modelcheck.base.outcome import Limits, Status
-from oneleader.modelcheck.liveness.graphs.arrays import STATE_BYTES, STEP_BYTES, evaluate_goal, map_seeds
+from oneleader.modelcheck.liveness.graphs.arrays import (
+    STATE_BYTES,
+    STEP_BYTES,
+    evaluate_goal,
+    map_seeds,
+    read_recovery_flags,
+)
 from oneleader.modelcheck.liveness.graphs.fair_scc import Edges, find_reachable
 from oneleader.modelcheck.liveness.graphs.packed_graph import Graph, SearchStoppedError, build_process_mask, open_graph
 from oneleader.modelcheck.liveness.graphs.samples import Gone, Samples
 from oneleader.modelcheck.liveness.models.needs import Aids
 from oneleader.modelcheck.liveness.models.phases import Phase
-from oneleader.modelcheck.liveness.searches.elections import Elections
+from oneleader.modelcheck.liveness.searches.elections import CUT, ELECTS, IN_OFFICE, Elections
 from oneleader.modelcheck.semantics.model import Name
 
 LEADS = 1
 """The index of the goal that a process leads with at least the greatest token so far."""
+FAILED_DIVE_STATES = 2**22
+"""The most states that `recover` expands in depth-first searches that fail, as `DIVES` in `liveness.c` sets."""
 
 
-def find_resuming_states(space: Elections, side: frozenset[Name], withheld: Aids) -> NDArray[np.bool_]:
-    """Return the answer for each reachable state from which the side cannot elect. Raises like `compute_flags`."""
+def compute_flags(space: Elections, side: frozenset[Name], withheld: Aids, extra_states: int = 0) -> NDArray[np.uint8]:
+    """Return ELECTS, IN_OFFICE and CUT for each reachable state. Raises SearchStoppedError or MemoryError."""
     gone = tuple(name for names in space.model.names for name in names if name not in side)
-    with open_graph(space.compiled, space.limits) as future:
+    limit = space.limits.max_graph_states
+    with open_graph(space.compiled, replace(space.limits, max_graph_states=limit + extra_states)) as future:
         future.withhold(withheld)
         future.seed(space.reached, (gone,), Phase.CUT_OFF)
-        future.recover(Phase.CUT_OFF)
-        resumes = _find_ancestors(future, evaluate_goal(future, LEADS))
-        return resumes[map_seeds(future, space.reached, build_process_mask(space.model, gone), Phase.CUT_OFF)]
+        try:
+            future.recover(Phase.CUT_OFF)
+        except SearchStoppedError as stop:
+            # Failing to replace a leader visits the same few states again and again, and each visit counts.
+            is_small = stop.status is Status.DEPTH and len(future) <= limit // 4
+            if extra_states or not is_small or not read_recovery_flags(future)[0] & 1:
+                raise
+        else:
+            space.explored_states += 0 if withheld else len(future)
+            seeds = map_seeds(future, space.reached, build_process_mask(space.model, gone), Phase.CUT_OFF)
+            return _read_flags(future, seeds)
+    return compute_flags(space, side, withheld, FAILED_DIVE_STATES)
+
+
+def _read_flags(future: Graph, seeds: NDArray[np.uint32]) -> NDArray[np.uint8]:
+    bits, in_office = read_recovery_flags(future)[seeds], evaluate_goal(future, LEADS)
+    elects = (bits & 1) > 0
+    # A leader in office counts only on a side that can elect from the initial state.
+    if elects[0] and not (elects | in_office[seeds]).all():
+        in_office = _find_ancestors(future, in_office)
+    flags = np.zeros(len(seeds), np.uint8)
+    flags[elects] |= ELECTS
+    flags[((bits & 2) > 0) & ~elects] |= CUT
+    flags[in_office[seeds]] |= IN_OFFICE
+    return flags
 
 
 def _find_ancestors(graph: Graph, goals: NDArray[np.bool_]) -> NDArray[np.bool_]:

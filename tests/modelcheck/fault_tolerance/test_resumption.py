@@ -65,3 +65,11 @@ def test_replay_rejects_a_resumption_with_a_stale_token():
     protocol, row, scenario = ask("stale token")
     with pytest.raises(SourceMismatchError):
         ReplayedTolerance(always(Answer.KEEPS), row, (), DEFAULT_RUN)(protocol, (1,), scenario)
+
+
+def test_repeated_visits_to_a_small_graph_do_not_exhaust_its_limit():
+    turn = "action turn: dial := if dial == 99 then 0 else dial + 1\naction wake if dial == 0 and"
+    text = SPEC.format(wake=WAKE.replace("action wake if", turn), bounds="")
+    protocol = api.parse(text.replace("    epoch: nat", "    dial: int 0..99 = 0\n    epoch: nat"))
+    with NativeEngine(protocol, protocol.checks[0].rows[0], graph_states=2_000) as native:
+        assert native(protocol, (1,), next(iter_crash_scenarios(protocol, (1,)))).answer is Answer.KEEPS
