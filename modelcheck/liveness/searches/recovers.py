@@ -85,6 +85,8 @@ FIRST_STAGE_STATES, STAGE_GROWTH = 25_000, 4
 """The number of expanded states at which a dead end is first looked for, and the factor between the stages."""
 RUN_SEARCH_STAGES = (1_000, 4_000, 16_000, 64_000)
 """The same for a run that only illustrates a condition."""
+REFINEMENT_BYTES = 2**28
+"""The size of each graph in a search that only decides whether a condition is necessary."""
 
 
 class RecoveryProver(typing.Protocol):
@@ -158,6 +160,8 @@ def check_recovers(
             task = replace(task, limits=replace(limits, max_graph_states=STAGE_GROWTH * limits.max_graph_states))
             outcome = search(more)
         elif has_uncertain_need(outcome):
+            memory_bytes = min(limits.memory_bytes or REFINEMENT_BYTES, REFINEMENT_BYTES)
+            task = replace(task, limits=replace(task.limits, memory_bytes=memory_bytes))
             retry = search(more)
             if retry.stopped is Status.CANCELLED:
                 outcome = retry

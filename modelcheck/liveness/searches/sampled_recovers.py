@@ -47,8 +47,13 @@ Case = tuple[int, Gone]
 """The index of a sample, and the processes that are permanently down from then on."""
 
 
-def sample_recovers(model: Model, claim: Property, run: RunContext) -> RecoversResult | None:
-    """Test a property, or return None if the model cannot be compiled. Raises like `run.check`."""
+def sample_recovers(
+    model: Model, claim: Property, run: RunContext, *, finds_needs: bool = True
+) -> RecoversResult | None:
+    """Test a property, or return None if the model cannot be compiled. Raises like `run.check`.
+
+    Unless it `finds_needs`, only a violation may be shown, because any other result lacks its conditions.
+    """
     start_time = time.monotonic()
     extra_capacity = 0 if model.network.is_growing_set else MAX_EXTRA_CAPACITY
     prepare = partial(build_recovers_model, model, claim, extra_capacity=extra_capacity)
@@ -66,7 +71,7 @@ def sample_recovers(model: Model, claim: Property, run: RunContext) -> RecoversR
         check_preparation(model, prepared, claim)
         check_survivors(model, claim, groups)
         with open_samples(prepared, goals_of(claim), phase, run, model.protocol) as samples:
-            result = _RecoveryTest(model, claim, samples).decide(blank)
+            result = _RecoveryTest(model, claim, samples).decide(blank, finds_needs=finds_needs)
     except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
         return None
     except SearchStoppedError as stop:
@@ -111,11 +116,12 @@ class _RecoveryTest:
         self._get_analysis = cache(partial(UnreachabilityAnalysis, samples.model, claim))
         self._check = DeadEndCheck(samples.model, list_crash_groups(model, claim)[1], samples.walks.context.check)
 
-    def decide(self, blank: RecoversResult) -> RecoversResult:
+    def decide(self, blank: RecoversResult, *, finds_needs: bool) -> RecoversResult:
         result = replace(blank, start_states=len({number for number, _ in self._cases}))
         match self._find_failure(NO_AIDS):
             case None:
-                return replace(result, reason=Reason.TESTED, needs=find_needs(self._aids, self._try_without))
+                needs = find_needs(self._aids, self._try_without) if finds_needs else ()
+                return replace(result, reason=Reason.TESTED, needs=needs)
             case Reach.DEAD_END, (number, gone):
                 trace = replay_in_checked_model(self._model, self._samples.walks.reconstruct_run(number)[0])
                 trace = replace(trace, violation=describe_dead_end(self._model, self._claim, gone, 0, True, ()))
