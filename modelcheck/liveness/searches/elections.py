@@ -4,34 +4,27 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field
-
-import numpy as np
-from numpy.typing import NDArray
+from dataclasses import dataclass
 
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.graphs.arrays import evaluate_goal, map_seeds, read_recovery_flags
 from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
     Graph,
-    build_process_mask,
     compute_liveness_reductions,
     open_graph,
 )
 from oneleader.modelcheck.liveness.models.model_preparation import prepare_election_model
-from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids
-from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.preparation_check import check_preparation
 from oneleader.modelcheck.native.generation.emit_context import Goals
-from oneleader.modelcheck.semantics.model import Model, Name
+from oneleader.modelcheck.semantics.model import Model
 
 ELECTS, IN_OFFICE, CUT = 1, 2, 4
 """Flags for a state.
 
 `ELECTS`: a leader can be elected with a token greater than all earlier ones. `IN_OFFICE`: a leader holds the greatest
-token so far. `CUT`: no election was found, but a bound blocked some steps.
+token so far, or can resume with it. `CUT`: no election was found, but a bound blocked some steps.
 """
 
 
@@ -48,7 +41,6 @@ class Elections:
     reached: Graph
     limits: Limits
     explored_states: int = 0
-    _flags_by_down: dict[tuple[tuple[Name, ...], Aids], NDArray[np.uint8]] = field(default_factory=dict)
 
     @property
     def model(self) -> Model:
@@ -58,28 +50,6 @@ class Elections:
     def states(self) -> int:
         """The number of reachable states, up to symmetry."""
         return len(self.reached)
-
-    def compute_flags(self, side: frozenset[Name], withheld: Aids = NO_AIDS) -> NDArray[np.uint8]:
-        """Return the bits for each state, with all other processes down and their messages lost.
-
-        The `withheld` inputs are not called. This can raise `SearchStoppedError` or `MemoryError`."""
-        down = tuple(name for names in self.model.names for name in names if name not in side)
-        if (down, withheld) not in self._flags_by_down:
-            self._flags_by_down[down, withheld] = self._compute_flags(down, Phase.CUT_OFF, withheld)
-        return self._flags_by_down[down, withheld]
-
-    def _compute_flags(self, gone: tuple[Name, ...], phase: Phase, withheld: Aids) -> NDArray[np.uint8]:
-        with open_graph(self.compiled, self.limits) as after:
-            after.withhold(withheld)
-            after.seed(self.reached, (gone,), phase)
-            after.recover(phase)
-            self.explored_states += 0 if withheld else len(after)
-            bits = read_recovery_flags(after)
-            flags = np.zeros(len(bits), np.uint8)
-            flags[(bits & 1) > 0] |= ELECTS
-            flags[((bits & 2) > 0) & ((bits & 1) == 0)] |= CUT
-            flags[evaluate_goal(after, 1)] |= IN_OFFICE
-            return flags[map_seeds(after, self.reached, build_process_mask(self.model, gone), phase)]
 
 
 @contextmanager
