@@ -8,6 +8,17 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from oneleader.modelcheck.base.memory import get_default_memory_limit
+
+JOB_BYTES = 320 * 2**20
+"""The memory to allow for one job: a solver or a compiler, and its share of the processes that start them."""
+
+
+def count_default_jobs(root: Path = Path("/")) -> int:
+    """Return the number of usable cores, or fewer if the free memory would not hold a worker on each."""
+    cores, memory_bytes = count_usable_cores(root), get_default_memory_limit(root)
+    return min(cores, max(memory_bytes // JOB_BYTES, 1)) if memory_bytes else cores
+
 
 def count_usable_cores(root: Path = Path("/")) -> int:
     """Return the number of cores that the CPU affinity and all cgroup quotas allow."""

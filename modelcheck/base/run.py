@@ -15,7 +15,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from oneleader.modelcheck.base.cores import count_usable_cores
+from oneleader.modelcheck.base.cores import count_default_jobs
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.signals import defer_interrupts, intercept_interrupts
 from oneleader.modelcheck.base.threads import mark_fork_safe
@@ -107,7 +107,7 @@ class RunContext:
 
     deadline: float = math.inf
     cancellation: threading.Event | None = None
-    jobs: int = count_usable_cores()
+    jobs: int = count_default_jobs()
     is_on_cluster: bool = False
     cache: ResultCache = NO_CACHE
     report: Callable[[str], None] = _discard

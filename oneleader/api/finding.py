@@ -86,7 +86,7 @@ def find(
         given: The values of some `given` constants for one cluster, such as `{"weight": "2,1,1"}`. Only the size of
             that cluster is searched. By default, all values that satisfy the spec's assumptions are searched.
         seconds: A time limit for the whole call, after which the answer is unknown.
-        jobs: The number of cores to use. By default, all of them are used.
+        jobs: The number of cores to use. By default, as many are used as the free memory allows.
         cancel: An event that another thread can set to stop the call.
         progress: Called with a line of progress several times a second.
 

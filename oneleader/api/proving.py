@@ -223,7 +223,7 @@ def prove(
         query_seconds: The time limit for each solver query.
         search_seconds: The time limit for the searches for an invariant and a counterexample together.
         recovery_seconds: The time limit for the recovery proofs, which follow the safety proof.
-        jobs: The number of cores to use. By default, all of them are used.
+        jobs: The number of cores to use. By default, as many are used as the free memory allows.
         cancel: An event that another thread can set to stop the call.
         progress: Called with a line of progress.
 

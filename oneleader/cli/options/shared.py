@@ -148,7 +148,12 @@ Timers = Annotated[
     ),
 ]
 Jobs = Annotated[
-    int | None, Option("Use this many cores. The results do not depend on it.", metavar="N", shown="all cores")
+    int | None,
+    Option(
+        "Use this many cores. The results do not depend on it.",
+        metavar="N",
+        shown="all cores, if each has 400 MiB of free memory",
+    ),
 ]
 On = Annotated[
     str | None,

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from oneleader.modelcheck.base import jobs
-from oneleader.modelcheck.base.cores import count_usable_cores
+from oneleader.modelcheck.base.cores import count_default_jobs, count_usable_cores
 from oneleader.modelcheck.base.executor import process_pool
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 
@@ -109,3 +109,11 @@ def test_usable_cores_follow_the_affinity_and_the_quotas(group, files, expected,
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text + "\n")
     assert count_usable_cores(tmp_path) == expected
+
+
+@pytest.mark.parametrize(("mebibytes", "expected"), [(100, 1), (1024, 2), (65_536, 16)])
+def test_default_jobs_fit_the_free_memory(mebibytes, expected, tmp_path, monkeypatch):
+    monkeypatch.setattr(os, "sched_getaffinity", lambda _: range(16), raising=False)
+    (tmp_path / "proc").mkdir()
+    (tmp_path / "proc/meminfo").write_text(f"MemAvailable: {mebibytes * 1024} kB\n")
+    assert count_default_jobs(tmp_path) == expected
