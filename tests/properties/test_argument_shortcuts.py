@@ -1,5 +1,6 @@
 """Each condition under which a search leaves out arguments has a false spec in `arguments/` that it alone rejects."""
 
+import lzma
 from pathlib import Path
 from random import Random
 
@@ -10,6 +11,7 @@ from oneleader.modelcheck.analysis import number_bounds
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.verdict import Answer
+from tests.released.proofs_support import check_report
 
 pytestmark = pytest.mark.slow
 
@@ -55,6 +57,12 @@ def test_untried_call_leaves_the_dead_end(name):
     assert (
         check(text.replace("put.x <= 2", "put.x <= 6").replace("channel <= 1", "channel <= 2")).answer is Answer.HOLDS
     )
+
+
+def test_released_report_is_verified_at_the_bound_that_it_states(tmp_path):
+    # It states `put.x <= 4`, although a property compares the argument with 9.
+    status, output = check_report(lzma.decompress((FOLDER / "report-0.7.0.html.xz").read_bytes()).decode(), tmp_path)
+    assert status == 0, output
 
 
 def draw_spec(seed):
