@@ -1,4 +1,4 @@
-"""Put fixed faults back, and count those that the default test suites catch.
+"""Plant faults, and count those that the default test suites catch.
 
     python -m bench.regressions [FAULT ...] [--save FILE] [--document]
 
@@ -43,12 +43,12 @@ class Edit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Fault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A fault that a release has fixed, with the test modules or directories that cover its area."""
+    """A fault with the tests that cover its area. Without `fixed_in`, it was in no release."""
 
     description: str
-    fixed_in: str
     tests: tuple[str, ...]
     edits: tuple[Edit, ...]
+    fixed_in: str = ""
 
 
 class Result(StrEnum):

@@ -30,7 +30,7 @@ def test_fault_applies_once_and_its_tests_exist(name):
         assert faulty != (ROOT / file).read_text(encoding="utf-8")
         if file.endswith(".py"):
             compile(faulty, file, "exec")
-    assert fault.tests and all((ROOT / path).exists() for path in fault.tests)
+    assert fault.tests and all((ROOT / path.partition("::")[0]).exists() for path in fault.tests)
 
 
 @pytest.mark.parametrize("old", ["no such text", "import "])
@@ -71,5 +71,5 @@ def test_measure_classifies_the_runs_of_pytest(runs, result, tmp_path, monkeypat
 
     monkeypatch.setattr(regressions, "run_process", run_process)
     monkeypatch.setattr(regressions, "copy_repository", lambda _: nullcontext(tmp_path))
-    assert regressions.measure("fault", Fault("", "", ("test_a.py",), ())).result is result
+    assert regressions.measure("fault", Fault("", ("test_a.py",), ())).result is result
     assert ["--exhaustive" in command for command in commands] == [False] + [runs[0] == PASSES] * (len(runs) - 1)
