@@ -22,6 +22,7 @@ pytestmark = [pytest.mark.slow, needs_compiler]
 SPECS = Path(__file__).with_name("specs")
 NAMES = sorted(f"{path.parent.name}/{path.stem}" for path in SPECS.glob("*/*.elect"))
 NO_SHORTCUTS = ("--engine", "python")
+ONLY_STATIC_REDUCTIONS = ("--reduce-after", "1000000")
 STATUSES = {"holds within bounds": 0, "violated": 1, "no witness": 1, "not decided": 3}
 
 
@@ -54,7 +55,8 @@ def test_spec_has_its_verdict(check, tmp_path, name):
     if result == "violated":
         replayed = run_cli("replay", "spec.elect", "run.json", cwd=tmp_path)
         assert replayed.returncode == 0, replayed.stderr
-    assert summarize(verdict) == summarize(check(text, *selection, *NO_SHORTCUTS))
+    for options in (NO_SHORTCUTS, ONLY_STATIC_REDUCTIONS):
+        assert summarize(check(text, *selection, *options)) == summarize(verdict)
 
 
 @pytest.mark.parametrize(
@@ -76,4 +78,6 @@ def test_corrected_spec_takes_the_shortcut(check, name, bug, fix, shortcut):
 @given(seed=st.integers(0, 2**32))
 def test_random_spec_has_one_verdict(check, draw, seed):
     text = draw(Random(seed))
-    assert summarize(check(text)) == summarize(check(text, *NO_SHORTCUTS)), text
+    expected = summarize(check(text, *NO_SHORTCUTS))
+    for options in ((), ("--without", "flooding"), ONLY_STATIC_REDUCTIONS):
+        assert summarize(check(text, *options)) == expected, text
