@@ -154,6 +154,20 @@ def test_deadline_names_the_fair_input_that_it_needs(native: bool) -> None:
     assert list_certain(soon) == [{"finish"}] and list_certain(later) == []
 
 
+def test_likely_needs_save_attempts_and_change_no_result() -> None:
+    def find(likely: str) -> tuple[tuple[Need, ...], int]:
+        attempts = []
+
+        def try_without(withheld: frozenset[str]) -> Attempt:
+            attempts.append(withheld)
+            return Attempt("a" not in withheld and not {"b", "c"} <= withheld)
+
+        return find_needs(frozenset("abcde"), try_without, frozenset(likely)), len(attempts)
+
+    assert find("")[0] == find("a")[0] == find("bd")[0]
+    assert find("a")[1] < find("")[1]
+
+
 def test_find_needs_searches_once_if_nothing_is_needed() -> None:
     asked = []
 
