@@ -38,6 +38,7 @@ from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.native.states.labels import list_actions
 from oneleader.modelcheck.native.states.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model, Name, State
+from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import Protocol
 
 SAMPLE_COUNT = 5_000
@@ -50,6 +51,8 @@ MAX_OPEN_SAMPLES = 4
 HEADROOMS = (8, 4, 2)
 """The amounts by which to raise the bounds. A packed state needs some bound, so the first that fits is used."""
 MAX_STATE_WORDS = 128
+DRAFT_WORDS = 2**16
+"""The room for the unfinished steps of one state. If they do not fit, all successors are computed."""
 
 Gone = tuple[Name, ...]
 """The processes that are permanently down."""
@@ -63,6 +66,10 @@ class Reach(Enum):
     OPEN = 2
 
 
+class _Drafts(ctypes.Structure):
+    _fields_ = [("bytes", POINTER(c_uint64)), ("room", c_uint64), ("used", c_uint64), ("count", c_uint64)]
+
+
 class _Sampler(ctypes.Structure):
     _fields_ = [
         ("actors", POINTER(c_uint8)),
@@ -70,6 +77,9 @@ class _Sampler(ctypes.Structure):
         ("turn", c_uint32),
         ("keeps_messages", c_int),
         ("may_drop", c_int),
+        ("drafts", _Drafts),
+        ("completed", c_uint64),
+        ("has_mismatch", c_int),
     ]
 
 
@@ -95,6 +105,7 @@ class Samples:
         self.walks = self._open_graph()
         numbers, count = (c_uint32 * SAMPLE_COUNT)(), c_uint32(SAMPLE_COUNT)
         self.walks.run(lambda: self._core.graph_sample(self.walks.handle, byref(self._sampler), numbers, byref(count)))
+        self._check_drafts()
         self.numbers: Sequence[int] = sorted(
             numbers[: count.value], key=partial(self._core.graph_depth, self.walks.handle)
         )
@@ -154,8 +165,16 @@ class Samples:
         assert graph is not None
         return graph
 
+    def _check_drafts(self) -> None:
+        if self._sampler.has_mismatch:
+            raise SourceMismatchError(
+                f"{self.model.protocol.source.name}: no verdict, because a random step differs from that of a search\n"
+                "This is a bug in Oneleader. Please report it, with the spec and this message."
+            )
+
     def _poll(self, graph: Graph) -> None:
         """Do what `Graph.run` does around a long call. Its thread would cost more than most of these calls."""
+        self._check_drafts()
         if self._core.search_too_large():
             raise NumberOverflowError("a computation in this spec overflows 64 bits")
         if status := self._core.graph_status(graph.handle):
@@ -174,7 +193,9 @@ def _build_sampler(compiled: CompiledModel) -> _Sampler:
     actors = [numbers.get(action.process, 0) for action in compiled.actions]
     is_set = model.network.is_growing_set
     may_drop = is_set and not any(reads_messages(model.protocol, claim) for claim in model.protocol.properties)
-    return _Sampler((c_uint8 * len(actors))(*actors), (c_uint32 * len(actors))(), 0, is_set, may_drop)
+    buffer = (c_uint64 * DRAFT_WORDS)()
+    drafts = _Drafts(buffer, ctypes.sizeof(buffer))
+    return _Sampler((c_uint8 * len(actors))(*actors), (c_uint32 * len(actors))(), 0, is_set, may_drop, drafts)
 
 
 def choose_headroom(prepare: Callable[[int], Model]) -> int:

@@ -14,6 +14,8 @@ from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
 from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, Answer, ScenarioResult
 from oneleader.modelcheck.liveness.graphs import samples
+from oneleader.modelcheck.native.generation import checks
+from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare import run, safety
 from oneleader.tools.compare.as_csv import comparison_to_csv
@@ -121,6 +123,31 @@ def test_samples_use_each_part_of_the_check(part: str) -> None:
     edits, largest = PARTS[part]
     protocol = build_voting(**edits)
     assert assert_agreement(protocol, protocol.checks[0].rows[0]).largest == largest
+
+
+@pytest.mark.parametrize("part", ["input", "crashes", "queues", "time"])
+def test_drafted_steps_give_the_same_samples(part: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    protocol = build_voting(**PARTS[part][0])
+    row = protocol.checks[0].rows[0]
+
+    def draw(words: int) -> object:
+        monkeypatch.setattr(samples, "DRAFT_WORDS", words)
+        reference = ReferenceEngine(protocol, row)
+        with SampledTolerance(reference, reference, DEFAULT_RUN) as engine:
+            drawn = engine._prepare_test(row.sizes[0])._samples
+            assert bool(drawn._sampler.completed) == bool(words)
+            withheld = frozenset({"rest"})
+            return [(drawn.walks.words(number), drawn.try_runs(number, (), withheld, 1)) for number in drawn.numbers]
+
+    assert draw(samples.DRAFT_WORDS) == draw(100) == draw(0)
+
+
+def test_wrong_draft_gives_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
+    emit = checks._emit_draft
+    monkeypatch.setattr(checks, "_emit_draft", lambda when, arguments: emit(when, arguments.replace(" me,", " 0,")))
+    protocol = build_voting(variable="is_unused: bool = false")
+    with pytest.raises(SourceMismatchError):
+        sample(protocol, protocol.checks[0].rows[0])
 
 
 @pytest.mark.parametrize(("values", "largest"), [((True, False, False), 0), ((True, False, True), 1)])
