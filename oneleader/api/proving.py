@@ -36,6 +36,7 @@ from oneleader.modelcheck.proof.explain.write_certificate import (
     save_certificate,
 )
 from oneleader.modelcheck.proof.prove import ProofOptions, explain_stopped_search, prove_or_refute
+from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.attempts import count_proved_sizes
 from oneleader.modelcheck.proof.search.inferred_clauses import FoundClauses
 from oneleader.modelcheck.proof.task import ProofTask, share_proof
@@ -257,6 +258,7 @@ class ProofPlan:
     clauses: str | PathLike[str] | None
     options: ProofOptions
     use_stored: bool
+    purpose: Purpose = Purpose()
 
 
 def plan_proof(
@@ -279,7 +281,7 @@ def plan_proof(
     require_positive("search_seconds", search_seconds)
     require_positive("recovery_seconds", recovery_seconds)
     options = ProofOptions(
-        sizes=_validate_sizes(sizes),
+        sizes=validate_sizes(sizes),
         network=None if network is None else parse_network(network, extended, "<network>"),
         faults=None if faults is None else parse_faults(faults, extended, "<faults>"),
         search=search,
@@ -312,7 +314,7 @@ class ProofListener:
     on_clause: Callable[[ClauseResult], None] | None = None
 
 
-class _ProofSession:
+class ProofSession:
     """One call of the prover, whose intermediate results reach a listener only after the source checks."""
 
     def __init__(self, plan: ProofPlan, listener: ProofListener) -> None:
@@ -332,6 +334,7 @@ class _ProofSession:
             self._announce,
             show,
             listener.on_clause,
+            plan.purpose,
         )
 
     def prove(self, run: RunContext) -> tuple[Proof, ProofFailure | None]:
@@ -412,7 +415,7 @@ class _ProofSession:
 def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofListener()) -> ProofResult:
     """Prove or refute the planned spec, and then prove the guarantees of the runtime. Raises like `prove`."""
     protocol, extended, clauses = plan.protocol, plan.extended, plan.clauses
-    session = _ProofSession(plan, listener)
+    session = ProofSession(plan, listener)
     try:
         proof, failure = session.prove(run)
     except UnprovableError as problem:
@@ -466,7 +469,8 @@ def add_clauses(protocol: Protocol, file: Path) -> Protocol:
     return extended
 
 
-def _validate_sizes(sizes: object) -> tuple[int | None, ...]:
+def validate_sizes(sizes: object) -> tuple[int | None, ...]:
+    """Return the sizes of a proof, with None for any number. Raises InputError."""
     expected = f"expected numbers from 1 to {MAX_SIZE} or `any`, such as 3,4,5,any"
     sizes = (sizes,) if sizes == ANY else sizes
     if isinstance(sizes, str) or not isinstance(sizes, Collection):

@@ -10,7 +10,7 @@ from oneleader.cli.reporting.verify import _is_same_spec
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.traces.shrink import Shrinker
 from oneleader.spec.source import Source
-from oneleader.tools.report import collect
+from oneleader.tools.report import check_methods
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
 from oneleader.tools.report.verify import ASSET, TOTAL_SECONDS, ReceivedReport, parse_report
@@ -166,7 +166,7 @@ def test_released_report_is_about_a_built_in_spec_whose_comments_have_changed():
 
 
 def test_released_counterexample_is_verified_beyond_the_budget_for_shortening(monkeypatch, tmp_path):
-    monkeypatch.setattr(collect, "CHECK_ENGINE", EngineOptions(reduced_after=1, shortening_words=1))
+    monkeypatch.setattr(check_methods, "CHECK_ENGINE", EngineOptions(reduced_after=1, shortening_words=1))
     html = read_report("vote_forgotten", V0_6_0)
     # Editing happens to find the shortest run of this spec, so the status alone would not show that the search ran.
     edits = []

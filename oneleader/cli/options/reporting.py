@@ -19,7 +19,8 @@ class ReportOptions:
     """Write a report with proofs for a design review.
 
     The report is one file with the claims, their assumptions and the proof certificate. Exit status: 0 proved or holds
-    within bounds, 1 a property is violated or --check rejects the report, 2 bad input, 3 unknown.
+    within bounds, 1 a property is violated or --check rejects the report, 2 bad input, 3 unknown. Ctrl-C prints the
+    results so far, and writes no report.
 
     Examples:
       oneleader report raft
@@ -95,6 +96,24 @@ class ReportOptions:
     ] = None
     check: Annotated[
         Path | None, Option("Verify this report instead of writing one.", metavar="FILE", shown="none")
+    ] = None
+    sizes: Annotated[
+        str | None,
+        Option(
+            "Prove the spec for these cluster sizes: numbers from 1 to 15, and `any` for every size.",
+            ("--nodes",),
+            metavar="SIZES",
+            shown="3,4,5,any",
+        ),
+    ] = None
+    search_seconds: Annotated[
+        float | None,
+        Option(
+            "Limit the search for an invariant. The report then has what is established, and says what is not.",
+            ("--search-time",),
+            metavar="SECONDS",
+            shown="800 CPU seconds",
+        ),
     ] = None
     recovery_seconds: Annotated[
         float | None,

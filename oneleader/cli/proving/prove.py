@@ -26,7 +26,6 @@ from oneleader.cli.output.console import (
     exit_on_error,
     fail,
     handle_output_errors,
-    measure_terminal,
     measure_width,
     print_note,
     print_prose,
@@ -35,15 +34,16 @@ from oneleader.cli.output.console import (
     show_context,
     show_trace,
 )
-from oneleader.cli.output.formats import CHART, MAX_CHART_COLUMNS, format_chart
+from oneleader.cli.output.formats import CHART, format_chart
 from oneleader.cli.output.progress import open_announcer
+from oneleader.cli.output.proof_progress import measure_interim_width, print_interim
 from oneleader.cli.output.stages import list_stages
 from oneleader.cli.proving.clause_file import ClauseFile
 from oneleader.cli.shared.batch import Emit, run_for_each_spec
 from oneleader.cli.shared.distribution import count_cluster_cores
 from oneleader.cli.shared.resume import open_run, refuse_inside
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.explain.as_text import describe_announcement, describe_interim, summarize_proof
+from oneleader.modelcheck.proof.explain.as_text import describe_announcement, summarize_proof
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
 from oneleader.modelcheck.proof.explain.findings import Announcement
 from oneleader.modelcheck.proof.trusted.answers import UNKNOWN, VIOLATED
@@ -117,12 +117,12 @@ def _make_listener(
     def show_clause(result: ClauseResult) -> None:
         show(result.describe())
         if result.failure is not None and result.failure.trace is not None:
-            for line in format_chart(result.failure.trace, _measure_interim_width() - 2).splitlines():
+            for line in format_chart(result.failure.trace, measure_interim_width() - 2).splitlines():
                 show(f"  {line}")
 
     def show_interim(result: ProofResult) -> None:
         if not is_silent and result.answer == UNKNOWN:
-            _print_interim(result)
+            print_interim(result, "Ctrl-C keeps what it has found")
             clause_file.save_interim(result)
 
     def keep_partial_result(result: ProofResult) -> None:
@@ -136,18 +136,6 @@ def _make_listener(
     return ProofListener(
         None if is_silent else announce, show_interim, keep_partial_result, None if is_silent else show_clause
     )
-
-
-def _measure_interim_width() -> int:
-    return min(MAX_CHART_COLUMNS, measure_terminal(sys.stderr) or MAX_CHART_COLUMNS)
-
-
-def _print_interim(result: ProofResult) -> None:
-    trace = None if result.failure is None else result.failure.trace
-    chart = "" if trace is None else format_chart(trace, _measure_interim_width())
-    lines = describe_interim(result.proof, result.failure, result.found_count, _measure_interim_width())
-    heading = f"no verdict after {result.seconds:.0f} s; the prover continues, and Ctrl-C keeps what it has found"
-    print_note("\n".join((heading, "", *([chart] if chart else []), *lines)))
 
 
 def _print(result: ProofResult, request: ProveOptions) -> None:

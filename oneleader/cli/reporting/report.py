@@ -5,11 +5,14 @@ from __future__ import annotations
 import math
 import shlex
 import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 
 from click.exceptions import Exit
 
-from oneleader.api.proving import add_clauses
+from oneleader.api.proving import ProofListener, ProofResult, add_clauses, validate_sizes
 from oneleader.cli.options.reporting import ALL, FORMATS, PARTS, ReportOptions
 from oneleader.cli.options.shared import PRODUCTION
 from oneleader.cli.output.console import (
@@ -21,14 +24,20 @@ from oneleader.cli.output.console import (
     print_prose,
     write_bytes,
 )
+from oneleader.cli.output.proof_progress import print_interim
 from oneleader.cli.reporting.build import EXIT_UNKNOWN, build_report
 from oneleader.cli.reporting.inputs import read_author_inputs, read_without_directory
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.explain.as_text import describe_announcement
+from oneleader.modelcheck.proof.prove import ProofOptions
+from oneleader.modelcheck.proof.trusted.answers import UNKNOWN
+from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisfiable_sizes
+from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.build import COMPARISON, REFUTATIONS
-from oneleader.tools.report.certificates import FalseClauseError, start_certificate
+from oneleader.tools.report.certificates import DEFAULT_OPTIONS, FalseClauseError, start_certificate
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import render_markdown
 from oneleader.tools.report.model import (
@@ -51,8 +60,9 @@ def run(request: ReportOptions) -> None:
         from oneleader.cli.reporting.verify import check_report
 
         check_report(request)
-    if request.recovery_seconds is not None and not request.recovery_seconds > 0:
-        fail("--recovery-time: expected more than 0 seconds")
+    for option, seconds in (("recovery-time", request.recovery_seconds), ("search-time", request.search_seconds)):
+        if seconds is not None and not seconds > 0:
+            fail(f"--{option}: expected more than 0 seconds")
     spec = request.spec or PRODUCTION
     protocol = read_without_directory(spec)
     form = request.format or _infer_format(request.out)
@@ -71,15 +81,18 @@ def _write_report(
 ) -> None:
     requested_parts = frozenset(PARTS if ALL in request.parts else request.parts)
     requested_parts |= {COMPARISON} if request.given else set()
-    recovery_seconds = request.recovery_seconds or math.inf
+    options = _choose_proof_options(protocol, request)
     with exit_on_error(str(request.clauses)):
         extended = None if request.clauses is None else add_clauses(protocol, request.clauses)
     try:
-        with start_certificate(
-            protocol, context, REFUTATIONS in requested_parts, recovery_seconds, extended
-        ) as certify:
+        with (
+            _keep_results(request) as (on_result, listener),
+            start_certificate(
+                protocol, context, REFUTATIONS in requested_parts, options, extended, listener
+            ) as certify,
+        ):
             report, certificate, measured = build_report(
-                protocol, requested_parts, certify, context, given=request.given, author=author
+                protocol, requested_parts, certify, context, given=request.given, author=author, on_result=on_result
             )
     except ConfigError as problem:
         fail(f"--config: {request.config}: {problem}")
@@ -96,6 +109,49 @@ def _write_report(
             next_step = f" A reviewer can verify it with: oneleader report --check {shlex.quote(str(out))}"
             print_prose(f"Saved the report to {out}.{next_step if form == HTML else ''}")
     raise Exit(STATUS[report.standing])
+
+
+def _choose_proof_options(protocol: Protocol, request: ReportOptions) -> ProofOptions:
+    options = replace(DEFAULT_OPTIONS, recovery_seconds=request.recovery_seconds or math.inf)
+    if request.search_seconds is not None:
+        options = replace(options, search_seconds=request.search_seconds, search_cpu_seconds=math.inf)
+    if request.sizes is not None:
+        with exit_on_error():
+            words = map(str.strip, request.sizes.split(","))
+            options = replace(
+                options, sizes=validate_sizes([int(word) if word.isdecimal() else word for word in words])
+            )
+            for size in options.sizes:
+                require_satisfiable_sizes(protocol, expand_size(protocol, size))
+    return options
+
+
+@contextmanager
+def _keep_results(request: ReportOptions) -> Iterator[tuple[Callable[[str], None], ProofListener]]:
+    """Provide the receivers of the results of the checks and of the proof. Ctrl-C prints all that they have."""
+    lines: list[str] = []
+
+    def show_interim(result: ProofResult) -> None:
+        if request.progress is not False and result.answer == UNKNOWN:
+            print_interim(result, "--search-time would limit it")
+
+    def keep_open_properties(result: ProofResult) -> None:
+        if result.not_decided:
+            lines.append(f"not proved for all sizes: {', '.join(result.not_decided)}")
+
+    try:
+        yield (
+            lines.append,
+            ProofListener(lambda news: lines.append(describe_announcement(news)), show_interim, keep_open_properties),
+        )
+    except KeyboardInterrupt:
+        print_note(
+            "\n  ".join(
+                ("interrupted, so no report was written; this is the result so far", *(lines or ["nothing is decided"]))
+            )
+        )
+        print_note("to get a report without waiting for a proof, pass --search-time")
+        raise
 
 
 def _infer_format(out: Path | None) -> str:

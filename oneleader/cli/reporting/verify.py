@@ -54,7 +54,6 @@ from oneleader.tools.report.model import (
     Baseline,
     Report,
 )
-from oneleader.tools.report.properties import TESTED_REMARK
 from oneleader.tools.report.summary import format_list, summarize_report
 from oneleader.tools.report.verify import (
     InvalidReportError,
@@ -89,6 +88,8 @@ def check_report(request: ReportOptions) -> NoReturn:
         ("config", request.config),
         ("clauses", request.clauses),
         ("notes", request.notes),
+        ("nodes", request.sizes is not None),
+        ("search-time", request.search_seconds is not None),
         ("recovery-time", request.recovery_seconds is not None),
     ):
         if value:
@@ -162,9 +163,7 @@ def _compute_again(
             stored.format,
             stored.given or (),
             stored.author_inputs if stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS,
-            predates_tests=TESTED_REMARK not in received.wording.phrases,
-            tests_small_sizes=received.version == "0.5.0",
-            needs_shortest_run=received.has_shortest_runs,
+            method=received.check_method,
             restrict=partial(restrict_evidence, stored),
         )[0]
     except InvalidViolationError as problem:

@@ -28,6 +28,7 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.tools.report import earlier_formulas
 from oneleader.tools.report.changes import build_changes_section, find_built_in_baseline, is_authentic
+from oneleader.tools.report.check_methods import CheckMethod, choose_method
 from oneleader.tools.report.format_1 import convert_quotations
 from oneleader.tools.report.format_4 import convert_statements
 from oneleader.tools.report.html import render_page
@@ -41,7 +42,7 @@ from oneleader.tools.report.model import (
     Statement,
     StepDuration,
 )
-from oneleader.tools.report.properties import NEEDS_INPUTS
+from oneleader.tools.report.properties import NEEDS_INPUTS, TESTED_REMARK
 from oneleader.tools.report.weaker_results import choose_weaker, restrict_tolerance
 from oneleader.tools.report.wording import Wording, WordingError, load_wording
 
@@ -118,10 +119,10 @@ class ReceivedReport:
         return self.version in ("0.6.0", "0.7.0") and not is_this_build(self.report.made_by)
 
     @property
-    def has_shortest_runs(self) -> bool:
-        """Whether its author searched for the shortest counterexample without a budget. A claim has its length."""
-        releases = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0")
-        return self.version in releases and not is_this_build(self.report.made_by)
+    def check_method(self) -> CheckMethod:
+        """How its author ran the checks."""
+        release = None if is_this_build(self.report.made_by) else self.version
+        return choose_method(release, tests_random_states=TESTED_REMARK in self.wording.phrases)
 
 
 def parse_report(text: str) -> ReceivedReport:

@@ -33,7 +33,7 @@ def compare_with_lower_bounds(protocol):
 
 
 def report(protocol):
-    list(collect._run_checks(protocol, protocol.checks, OPTIONS, []))
+    list(collect._run_checks(protocol, protocol.checks, collect.choose_method()._replace(options=OPTIONS), [], print))
 
 
 def check_without_time_for_proofs(protocol):

@@ -18,7 +18,7 @@ from oneleader.modelcheck.render.verdict_schema import VerdictFile
 from oneleader.modelcheck.search import conclusions, flooded_search, witnesses
 from oneleader.modelcheck.search.checks import Options, plan_models
 from oneleader.modelcheck.search.options import CHECK_ENGINE
-from oneleader.tools.report import collect
+from oneleader.tools.report import check_methods
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.paths import ROOT
@@ -212,7 +212,7 @@ def test_slow_check_says_what_is_decided(monkeypatch, default_walks):
 
 
 def test_report_with_a_flooded_search_verifies(tmp_path, monkeypatch):
-    monkeypatch.setattr(collect, "CHECK_ENGINE", replace(CHECK_ENGINE, reduced_after=1))
+    monkeypatch.setattr(check_methods, "CHECK_ENGINE", replace(CHECK_ENGINE, reduced_after=1))
     monkeypatch.setattr("oneleader.tools.report.certificates.build_certificate", lambda *_: None)
     (tmp_path / "greetings.elect").write_text(GREETINGS)
     assert run_cli("report", "greetings.elect", "--out", "out.html", cwd=tmp_path).returncode == 0

@@ -1,0 +1,40 @@
+"""Say how each release ran the checks of a report, so that its reader can repeat them."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import NamedTuple
+
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.search.options import CHECK_ENGINE, RECOVERY_BUDGET_STATES, EngineOptions, Options
+from oneleader.modelcheck.search.plan import MODEL_BY_MODEL, REPEATABLE
+from oneleader.modelcheck.search.tasks import Plan
+
+
+class CheckMethod(NamedTuple):
+    """A plan and its options, apart from the limits."""
+
+    plan: Plan
+    options: Options
+
+    @property
+    def tests_random_states(self) -> bool:
+        return bool(self.options.recovery_budget)
+
+
+def choose_method(release: str | None = None, *, tests_random_states: bool = True) -> CheckMethod:
+    """Return the method of an earlier release, or by default that of this build."""
+    choice = replace(CHECK_ENGINE, is_repeatable=True)
+    flooding = Options(choice=choice, recovery_prover=ScheduleProver(), recovery_budget=RECOVERY_BUDGET_STATES)
+    # These releases searched for the shortest run without a budget, and a claim states its length.
+    exact = replace(flooding, choice=replace(choice, shortening_words=0, floods=False))
+    if not tests_random_states:
+        prover = ScheduleProver(calls_inputs=False)
+        complete = Options(choice=EngineOptions(shortening_words=0), recovery_prover=prover, merges_orders=False)
+        return CheckMethod(MODEL_BY_MODEL, complete)
+    earlier = {
+        **dict.fromkeys(("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.6.0"), exact),
+        "0.5.0": replace(exact, min_tested_size=1),
+        "0.7.0": flooding,
+    }
+    return CheckMethod(MODEL_BY_MODEL, earlier[release]) if release in earlier else CheckMethod(REPEATABLE, flooding)

@@ -1,0 +1,83 @@
+"""`report` says what is established when a limit or Ctrl-C ends its proof."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from oneleader.modelcheck.proof import prove
+from oneleader.modelcheck.search.options import CHECK_ENGINE
+from oneleader.tools.report import check_methods
+from oneleader.tools.report.model import ClaimStatus
+from oneleader.tools.report.verify import parse_report
+from tests.compiler import needs_compiler
+from tests.golden import assert_golden
+from tests.paths import ROOT
+from tests.support.commands import run_cli
+
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+
+SPEC = """protocol counters
+process node:
+    count: nat = 0
+    spare: nat = 0
+    copy: nat = 0
+network: reliable
+action add: count := count + 1
+action save: spare := count
+action move: copy := spare
+safety behind: copy <= count
+check quick: 3 nodes, count <= 1
+"""
+
+
+@pytest.fixture(autouse=True)
+def _enter_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def write_report(*options, text=SPEC):
+    Path("spec.elect").write_text(text)
+    return run_cli("report", "spec.elect", "--out", "out.html", "--jobs", "1", "--no-progress", *options)
+
+
+@pytest.mark.parametrize(
+    ("options", "standing", "gap"),
+    [
+        (("--nodes", "3"), ClaimStatus.PROVED, "not_claimed.property_sizes"),
+        (("--search-time", "1e-9"), ClaimStatus.CHECKED, "not_claimed.beyond_bounds"),
+    ],
+    ids=["nodes", "search time"],
+)
+def test_limited_report_names_its_gap_and_verifies(options, standing, gap):
+    assert write_report(*options).returncode == 0
+    report = parse_report(Path("out.html").read_text()).report
+    assert report.standing is standing and gap in [statement.kind for statement in report.not_claimed]
+    assert run_cli("report", "--check", "out.html").returncode == 0
+    assert run_cli("report", "--check", "out.html", *options).returncode == 2
+
+
+@pytest.mark.parametrize("options", [("--nodes", "0"), ("--search-time", "0")], ids=" ".join)
+def test_invalid_limit_is_named(options):
+    result = write_report(*options)
+    assert (result.returncode, options[0] in result.stderr, Path("out.html").exists()) == (2, True, False)
+
+
+def test_ctrl_c_prints_the_results_and_keeps_the_old_report(monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    Path("out.html").write_text("an earlier report")
+    monkeypatch.setattr(prove, "prove", interrupt)
+    result = write_report()
+    assert (result.returncode, Path("out.html").read_text()) == (130, "an earlier report")
+    assert_golden(ROOT / "tests/cli/golden/report_interrupted.txt", result.stderr)
+
+
+def test_report_with_a_sampled_dead_end_verifies(monkeypatch, default_walks):
+    monkeypatch.setattr(check_methods, "CHECK_ENGINE", replace(CHECK_ENGINE, reduced_after=1, floods=False))
+    text = SPEC.replace("network: reliable\n", "").replace("add:", "add if count < 1:") + "recovers unused: copy == 0\n"
+    assert write_report("--search-time", "1e-9", text=text).returncode == 1
+    answers = {row.name: row.answer for row in parse_report(Path("out.html").read_text()).report.properties}
+    assert (answers["unused"], answers["behind"]) == ("violated", "not decided")
+    assert run_cli("report", "--check", "out.html").returncode == 0
