@@ -179,6 +179,11 @@ class Graph:
         """The bounds that blocked steps."""
         return self.compiled.bounds(self.compiled.core.graph_bounds(self.handle))
 
+    @property
+    def has_failed(self) -> bool:
+        """Whether a step that is not withheld had a runtime error. The graph has no edge for such a step."""
+        return bool(self.compiled.core.graph_has_failed(self.handle))
+
     def words(self, number: int) -> Words:
         out = (c_uint64 * self.compiled.explorer.emitted.layout.words)()
         self.compiled.core.graph_state(self.handle, number, out)

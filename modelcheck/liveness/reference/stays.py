@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, is_channel_bound, list_subjects
 from oneleader.modelcheck.liveness.models.needs import list_inputs
-from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.models.phases import FAULT_STEPS, Phase
 from oneleader.modelcheck.liveness.models.stays_model import has_protected_quorum, has_rounded_durations
 from oneleader.modelcheck.liveness.reference.recovers import (
     VisitCallback,
@@ -35,11 +35,13 @@ from oneleader.modelcheck.semantics.reference import advance_clocks, list_succes
 from oneleader.spec.protocol import Property
 
 OWN_STEPS = (StepKind.DELIVER, StepKind.TIMEOUT, StepKind.ACTION)
+EXTERNAL_STEPS = FAULT_STEPS | {StepKind.INPUT}
 WORST_FIRST = (
     Reason.BECOMES_FALSE,
     Reason.FLAPS_WITHOUT_FAULTS,
     Reason.TIMELOCK,
     Reason.STEADY_STATE_BEYOND_BOUNDS,
+    Reason.RUNTIME_ERROR,
     Reason.STAYS_TRUE,
     Reason.NO_STEADY_STATE,
     Reason.NO_QUORUM,
@@ -77,6 +79,12 @@ def iter_timely_steps(model: Model, state: State) -> Iterator[Successor]:
 
 def _iter_settling_steps(model: Model, state: State) -> Iterator[Successor]:
     return _drop_inputs(iter_timely_steps(model, state))
+
+
+def _can_fail(model: Model, states: Iterable[State], excluded: Collection[StepKind]) -> bool:
+    """Return whether a step of another kind than the `excluded` ones has a runtime error in one of the states."""
+    steps = (item for state in states for item in list_successors(model, state))
+    return any(item.failure is not None and item.step.kind not in excluded for item in steps)
 
 
 def is_steady(
@@ -121,6 +129,8 @@ def check_stays_with_quorum(model: Model, claim: Property, on_visit: VisitCallba
     reasons: set[Reason | None] = set()
     if not ends <= find_ancestors(reached, set().union(*parts)):
         reasons.add(Reason.STEADY_STATE_BEYOND_BOUNDS)
+    if _can_fail(lower, starts, FAULT_STEPS) or _can_fail(model, reached, EXTERNAL_STEPS):
+        reasons.add(Reason.RUNTIME_ERROR)
     steady: set[State] = set()
     for part in parts:
         subjects, doubt = _examine_component(model, claim, part, on_visit)
@@ -174,13 +184,15 @@ def _explore_faults(
         return _drop_inputs(item for item in list_successors(model, state) if item.failure is None)
 
     try:
-        _, cut = explore_from(list(seeds), list_steps, on_visit)
+        states, cut = explore_from(list(seeds), list_steps, on_visit)
     except _ConditionFalseError:
         return Reason.BECOMES_FALSE, set()
     bounds = find_blocking_bounds(cut, list_steps)
     stalled = (state for state in cut if any(item.beyond and item.step.kind in OWN_STEPS for item in list_steps(state)))
     if not all(map(is_channel_bound, find_blocking_bounds(stalled, list_steps))):
         return Reason.STEADY_STATE_BEYOND_BOUNDS, bounds
+    if _can_fail(model, states, [StepKind.INPUT]):
+        return Reason.RUNTIME_ERROR, bounds
     return Reason.STAYS_TRUE if seeds else Reason.NO_STEADY_STATE, bounds
 
 
@@ -213,11 +225,19 @@ def check_stays_without_quorum(model: Model, claim: Property, on_visit: VisitCal
         if part & cut or not lets_time_pass(model, part):
             reasons.add(Reason.STEADY_STATE_BEYOND_BOUNDS if part & cut else Reason.TIMELOCK)
             continue
+        if _can_fail(model, part, EXTERNAL_STEPS):
+            reasons.add(Reason.RUNTIME_ERROR)
         for subject in subjects:
             values = {bool(evaluate(claim.expression, build_property_scope(model, state, subject))) for state in part}
             if True in values:
                 reasons.add(Reason.FLAPS if False in values else Reason.STABILIZES)
-    worst_first = (Reason.FLAPS, Reason.STEADY_STATE_BEYOND_BOUNDS, Reason.TIMELOCK, Reason.STABILIZES)
+    worst_first = (
+        Reason.FLAPS,
+        Reason.STEADY_STATE_BEYOND_BOUNDS,
+        Reason.TIMELOCK,
+        Reason.RUNTIME_ERROR,
+        Reason.STABILIZES,
+    )
     return next((reason for reason in worst_first if reason in reasons), Reason.NO_STEADY_STATE)
 
 

@@ -31,8 +31,10 @@ from oneleader.modelcheck.liveness.graphs.arrays import copy_edges_without_input
 from oneleader.modelcheck.liveness.graphs.fair_scc import BEYOND, Edges, Flags, build_subgraph, compute_components
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
+    Graph,
     open_graph,
 )
+from oneleader.modelcheck.liveness.graphs.steady_states import open_continuation
 from oneleader.modelcheck.liveness.models.bounded_response_model import (
     BOUND_INCREMENTS,
     build_bounded_response_model,
@@ -103,7 +105,17 @@ def _check_natively(task: LivenessTask[StaysResult], compiled: CompiledModel, li
             reason = Reason.STEADY_STATE_BEYOND_BOUNDS
         elif (is_steady & ~time_passes).any():
             reason = Reason.TIMELOCK
+        elif states.has_failed and _can_fail(states, is_steady, limits):
+            reason = Reason.RUNTIME_ERROR
         return replace(result, reason=reason, steady_states=int(is_steady.sum()))
+
+
+def _can_fail(states: Graph, is_steady: Flags, limits: Limits) -> bool:
+    """Return whether a state seems steady only because a step with a runtime error has no edge."""
+    starts = tuple(word for number in np.flatnonzero(is_steady).tolist() for word in states.words(number))
+    with open_continuation(states.compiled, limits, starts) as steady:
+        steady.explore(Phase.CALM)
+        return steady.has_failed
 
 
 def _remove_waiting_steps(edges: Edges, bounds: frozenset[str]) -> Edges:

@@ -48,6 +48,7 @@ struct graph {
     uint64_t reached; /* the next state that graph_reach() expands */
     uint64_t bounds; /* mask of the bounds that blocked a step */
     uint64_t own_bounds; /* the same, but only in states where they blocked more than faults and recoveries */
+    int has_failed; /* whether a step that is not withheld had a runtime error */
     int has_fixed_bounds, is_raised; /* unless the bounds are fixed, they are raised after the first phase */
     uint64_t harmless; /* mask of the bounds to ignore */
     struct edges edges;
@@ -56,6 +57,7 @@ struct graph {
     /* These fields describe the most recently expanded state. */
     uint32_t *cuts, cut_count; /* labels of the steps that exceed a bound */
     uint64_t cut_bounds;       /* their bounds; with fixed bounds, those of withheld actions do not count */
+    uint64_t fails;            /* whether a step that is not withheld has a runtime error */
     uint8_t *is_cut;           /* indexed by action */
     uint64_t *hashes, hash_room; /* by successor */
 };
@@ -70,6 +72,12 @@ static void step_cut(struct worker *w)
     if (!g->is_cut[action])
         g->cuts[g->cut_count++] = model_label;
     g->is_cut[action] = 1;
+}
+
+static void step_failed(struct worker *w)
+{
+    struct graph *g = w->search->graph;
+    g->fails |= !(g->is_withheld && g->is_withheld[ACTION(model_label)]);
 }
 
 /* ---- memory ---- */
@@ -248,7 +256,7 @@ static int steps_made(struct graph *g, const uint64_t *state)
         cuts_clear(g);
         model_shifts = 0;
         w->source = state;
-        w->bounds = g->cut_bounds = 0;
+        w->bounds = g->cut_bounds = g->fails = 0;
         if (state)
             model_expand(w, state);
         else
@@ -266,7 +274,7 @@ static uint64_t steps_sum(const struct graph *g, const uint64_t *state)
 {
     const struct search *s = g->lister;
     const uint64_t modes = g->symmetric | (g->rebasing & 1) << 1 | g->leaving << 2 | g->levelling << 3 |
-                           model_phase << 4 | g->rebasing >> 1 << 6 | model_raised << 7;
+                           model_phase << 4 | g->rebasing >> 1 << 6 | model_raised << 7 | g->fails << 8;
     const uint64_t first[] = {g->model, modes, state ? hash_state(state) : 0, s->workers[0]->bounds, s->listed_count};
     uint64_t sum = hash_words(first, 5);
     for (uint64_t i = 0; i < s->listed_count; i++)
@@ -285,7 +293,8 @@ static void steps_written(const struct graph *g, const uint64_t *state)
         tape_fails(g->tape, EOVERFLOW);
         return;
     }
-    const struct entry e = {steps_sum(g, state), s->workers[0]->bounds, (uint32_t)s->listed_count, g->cut_count};
+    const struct entry e = {steps_sum(g, state), s->workers[0]->bounds, g->fails, (uint32_t)s->listed_count,
+                            g->cut_count};
     uint32_t numbers[e.count + 1];
     for (uint32_t i = 0; i < e.count; i++)
         numbers[i] = state_find(g, s->listed + (uint64_t)i * MODEL_WORDS);
@@ -321,6 +330,7 @@ static int steps_read(struct graph *g, const uint64_t *state)
     }
     s->listed_count = e.count;
     s->workers[0]->bounds = e.bounds;
+    g->fails = e.fails;
     g->cut_count = e.cut_count;
     if (e.sum != steps_sum(g, state)) {
         g->cut_count = 0;
@@ -389,6 +399,7 @@ static int expand_state(struct graph *g, const uint64_t *state, int phase)
     if (g->is_withheld)
         steps_withhold(g);
     successors_prefetch(g);
+    g->has_failed |= g->fails != 0;
     g->bounds |= g->lister->workers[0]->bounds;
     for (uint32_t i = 0; i < g->cut_count; i++)
         if (SORT(g->cuts[i]) != SORT_FAULT && SORT(g->cuts[i]) != SORT_RETURN)
@@ -485,6 +496,7 @@ API uint64_t graph_count(const struct graph *g) { return g->count; }
 API uint64_t graph_steps(const struct graph *g) { return g->steps; }
 API uint64_t graph_bounds(const struct graph *g) { return g->bounds; }
 API uint64_t graph_own_bounds(const struct graph *g) { return g->own_bounds; }
+API int graph_has_failed(const struct graph *g) { return g->has_failed; }
 API void graph_ignore(struct graph *g, uint64_t bounds) { g->harmless = bounds; }
 API void graph_leave(struct graph *g, int levelling) { g->leaving = 1, g->levelling = levelling; }
 API void graph_lose_messages(struct graph *g) { g->loses_messages = 1; }

@@ -21,7 +21,7 @@ struct tape {
 /* The header of an entry. It is followed by the labels of the steps, the labels of the steps that exceed a bound,
  * the number of each successor (UINT32_MAX if it is not in the graph yet), and the successors that have no number. */
 struct entry {
-    uint64_t sum, bounds;
+    uint64_t sum, bounds, fails;
     uint32_t count, cut_count;
 };
 

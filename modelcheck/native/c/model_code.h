@@ -32,6 +32,7 @@ struct model_code {
 
 extern struct model_code linked_model __attribute__((visibility("hidden")));
 
-/* The engine's `worker_flush` and `step_cut`, for the model's unit. */
+/* The engine's `worker_flush`, `step_cut` and `step_failed`, for the model's unit. */
 void engine_flush(struct worker *w);
 void engine_step_cut(struct worker *w);
+void engine_step_failed(struct worker *w);

@@ -4,6 +4,7 @@
 static void worker_flush(struct worker *w) { engine_flush(w); }
 #ifdef MODEL_LIVENESS
 static void step_cut(struct worker *w) { engine_step_cut(w); }
+static void step_failed(struct worker *w) { engine_step_failed(w); }
 #endif
 #endif
 

@@ -50,3 +50,5 @@ void engine_flush(struct worker *w) { worker_flush(w); }
 
 static void step_cut(struct worker *w);
 void engine_step_cut(struct worker *w) { step_cut(w); }
+static void step_failed(struct worker *w);
+void engine_step_failed(struct worker *w) { step_failed(w); }
