@@ -510,6 +510,7 @@ MOVED_MODULES = {
     "spec.unparse": "spec.formatting.unparse",
     "spec.unseen": "spec.parsing.invisible_chars",
     "spec.upgrade": "spec.analysis.upgrade",
+    "tools.compare.preview": "tools.compare.interim",
     "trying": "tools.fault_injection",
     "trying.calls": "tools.fault_injection.http_activity",
     "trying.chance": "tools.fault_injection.random_schedules",

@@ -22,14 +22,14 @@ class Purpose:
             itself, so the only failure that it receives is a run that violates safety.
         seeks_violation: Whether such a caller wants searches for that run, beyond those of the proof itself.
         violation_sizes: The sizes at which that run matters, if they are fewer than the sizes to prove.
-        should_search: Returns whether to search for an invariant, once no stored one has been sufficient.
+        may_search: Whether to search for an invariant, once no stored one has been sufficient.
         add_recovery: Adds the recovery goals to a safety proof.
     """
 
     is_standalone: bool = True
     seeks_violation: bool = True
     violation_sizes: tuple[int, ...] | None = None
-    should_search: Callable[[], bool] = lambda: True
+    may_search: bool = True
     add_recovery: AddRecovery = try_recovery
 
 

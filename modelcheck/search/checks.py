@@ -45,10 +45,10 @@ def run_check(
     return verdict
 
 
-def explore(model: Model, options: Options, *, reuse: bool = False) -> Exploration:
+def explore(model: Model, options: Options, *, reuse: bool = False, asks_liveness: bool = True) -> Exploration:
     """Decide one model. If that is interrupted or out of time, return what is known."""
     with defer_checks(options.run) as run:
-        runner = Runner(Request(model.protocol, (), options.with_run(run), reuse), model)
+        runner = Runner(Request(model.protocol, (), options.with_run(run), reuse, asks_liveness=asks_liveness), model)
         runner.run(MODEL_BY_MODEL)
         result = runner.agenda.record.get_entry(model).result
         if result is not None and (result.answer is Answer.VIOLATED or result.is_interrupted):

@@ -1,8 +1,6 @@
 """The commands share their evidence, and give the same answers in any order while reuse is on."""
 
 import json
-import time
-from dataclasses import replace
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -23,7 +21,7 @@ from oneleader.modelcheck.proof.explain.saved_violations import (
 from oneleader.modelcheck.proof.search.guarantees import prove as guarantees
 from oneleader.modelcheck.proof.trusted.certificate.manifest import read_manifest
 from oneleader.modelcheck.search.stages import safety
-from oneleader.tools.compare import preview, run, sizes
+from oneleader.tools.compare import trial_job
 from oneleader.tools.report import certificates
 from oneleader.tools.report.certificates import read_records
 from oneleader.tools.report.html import render_page
@@ -171,44 +169,9 @@ def test_comment_repeats_no_search_and_moves_the_lines(monkeypatch):
     assert run_on(text, "prove", "--nodes", "3,any").returncode == 0
     (line,), sizes = answer(text)
     assert sizes[0]["proof"]["status"] == "proved"
-    for module, name in ((safety, "choose_engine"), (prove, "run_strategies"), (run, "start_workers")):
+    for module, name in ((safety, "choose_engine"), (prove, "run_strategies"), (trial_job, "start_workers")):
         monkeypatch.delattr(module, name)
     assert answer("# A comment.\n\n" + text) == ([line + 2], sizes)
-
-
-def test_ctrl_c_during_the_proof_keeps_the_sampled_tolerance(monkeypatch):
-    def search_until_announced(_spec, _nodes, context, on_search, **_):
-        on_search()
-        while not described.called:
-            context.check()
-            time.sleep(0.01)
-        raise KeyboardInterrupt
-
-    monkeypatch.setattr(preview, "DELAY_SECONDS", 0.0)
-    monkeypatch.setattr(preview, "can_fork", lambda _: True)
-    monkeypatch.setattr(preview, "format_crashes", described := Mock(wraps=preview.format_crashes))
-    monkeypatch.setattr(run, "prove_sizes", search_until_announced)
-    result = run_on(CORRECT, "compare", *SMALL_COMPARISON, "--no-progress")
-    assert (result.returncode, described.call_args.args) == (130, (1, True))
-    assert "1 (tested)" in result.stderr
-
-
-def test_table_does_not_wait_for_the_proof(monkeypatch):
-    def search_until_shown(_spec, _nodes, context, **_):
-        while not shown.called:
-            context.check()
-            time.sleep(0.01)
-        raise KeyboardInterrupt
-
-    monkeypatch.setattr(preview, "DELAY_SECONDS", 0.0)
-    monkeypatch.setattr(preview, "SLOW_PROOF_SECONDS", 0.0)
-    monkeypatch.setattr(preview, "can_fork", lambda _: True)
-    monkeypatch.setattr(preview, "Comparison", shown := Mock(wraps=preview.Comparison))
-    monkeypatch.setattr(run, "prove_sizes", search_until_shown)
-    result = run_on(CORRECT, "compare", *SMALL_COMPARISON, "--progress")
-    (size,) = shown.call_args.args[2]
-    assert (size.tolerance.largest, size.tolerance.evidence, size.has_safety_answer) == (1, "tested", True)
-    assert (result.returncode, result.stdout, "availability" in result.stderr) == (130, "", True)
 
 
 def test_report_limits_its_recovery_proofs(monkeypatch):
@@ -265,26 +228,3 @@ def test_report_after_a_proof_builds_the_same_certificate_in_a_job(monkeypatch):
     assert write() == first
     assert not built.called
     assert run_cli("report", "--check", "report.html").returncode == 0
-
-
-@pytest.mark.parametrize("checked_states", [None, 0], ids=["known beforehand", "found by the first scenario"])
-def test_comparison_takes_the_background_samples_and_gets_the_same_result(checked_states, monkeypatch):
-    def compare():
-        result = run_on(CORRECT, "compare", *SMALL_COMPARISON, "--nodes", "3,4", "--no-prove", "--json")
-        assert result.returncode == 0
-        return json.loads(result.stdout, object_hook=lambda fields: fields | {"seconds": 0})
-
-    monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "0")
-    monkeypatch.setattr(run, "DEFAULT_STATES", 5)
-    if checked_states is not None:
-        monkeypatch.setattr(
-            run, "check_after", lambda *args, **keys: replace(sizes.check_after(*args, **keys), states=checked_states)
-        )
-    monkeypatch.setattr(preview, "DELAY_SECONDS", 0.0)
-    monkeypatch.setattr(sizes, "evaluate_tolerance", evaluated := Mock(wraps=sizes.evaluate_tolerance))
-    monkeypatch.setattr(preview, "can_fork", lambda _: True)
-    with_job = compare()
-    assert evaluated.call_count == 0
-    monkeypatch.setattr(preview, "can_fork", lambda _: False)
-    assert compare() == with_job
-    assert evaluated.call_count == 2

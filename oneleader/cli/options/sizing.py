@@ -105,7 +105,7 @@ class CompareOptions:
         ),
     ] = None
     verbose: Annotated[
-        bool, Option("Print all figures, with partitions and confidence intervals.", ("--verbose", "-v"))
+        bool, Option("Print all figures, and list the stages on standard error.", ("--verbose", "-v"))
     ] = False
     jobs: Jobs = None
     on: On = None

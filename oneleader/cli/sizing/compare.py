@@ -7,6 +7,7 @@ import shutil
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -29,6 +30,8 @@ from oneleader.cli.output.console import (
     write_bytes,
 )
 from oneleader.cli.output.progress import open_announcer
+from oneleader.cli.output.stages import list_stages
+from oneleader.cli.output.status_line import get_status
 from oneleader.cli.output.terminal import unwrap_stream
 from oneleader.cli.shared.distribution import exit_on_cluster_error
 from oneleader.cli.shared.given_option import split_given
@@ -50,6 +53,7 @@ def run(request: CompareOptions) -> None:
         with (
             exit_on_error(),
             exit_on_cluster_error(request.on),
+            list_stages(request.verbose) as on_stage,
             open_announcer(request.progress) as announce,
             _announce_sizes(announce) as on_size,
         ):
@@ -75,7 +79,7 @@ def run(request: CompareOptions) -> None:
                 prove=request.prove,
                 cluster=request.on,
                 checkpoints=request.resume,
-                context=context,
+                context=replace(context, on_stage=on_stage),
                 progress=context.report,
                 on_tolerance=_print_early if is_streaming else ignore,
                 on_size=on_size,
@@ -116,6 +120,7 @@ def _split_numbers(text: str) -> list[Any]:
 
 
 def _print_early(text: str) -> None:
+    get_status().discard_announcements()
     print_verdict(text.splitlines())
     with handle_output_errors():
         sys.stdout.flush()

@@ -63,7 +63,11 @@ class CheckSummary:
     safety: SafetyScope | None = None
 
 
-def _build_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> list[Model]:
+UNCHECKED = CheckSummary(0, False, "", "none", Answer.UNKNOWN, "", 0.0)
+
+
+def build_size_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> list[Model]:
+    """Return the models that `check_size` explores. Raises SpecError."""
     return build_models(protocol, Check("compare", (replace(row, sizes=(sizes,)),)), options, merges_orders=True)
 
 
@@ -73,7 +77,7 @@ def precompile_check(protocol: Protocol, row: Row, sizes: tuple[int, ...], run: 
     with suppress(SpecError, CompilerNotFoundError, UnsupportedModelError):
         if can_start_build(run):
             precompile_size(
-                _build_models(protocol, row, sizes, options)[0], options.choice, run.limit_optimization(UNOPTIMISED)
+                build_size_models(protocol, row, sizes, options)[0], options.choice, run.limit_optimization(UNOPTIMISED)
             )
 
 
@@ -107,7 +111,7 @@ def _check_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options:
     options = replace(options, choice=replace(options.choice, reduced_after=None))
     # Each assignment of constants has its own model, as do properties that exclude some faults.
     explorations = []
-    models = _build_models(protocol, row, sizes, options)
+    models = build_size_models(protocol, row, sizes, options)
     if states := options.limits.max_states:  # The assignments share the limit.
         share = max(states // len({model.given for model in models}), min(states, BRIEF_SEARCH_STATES))
         options = options.with_limits(max_states=share)

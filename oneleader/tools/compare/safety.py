@@ -1,4 +1,4 @@
-"""Find bounds within which the safety of one size can be checked, if the search of all its states was too large."""
+"""Check the safety of one size with fewer states than a search of all of them needs."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ from oneleader.modelcheck.analysis.reductions import steps_commute
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
-from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.report import describe_bounds
@@ -27,12 +26,18 @@ from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol, Row
-from oneleader.tools.compare.check_results import CheckSummary, SafetyScope
+from oneleader.tools.compare.check_results import (
+    BRIEF_SEARCH_STATES,
+    UNCHECKED,
+    CheckSummary,
+    SafetyScope,
+    build_size_models,
+)
 
 MAX_STATES = 100_000
 """The states that all models of one size and bounds may have together."""
-PREVIEW_STATES = 20_000
-"""The same for the preliminary table."""
+BRIEF_REDUCED_STATES = 20_000
+"""The same for the search that precedes the proofs."""
 UNREDUCED_FACTOR = 10
 """How many more are allowed for a search that must finish without partial-order reduction, whose states cost less."""
 MIN_STATES = 1_000
@@ -75,33 +80,51 @@ def add_safety(
             break
     if summary.safety is not None:
         return summary
-    return _check_short_runs(summary, safety_only, row, reducing, MAX_STATES)
+    return _check_short_runs(summary, safety_only, row, reducing)
 
 
-def _check_short_runs(
-    summary: CheckSummary, protocol: Protocol, row: Row, options: Options, states: int
-) -> CheckSummary:
+def _check_short_runs(summary: CheckSummary, protocol: Protocol, row: Row, options: Options) -> CheckSummary:
     plain = replace(options, choice=EngineOptions(reduced_after=None))
-    searches = _search(protocol, row, plain, must_finish=False, states=states)
+    searches = _search(protocol, row, plain, must_finish=False)
     if searches[-1].answer is Answer.VIOLATED:
         return _report_violation(summary, searches[-1])
     steps = min((_count_checked_steps(search) for search in searches if search.answer is Answer.UNKNOWN), default=None)
     return summary if steps == 0 else replace(summary, safety=SafetyScope(steps=steps))
 
 
-def preview_safety(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> CheckSummary:
-    """Return what a few seconds of searching show about the safety of one size. Raises like `add_safety`."""
-    row, safety_only = replace(row, sizes=(sizes,)), drop_liveness(protocol)
-    summary = CheckSummary(0, False, "", "none", Answer.UNKNOWN, "", 0.0, safety=SafetyScope())
-    if has_held_before(protocol, row, options.run.jobs):
-        return summary
-    if max(sizes) <= SMALL_SIZE:
-        last = _search(
-            safety_only, row, replace(options, choice=CHECK_ENGINE), must_finish=True, states=PREVIEW_STATES
-        )[-1]
-        if last.answer is not Answer.UNKNOWN:
-            return summary if last.answer is Answer.HOLDS else _report_violation(summary, last)
-    return _check_short_runs(replace(summary, safety=None), safety_only, row, options, PREVIEW_STATES)
+def search_briefly(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> CheckSummary:
+    """Search the first states of the models of `check_size`, which can then reuse their compilation.
+
+    The result is only about safety. Raises like `add_safety`.
+    """
+    models = build_size_models(protocol, row, sizes, options)
+    options = replace(options, choice=replace(options.choice, reduced_after=None), checkpoint_directory=None)
+    options = options.with_limits(max_states=max(BRIEF_SEARCH_STATES // len(models), MIN_STATES))
+    searches = []
+    for model in models:
+        searches.append(last := explore(model, options, asks_liveness=False))
+        if last.is_interrupted:
+            raise KeyboardInterrupt
+        if last.answer is Answer.VIOLATED:
+            return _report_violation(replace(UNCHECKED, engine=last.engine), last)
+    summary = replace(UNCHECKED, engine=searches[0].engine)
+    if not (unfinished := [search for search in searches if not search.is_safe]):
+        request_constants_check(models, options.run, merges_orders=True)
+        return replace(summary, is_whole=True, safety=SafetyScope())
+    steps = min(map(_count_checked_steps, unfinished))
+    return replace(summary, safety=SafetyScope(steps=steps) if steps else None)
+
+
+def reduce_briefly(
+    summary: CheckSummary, protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options
+) -> CheckSummary:
+    """Improve on `search_briefly` with a few seconds of the reductions of `check`. Raises like `add_safety`."""
+    reducing = replace(options, choice=CHECK_ENGINE, checkpoint_directory=None)
+    row = replace(row, sizes=(sizes,))
+    last = _search(drop_liveness(protocol), row, reducing, must_finish=True, states=BRIEF_REDUCED_STATES)[-1]
+    if last.answer is Answer.VIOLATED:
+        return _report_violation(summary, last)
+    return replace(summary, safety=SafetyScope()) if last.answer is Answer.HOLDS else summary
 
 
 def try_other_founders(
@@ -117,7 +140,7 @@ def try_other_founders(
     return summary
 
 
-def has_held_before(protocol: Protocol, row: Row, jobs: int) -> bool:
+def has_stored_check(protocol: Protocol, row: Row, jobs: int) -> bool:
     """Return whether an earlier `check` of the spec has covered the one size of this row."""
     checks = (
         check

@@ -6,15 +6,10 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
-from oneleader.modelcheck.fault_tolerance.proved import ProvedTolerance
-from oneleader.modelcheck.fault_tolerance.replay import ReplayedTolerance
-from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
-from oneleader.modelcheck.fault_tolerance.stored import StoredTolerance
+from oneleader.modelcheck.fault_tolerance.engines import EngineSettings, open_engines
 from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.spec.diagnostics import SpecError
 from oneleader.tools.compare.result import Comparison
-from oneleader.tools.compare.run import DEFAULT_MEMORY_BYTES, DEFAULT_STATES, SEARCHES_PER_SIZE
 from oneleader.tools.compare.tolerance import Tolerance, count_crashes
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.subject import MAX_COMPARED_NODES, Cluster
@@ -48,23 +43,12 @@ def _evaluate_cluster(
 ) -> tuple[Tolerance, bool]:
     """Return the tolerance of a cluster, and whether its state graph is too large to search."""
     protocol, sizes = evidence.protocol, cluster.counts
-    search = NativeEngine(
-        protocol,
-        evidence.subject.row,
-        states=SEARCHES_PER_SIZE * DEFAULT_STATES,
-        graph_states=DEFAULT_STATES,
-        memory_bytes=DEFAULT_MEMORY_BYTES,
-        given=cluster.given,
-    )
-    if is_too_large:
-        search.rule_out(sizes)
+    settings = EngineSettings(protocol, evidence.subject.row, cluster.given)
     proofs = [replace(proof, size=proof.size or max(sizes[0], 2)) for proof in evidence.recovery]
-
-    def evaluate() -> tuple[Tolerance, bool]:
-        with search, SampledTolerance(search.plain, search, run) as sampled:
-            stored = StoredTolerance(search, sampled, run)
-            survives = ReplayedTolerance(ProvedTolerance(proofs, search.plain, stored), search.row, cluster.given, run)
-            return count_crashes(protocol, sizes, survives), is_too_large or stored.is_too_large(sizes)
-
-    inputs = "crashes", search.identify(sizes), proofs
-    return recall_or_compute(inputs, evaluate, lambda found: search.is_repeatable and not found[0].unknown, run)
+    with open_engines(settings, sizes, proofs, run, is_too_large=is_too_large) as engines:
+        return recall_or_compute(
+            ("crashes", engines.identity),
+            lambda: (count_crashes(protocol, sizes, engines.survives), engines.is_too_large),
+            lambda found: engines.is_repeatable and not found[0].unknown,
+            run,
+        )

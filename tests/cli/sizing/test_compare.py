@@ -44,7 +44,7 @@ def run_here(*arguments: str) -> tuple[int, str]:
 def test_compare_writes_table_plot_and_csv(tmp_path: Path) -> None:
     picture, lines_of_sizes = tmp_path / "sizes.svg", tmp_path / "sizes.csv"
     done = run(RAFT, *SEARCH, "--verbose", "--plot", str(picture), "--csv", str(lines_of_sizes))
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (done.returncode, done.stderr.split()[:2]) == (0, ["Stage", "Model"])
     lines = {line[:32].strip(): line[32:].split() for line in done.stdout.splitlines()}
     assert lines["raft"] == ["2", "nodes", "3", "nodes"]
     assert lines["smallest quorum"] == ["2", "2"]

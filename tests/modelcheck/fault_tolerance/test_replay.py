@@ -8,7 +8,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.fault_tolerance import replay
+from oneleader.modelcheck.fault_tolerance import engines, replay
 from oneleader.modelcheck.fault_tolerance.listing import check_all_listed, check_crash_count
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult
@@ -16,7 +16,6 @@ from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.semantics import reference
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.source_check.result import SourceMismatchError
-from oneleader.tools.compare import run
 from oneleader.tools.compare.tolerance import evaluate_tolerance
 from tests.modelcheck.fault_tolerance.reference_support import spec
 from tests.support.commands import run_cli
@@ -107,6 +106,6 @@ def test_every_scenario_is_required(name):
 
 
 def test_compare_gives_no_verdict_for_a_false_claim(monkeypatch):
-    monkeypatch.setattr(run, "StoredTolerance", lambda *_: claim_survival)
+    monkeypatch.setattr(engines, "ProvedTolerance", lambda *_: claim_survival)
     result = run_cli("compare", "raft", "--nodes", "2", "--no-prove", "--trials", "1", "--jobs", "1")
     assert (result.returncode, "no verdict" in result.stderr) == (3, True)

@@ -9,6 +9,7 @@ from jsonschema import Draft202012Validator
 
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.fault_tolerance import engines
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
@@ -17,7 +18,7 @@ from oneleader.modelcheck.liveness.graphs import samples
 from oneleader.modelcheck.native.generation import checks
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import Protocol, Row
-from oneleader.tools.compare import run, safety
+from oneleader.tools.compare import safety
 from oneleader.tools.compare.as_csv import comparison_to_csv
 from oneleader.tools.compare.tolerance import Tolerance, evaluate_tolerance
 from tests.compiler import needs_compiler
@@ -180,7 +181,7 @@ def test_states_that_a_search_left_open_are_tested_too(monkeypatch: pytest.Monke
 
 
 def test_compare_keeps_tests_apart_from_its_other_results(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(run, "DEFAULT_STATES", 100)
+    monkeypatch.setattr(engines, "DEFAULT_STATES", 100)
     monkeypatch.setattr(safety, "MAX_STATES", 1)
     monkeypatch.setattr(safety, "MIN_STATES", 200)
     monkeypatch.setattr(safety, "CHECK_THRESHOLD_STATES", None)
@@ -203,7 +204,7 @@ def test_compare_keeps_tests_apart_from_its_other_results(monkeypatch: pytest.Mo
     ids=["lower bounds", "few steps"],
 )
 def test_partial_safety_check_names_all_its_restrictions(states, bounds, monkeypatch):
-    monkeypatch.setattr(run, "DEFAULT_STATES", 5)
+    monkeypatch.setattr(engines, "DEFAULT_STATES", 5)
     monkeypatch.setattr(safety, "MAX_STATES", 1)
     monkeypatch.setattr(safety, "MIN_STATES", states)
     monkeypatch.setattr(safety, "CHECK_THRESHOLD_STATES", None)
@@ -218,7 +219,7 @@ def test_partial_safety_check_names_all_its_restrictions(states, bounds, monkeyp
 
 
 def test_compare_is_unknown_if_safety_is_checked_only_for_some_steps(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(run, "DEFAULT_STATES", 5)
+    monkeypatch.setattr(engines, "DEFAULT_STATES", 5)
     monkeypatch.setattr(safety, "MAX_STATES", 1)
     monkeypatch.setattr(safety, "MIN_STATES", 5)
     monkeypatch.setattr(safety, "CHECK_THRESHOLD_STATES", None)
@@ -228,7 +229,7 @@ def test_compare_is_unknown_if_safety_is_checked_only_for_some_steps(monkeypatch
 
 
 def test_compare_finds_violation_beyond_its_first_search(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(run, "DEFAULT_STATES", 5)
+    monkeypatch.setattr(engines, "DEFAULT_STATES", 5)
     protocol = build_voting(items="safety nobody_leads: role != leader")
     assert api.compare(protocol, nodes=[3], **QUICK).answer == "violated"
 

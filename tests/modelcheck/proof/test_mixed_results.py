@@ -22,13 +22,13 @@ from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
-from oneleader.tools.compare.proofs import prove_sizes
 from oneleader.tools.compare.result import NOT_PROVED, PROVED
 from oneleader.tools.report.proofs import build_proof_sections, list_proved_properties
 from tests.modelcheck.proof.controls_support import assert_refuted, prove_as_written
 from tests.modelcheck.proof.search.ic3.specs_support import CERTIFICATE, OWN, load_commits
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 from tests.support.archives import unpack_tar
+from tests.tools.compare.made import prove_sizes
 
 pytestmark = pytest.mark.slow
 
@@ -84,7 +84,7 @@ def test_mixed_result_is_certified_and_reused(tmp_path, monkeypatch):
     result.write_certificate(tmp_path / "proof")
     assert rechecked(tmp_path / "proof", protocol, 60).holds
     monkeypatch.delattr(FixedSizeProver, "run")
-    compared = prove_sizes(protocol, (2,), RunContext(jobs=1), is_required=True, is_violated=lambda: False)
+    compared = prove_sizes(protocol, (2,), RunContext(jobs=1), is_required=True)
     assert compared.safety[2].status == PROVED
 
 
@@ -100,7 +100,7 @@ def test_violation_beyond_the_checks_decides_the_verdict(monkeypatch):
     result = api.prove(protocol, sizes=[2], jobs=2)
     assert (result.to_json()["exit_status"], len(result.counterexample)) == (1, 12)
     assert "low" in result.to_text().splitlines()[-1]
-    compared = prove_sizes(protocol, (2,), RunContext(jobs=1), is_required=True, is_violated=lambda: False)
+    compared = prove_sizes(protocol, (2,), RunContext(jobs=1), is_required=True)
     assert (compared.safety[2].status, len(compared.violation)) == (NOT_PROVED, 12)
 
 

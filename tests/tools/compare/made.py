@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     Answer,
     Scenario,
@@ -9,12 +10,14 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     iter_crash_scenarios,
     iter_partition_scenarios,
 )
+from oneleader.modelcheck.proof.search.recovery.extend import is_election_promising
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.verdict import Answer as Verdict
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.compare.check_results import CheckSummary
+from oneleader.tools.compare.proofs import Proofs, Prover
 from oneleader.tools.compare.quorums import Quorum
 from oneleader.tools.compare.result import Assumptions, Comparison, ProofStatus, SizeResult
 from oneleader.tools.compare.sizes import sizes_of
@@ -81,3 +84,12 @@ def of_size(protocol: Protocol, nodes: int, survived: Tolerance, **scale: float)
 def comparison(*sizes: SizeResult, protocol: Protocol = RAFT) -> Comparison:
     given = Assumptions("term <= 2", 0.99, World(), {"election": (0.15, 0.3)}, Plan(trials=100), 1000)
     return Comparison(protocol, given, sizes, 12.3)
+
+
+def prove_sizes(protocol: Protocol, nodes: tuple[int, ...], run: RunContext, *, is_required: bool) -> Proofs:
+    """Return the proofs of a comparison whose checks find no violation."""
+    prover = Prover(protocol, nodes, is_required=is_required)
+    prover.try_stored(run)
+    if not prover.is_finished:
+        prover.search(run, may_infer=is_required or is_election_promising(protocol, run.jobs))
+    return prover.proofs

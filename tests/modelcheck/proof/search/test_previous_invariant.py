@@ -14,12 +14,12 @@ from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant, save_invariant
 from oneleader.modelcheck.proof.trusted.solving import size_solver
-from oneleader.tools.compare.proofs import prove_sizes
 from oneleader.tools.compare.result import PROVED
 from oneleader.tools.report import certificates
 from tests.modelcheck.proof.controls_support import assert_refuted
 from tests.modelcheck.proof.search.counters.specs import MINIMAL, ONE_REQUEST
 from tests.paths import ROOT
+from tests.tools.compare.made import prove_sizes
 
 pytestmark = pytest.mark.slow
 
@@ -121,7 +121,7 @@ def test_proof_on_another_core_has_the_same_result_and_progress():
 
 def test_comparison_uses_the_previous_invariant():
     def compare():
-        return prove_sizes(api.parse(SPEC), (2,), DEFAULT_RUN, is_required=False, is_violated=lambda: False).safety
+        return prove_sizes(api.parse(SPEC), (2,), DEFAULT_RUN, is_required=False).safety
 
     assert compare() == {}
     prove(SPEC)
@@ -166,7 +166,7 @@ def test_previous_invariant_of_a_counter_or_a_lease_replaces_the_search(text, mo
         result = api.prove(api.parse(text), sizes=[3], search_seconds=1800, progress=lines.append)
         results.append((result.answer, any("searching for an inductive" in line for line in lines)))
     assert results == [("proved", True), ("proved", False)]
-    compared = prove_sizes(api.parse(text), (3,), DEFAULT_RUN, is_required=False, is_violated=lambda: False)
+    compared = prove_sizes(api.parse(text), (3,), DEFAULT_RUN, is_required=False)
     assert compared.safety[3].status == PROVED
 
 

@@ -1,0 +1,43 @@
+"""Describe what the record of a comparison says about one size."""
+
+from __future__ import annotations
+
+from oneleader.modelcheck.liveness.models.needs import describe_needs
+from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
+from oneleader.tools.compare.check_results import SafetyScope
+from oneleader.tools.compare.evidence import describe_scope
+from oneleader.tools.compare.number_format import format_crashes
+from oneleader.tools.compare.record import Cells, Record
+from oneleader.tools.compare.result import PROVED
+
+UNDECIDED = "not decided yet"
+
+
+def describe_size(record: Record, cells: Cells) -> str:
+    """Return a line about the fault tolerance and the safety of a size, or an empty string if nothing is known."""
+    tolerance, safety = describe_tolerance(record, cells), describe_safety(record, cells)
+    cluster = describe_cluster(record.request.protocol, cells.sizes)
+    return "" if tolerance == safety == UNDECIDED else f"{cluster}: failures tolerated: {tolerance}; safety: {safety}"
+
+
+def describe_tolerance(_: Record, cells: Cells) -> str:
+    if cells.tolerance is None:
+        return UNDECIDED
+    tolerance = cells.tolerance.tolerance
+    evidence = "" if tolerance.largest is None else f" ({tolerance.evidence})"
+    crashes = format_crashes(tolerance.largest, tolerance.is_exact) + evidence
+    return f"{crashes}, {describe_needs(tolerance.needs)}" if tolerance.needs else crashes
+
+
+def describe_safety(record: Record, cells: Cells) -> str:
+    check, proof, _ = record.judge_safety(cells)
+    if check.answer is Answer.VIOLATED:
+        return "a property is violated"
+    if proof.status == PROVED:
+        return PROVED
+    if check.safety is not None and check.safety != SafetyScope():
+        return describe_scope(check.safety, record.request.assumptions.within)
+    if check.safety is not None or check.answer is Answer.HOLDS:
+        return Answer.HOLDS.value
+    return UNDECIDED if cells.checked is None else Answer.UNKNOWN.value
