@@ -4,6 +4,7 @@ import msgspec
 import pytest
 
 from oneleader.modelcheck.proof.trusted.certificate.recheck import ERRATA
+from oneleader.tools.report import earlier_runs
 from oneleader.tools.report import errata as report_errata
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.verify import parse_report
@@ -76,6 +77,11 @@ def test_rejected_report_names_only_its_erratum(name, word, tmp_path):
     assert (status, [word in construct for construct in list_named(output)]) == (1, [True]), output
     status, output = check_report(html.replace("<body>", "<body><p>Proved.</p>"), tmp_path)
     assert (status, list_named(output)) == (1, [])
+
+
+def test_true_violation_of_stays_holds_although_a_shorter_run_is_found(tmp_path):
+    status, output = check_report(read_report("deposed", V0_7_0), tmp_path)
+    assert (status, earlier_runs.TITLE in " ".join(output.split())) == (0, True), output
 
 
 def test_forged_data_that_no_erratum_concerns_names_none(tmp_path):

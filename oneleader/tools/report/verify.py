@@ -26,7 +26,7 @@ from oneleader.modelcheck.base.rounding import adopt_rounding
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.tools.report import earlier_formulas
+from oneleader.tools.report import earlier_formulas, earlier_runs
 from oneleader.tools.report.changes import build_changes_section, find_built_in_baseline, is_authentic
 from oneleader.tools.report.check_methods import CheckMethod, choose_method
 from oneleader.tools.report.format_1 import convert_quotations
@@ -272,10 +272,15 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
         _adopt_weaker_figures(stored_claims["compared"][1], computed_claims["compared"][1])
     if received.version in earlier_formulas.RELEASES:
         computed_claims = earlier_formulas.quote_as_stored(computed_claims, stored_claims, protocol)
+    own_claims = computed_claims
+    if received.version in earlier_runs.RELEASES:
+        computed_claims = earlier_runs.adopt_run_length(computed_claims, stored_claims, protocol)
     differences = [text for _, text in _list_differences("", stored_claims, computed_claims)]
     unverified = tuple(
         title for name, title in ENGINE_DEPENDENT.items() if getattr(stored, name) != getattr(computed, name)
     )
+    if computed_claims != own_claims:
+        unverified += (earlier_runs.TITLE,)
     if stored.deployment and computed.deployment and stored.deployment.warnings != computed.deployment.warnings:
         unverified += ("the warnings about the configuration",)
     if stored.changes is not None and not is_authentic(stored.changes.baseline):
