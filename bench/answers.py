@@ -3,7 +3,8 @@
     python -m bench.answers [SPEC ...] [--commands COMMAND ...] [--other CHECKOUT] [--disable STRATEGY ...] [--document]
 
 A SPEC is a file, a folder of specs, a built-in spec, a recipe of the manual, `recipes` or `examples`. Each command runs
-with its default options and an empty cache, and is stopped once it has answered.
+with its default options and an empty cache, and is stopped once it has answered. With `--proved`, the cache
+starts with the proof of an earlier version of the spec.
 """
 
 from __future__ import annotations
@@ -64,9 +65,8 @@ class Cell:
     wall_seconds: float
     cpu_seconds: float
 
-    @property
-    def meets_goal(self) -> bool:
-        return bool(self.answer) and self.wall_seconds <= GOAL_SECONDS
+    def meets_goal(self, seconds: float) -> bool:
+        return bool(self.answer) and self.wall_seconds <= seconds
 
     def describe(self) -> str:
         return f"{self.answer or '**none**'}, {self.wall_seconds:.1f} s ({self.cpu_seconds:.0f})"
@@ -103,7 +103,7 @@ def merge_cells(cells: Sequence[Cell]) -> list[Cell]:
     return list({(cell.name, cell.command, cell.variant): cell for cell in cells}.values())
 
 
-def format_table(cells: Sequence[Cell]) -> str:
+def format_table(cells: Sequence[Cell], goal_seconds: float = GOAL_SECONDS) -> str:
     """Return a row for each spec and variant, and a last row that counts the timely answers of this checkout."""
     commands = [command for command in ANSWERS if any(cell.command == command for cell in cells)]
     texts = {(cell.name, cell.variant, cell.command): cell.describe() for cell in cells}
@@ -111,8 +111,9 @@ def format_table(cells: Sequence[Cell]) -> str:
         [f"`{name}` {variant}".rstrip(), *(texts.get((name, variant, command), "-") for command in commands)]
         for name, variant in dict.fromkeys((cell.name, cell.variant) for cell in cells)
     ]
-    columns = [[cell.meets_goal for cell in cells if cell.command == each and not cell.variant] for each in commands]
-    rows.append([f"Within {GOAL_SECONDS:.0f} s", *(f"{sum(column)} of {len(column)}" for column in columns)])
+    own = [cell for cell in cells if not cell.variant]
+    columns = [[cell.meets_goal(goal_seconds) for cell in own if cell.command == each] for each in commands]
+    rows.append([f"Within {goal_seconds:.0f} s", *(f"{sum(column)} of {len(column)}" for column in columns)])
     return markdown_table(("Spec", *(f"`{command}`" for command in commands)), rows)
 
 
@@ -122,7 +123,10 @@ def main() -> int:
     parser.add_argument("specs", nargs="*", default=["recipes", "examples"], metavar="SPEC")
     parser.add_argument("--commands", nargs="+", choices=ANSWERS, default=["check"], help="default: check")
     parser.add_argument("--limit", type=float, default=GOAL_SECONDS, help="seconds for each run; default: %(default)s")
-    parser.add_argument("--other", type=Path, metavar="CHECKOUT", help="also measure this installed checkout")
+    parser.add_argument("--other", type=Path, metavar="CHECKOUT", help="also measure it, with this interpreter")
+    parser.add_argument("--goal", type=float, default=GOAL_SECONDS, help="seconds of a timely answer; default: 60")
+    parser.add_argument("--proved", type=Path, metavar="FILE", help="prove this version of the spec before each run")
+    parser.add_argument("--clauses", type=Path, metavar="FILE", help="the invariant for that proof")
     parser.add_argument("--disable", nargs="+", choices=STRATEGIES, default=[], help="also measure without each")
     parser.add_argument("--save", type=Path, metavar="FILE", help="store the figures, and keep the file's other ones")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="print stored figures without measuring")
@@ -130,24 +134,30 @@ def main() -> int:
     options = parser.parse_args()
     try:
         specs = [] if options.shown else [spec for name in options.specs for spec in iter_specs(name)]
+        proved = options.proved and options.proved.read_text(encoding="utf-8")
     except OSError as error:
         parser.error(str(error))
+    if len(dict(specs)) < len(specs):
+        parser.error("two specs have the same name")
+    proof = ["prove", *(("--clauses", str(options.clauses.resolve()), "--no-search") if options.clauses else ())]
     programs = {"": list(ONELEADER)} | {f"without {name}": build_program(name) for name in options.disable}
     if options.other is not None:
-        programs["in the other checkout"] = [str(options.other.resolve() / ".venv/bin/oneleader")]
+        programs["in the other checkout"] = ["env", f"PYTHONPATH={options.other.resolve()}", *ONELEADER]
     file = options.shown or options.save or (RESULTS / "answers.json" if options.document else None)
     cells = saved.read(file, Cell) if file and (options.shown or file.exists()) else []
     for (name, text), command, variant in product(specs, options.commands, programs):
-        timing = wait_for_answer([*programs[variant], command], text, partial(read_answer, command), options.limit)
+        program, read = programs[variant], partial(read_answer, command)
+        earlier = None if proved is None else ([*program, *proof], proved)
+        timing = wait_for_answer([*program, command], text, read, options.limit, earlier)
         cells = merge_cells([*cells, cell := Cell(name, command, variant, *timing)])
         print(command, name, variant, cell.describe(), file=sys.stderr, flush=True)
         if file:
             saved.write(file, cells)
-    table = f"{format_table(cells)}\nOne run of each command on {describe_machine()}.\n"
+    table = f"{format_table(cells, options.goal)}\nOne run of each command on {describe_machine()}.\n"
     if options.document:
         replace_block(RESULTS / "answers.md", COMMAND, table)
     print(table, end="")
-    return int(not all(cell.variant or cell.meets_goal for cell in cells))
+    return int(not all(cell.variant or cell.meets_goal(options.goal) for cell in cells))
 
 
 if __name__ == "__main__":

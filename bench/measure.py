@@ -115,14 +115,25 @@ class Timing(NamedTuple):
     cpu_seconds: float
 
 
-def wait_for_answer(command: Sequence[str], text: str, read: Callable[[str], str], limit_seconds: float) -> Timing:
+def wait_for_answer(
+    command: Sequence[str],
+    text: str,
+    read: Callable[[str], str],
+    limit_seconds: float,
+    earlier: tuple[Sequence[str], str] | None = None,
+) -> Timing:
     """Run a command on a spec with an empty cache, until `read` finds an answer in a line. Exit if the spec is invalid.
 
+    An `earlier` command first runs on another version of the spec, to fill the cache. It is not timed.
     SIGTERM lets the command collect its children, whose CPU time then counts too.
     """
     with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "my.elect").write_text(text, encoding="utf-8")
         python = {"PYTHONUNBUFFERED": "1", "PYTHONUTF8": "1", "PYTHONPATH": "", "PYTHONDONTWRITEBYTECODE": ""}
+        environment = {**os.environ, **python, "ONELEADER_CACHE": f"{folder}/cache", "ONELEADER_REUSE": "1"}
+        if earlier is not None:
+            Path(folder, "my.elect").write_text(earlier[1], encoding="utf-8")
+            subprocess.run([*earlier[0], "my.elect"], cwd=folder, env=environment, stdout=sys.__stderr__, check=True)
+        Path(folder, "my.elect").write_text(text, encoding="utf-8")
         start = time.perf_counter()
         with subprocess.Popen(
             [*command, "my.elect"],
@@ -131,7 +142,7 @@ def wait_for_answer(command: Sequence[str], text: str, read: Callable[[str], str
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             encoding="utf-8",
-            env={**os.environ, **python, "ONELEADER_CACHE": f"{folder}/cache", "ONELEADER_REUSE": "1"},
+            env=environment,
         ) as process:
             assert process.stdout is not None
             lines, output = tee(process.stdout)

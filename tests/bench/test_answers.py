@@ -30,9 +30,17 @@ def test_output_after_the_limit_is_not_an_answer():
     assert wait_for_answer([sys.executable, "-c", program], "", str.strip, 0.3).answer == ""
 
 
+def test_earlier_command_shares_the_cache_and_has_its_own_spec():
+    cache = "import os, pathlib; cache, spec = map(pathlib.Path, (os.environ['ONELEADER_CACHE'], 'my.elect'))"
+    store, show = f"{cache}; cache.write_text(spec.read_text())", f"{cache}; print(cache.read_text(), spec.read_text())"
+    earlier = [sys.executable, "-c", store], "proved"
+    assert wait_for_answer([sys.executable, "-c", show], "edited", str.strip, 600, earlier).answer == "proved edited"
+
+
 def test_new_measurement_replaces_only_its_own_cell():
     old, late, new = (
         Cell(name, "check", "", "holds", seconds, 0) for name, seconds in (("a", 70), ("b", 61), ("a", 5))
     )
     assert merge_cells([old, late, new]) == [new, late]
     assert "1 of 2" in format_table([new, late])
+    assert "0 of 2" in format_table([new, late], 4)
