@@ -6,7 +6,11 @@ from oneleader.modelcheck.liveness.models.needs import describe_needs, merge_nee
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.tools.compare.number_format import format_count, format_rough_availability, format_size
 from oneleader.tools.compare.result import PROVED, Comparison, SizeResult
+from oneleader.tools.compare.unaided import list_forbidden_inputs, list_input_needs, withhold_inputs
 from oneleader.tools.compare.zones import Placement
+
+RECOMMENDATION = "Recommendation: "
+UNKNOWN_WITHOUT_INPUTS = "It is unknown which failures are tolerated without inputs."
 
 
 def describe_safety(size: SizeResult) -> str:
@@ -24,14 +28,33 @@ def recommend(comparison: Comparison) -> str:
         return ""
     if any(size.explored.answer is Answer.VIOLATED or size.tolerance.split_brain for size in sizes):
         return ""
-    if len(comparison.placements) > 1:
-        advice = _recommend_placement(comparison)
-    else:
-        advice = _recommend_size(comparison) if len(sizes) > 1 else ""
-    if advice and any(size.tolerance.tested_states for size in sizes):
+    advice, unaided = _choose(comparison), withhold_inputs(comparison)
+    if not advice:
+        return ""
+    if unaided is not None:
+        advice = _recommend_without_inputs(comparison, unaided, advice)
+    if any(size.tolerance.tested_states for size in sizes):
         advice += " This relies on tests of random states."
-    condition = describe_condition(comparison)
-    return f"{advice} A leader can be elected {condition}." if advice and condition else advice
+    condition = describe_condition(unaided or comparison)
+    return f"{advice} A leader can be elected {condition}." if condition else advice
+
+
+def _choose(comparison: Comparison) -> str:
+    if len(comparison.placements) > 1:
+        return _recommend_placement(comparison)
+    return _recommend_size(comparison) if len(comparison.of_sizes) > 1 else ""
+
+
+def _recommend_without_inputs(comparison: Comparison, unaided: Comparison, aided_advice: str) -> str:
+    """Return the advice without inputs, followed by the other advice unless the spec rules out their help."""
+    advice = _choose(unaided) if all(size.tolerance.is_exact for size in unaided.of_sizes) else ""
+    if advice == aided_advice:
+        return advice
+    parts = [f"{advice} This counts no election that needs an input." if advice else UNKNOWN_WITHOUT_INPUTS]
+    if aided_advice.startswith(RECOMMENDATION) and not list_forbidden_inputs(comparison):
+        calls = " and ".join(need.describe_aids() for need in list_input_needs(comparison))
+        parts.append(f"If {calls}, {aided_advice.removeprefix(RECOMMENDATION)}")
+    return " ".join(parts)
 
 
 def describe_condition(comparison: Comparison) -> str:
@@ -52,7 +75,7 @@ def _recommend_size(comparison: Comparison) -> str:
             remarks.append(f"{name} tolerate no more failures than {best.nodes}.")
     if not choices:
         return "None of these sizes tolerates the failure of an arbitrary node."
-    return " ".join((f"Recommendation: use {', or '.join(choices)}.", *remarks))
+    return " ".join((f"{RECOMMENDATION}use {', or '.join(choices)}.", *remarks))
 
 
 def _recommend_placement(comparison: Comparison) -> str:
@@ -68,7 +91,7 @@ def _recommend_placement(comparison: Comparison) -> str:
             )
             best = tolerated
     if choices:
-        return f"Recommendation: use zones {', or '.join(choices)}."
+        return f"{RECOMMENDATION}use zones {', or '.join(choices)}."
     most_available = max(comparison.placements, key=lambda placement: placement.availability.least)
     return (
         "None of these placements tolerates the loss and the isolation of every zone. The most available one is "

@@ -10,6 +10,7 @@ from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.number_format import partition
 from oneleader.tools.compare.result import Comparison, SizeResult
+from oneleader.tools.compare.unaided import withhold_inputs
 from oneleader.tools.tune.estimates import Estimate
 
 Cell = str | int | float | None
@@ -17,7 +18,8 @@ Cell = str | int | float | None
 
 def comparison_to_csv(comparison: Comparison) -> str:
     """Return the CSV text. Times are in seconds, fractions are in [0, 1], and unknown or infinite values are empty."""
-    rows = [_build_row(comparison.protocol, size) for size in comparison.of_sizes]
+    pairs = zip(comparison.of_sizes, (withhold_inputs(comparison) or comparison).of_sizes, strict=True)
+    rows = [_build_row(comparison.protocol, size) | _build_unaided_cells(unaided) for size, unaided in pairs]
     text = io.StringIO()
     writer = csv.DictWriter(text, list(rows[0]), lineterminator="\n")
     writer.writeheader()
@@ -59,6 +61,14 @@ def _build_row(protocol: Protocol, result: SizeResult) -> dict[str, Cell]:
         "tolerance_evidence": result.tolerance.evidence,
         "crashes_survived_tested": result.tolerance.largest if is_tested else None,
         "availability_tested": result.availability.least if is_tested else None,
+    }
+
+
+def _build_unaided_cells(result: SizeResult) -> dict[str, Cell]:
+    """Return the figures without inputs, which count tests too."""
+    return {
+        "crashes_survived_without_inputs": result.tolerance.largest,
+        "availability_without_inputs": result.availability.least,
     }
 
 

@@ -6,6 +6,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 from msgspec import UNSET, UnsetType
+from msgspec.structs import replace
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult
 from oneleader.modelcheck.render.json_parts import (
@@ -32,6 +33,7 @@ from oneleader.tools.compare.quorums import Quorum
 from oneleader.tools.compare.result import Assumptions, Comparison, SizeResult
 from oneleader.tools.compare.tolerance import Tolerance
 from oneleader.tools.compare.trials import Elections
+from oneleader.tools.compare.unaided import withhold_inputs
 from oneleader.tools.compare.write_latency import Writes
 from oneleader.tools.compare.zones import Placement
 from oneleader.tools.given import convert_for_json
@@ -147,6 +149,15 @@ class TestedPart(Part):
     availability: AvailabilityPart
 
 
+class UnaidedPart(Part):
+    """The figures of a size if no input is called after a failure. They are present if any size needs an input."""
+
+    crashes: CrashesPart
+    partitions: PartitionsPart
+    availability: AvailabilityPart
+    tested: TestedPart | UnsetType = UNSET
+
+
 class SafetyPart(Part):
     """The runs in which a search has shown that the safety properties hold."""
 
@@ -247,6 +258,7 @@ class SizePart(Part):
         ),
     ]
     tested: TestedPart | UnsetType = UNSET
+    without_inputs: UnaidedPart | UnsetType = UNSET
 
 
 class ZonePart(Part):
@@ -272,6 +284,9 @@ class PlacementPart(Part):
     ]
     tested: Annotated[
         PlacementPart | UnsetType, with_description("The same figures if tests of random states count too.")
+    ] = UNSET
+    without_inputs: Annotated[
+        PlacementPart | UnsetType, with_description("The same figures if no input is called after a failure.")
     ] = UNSET
 
 
@@ -309,6 +324,17 @@ class ComparisonFile(Part):
 
 def comparison_to_json(comparison: Comparison, exit_status: int) -> dict[str, Any]:
     """Convert a comparison to plain values for `json.dumps`. Infinite values become null."""
+    sizes = [_convert_size(size) for size in comparison.of_sizes]
+    placements = [_convert_placement(placement) for placement in comparison.placements]
+    if (unaided := withhold_inputs(comparison)) is not None:
+        sizes = [
+            replace(part, without_inputs=_convert_unaided(size))
+            for part, size in zip(sizes, unaided.of_sizes, strict=True)
+        ]
+        placements = [
+            replace(part, without_inputs=_convert_placement(placement))
+            for part, placement in zip(placements, unaided.placements, strict=True)
+        ]
     return to_builtins(
         ComparisonFile(
             format="oneleader-compare",
@@ -318,11 +344,11 @@ def comparison_to_json(comparison: Comparison, exit_status: int) -> dict[str, An
             exit_status=exit_status,
             seconds=round(comparison.seconds, 3),
             assumptions=_convert_assumptions(comparison.assumptions),
-            sizes=[_convert_size(size) for size in comparison.of_sizes],
+            sizes=sizes,
             words=list(build_commentary(comparison)),
             recommendation=recommend(comparison) or None,
             any_number=comparison.any_number_goal,
-            placements=[_convert_placement(placement) for placement in comparison.placements],
+            placements=placements,
             assume=convert_assumed(comparison.protocol),
         )
     )
@@ -404,6 +430,11 @@ def _convert_size(result: SizeResult) -> SizePart:
         evidence=result.tolerance.evidence,
         tested=_convert_tested(result) if result.tolerance.tested_states else UNSET,
     )
+
+
+def _convert_unaided(result: SizeResult) -> UnaidedPart:
+    part = _convert_size(result)
+    return UnaidedPart(part.crashes, part.partitions, part.availability, part.tested)
 
 
 def _convert_tested(result: SizeResult) -> TestedPart:

@@ -30,6 +30,7 @@ from oneleader.tools.compare.number_format import (
 )
 from oneleader.tools.compare.result import Comparison, SizeResult
 from oneleader.tools.compare.trials import Elections, IdleStatistics
+from oneleader.tools.compare.unaided import WITHOUT_INPUTS, withhold_inputs
 from oneleader.tools.compare.write_latency import Writes
 from oneleader.tools.tune.estimates import Estimate
 from oneleader.tools.uncalled_inputs import describe_uncalled_inputs
@@ -77,17 +78,25 @@ def list_rows(comparison: Comparison) -> Sequence[Line]:
     assumptions = comparison.assumptions
     has_tests = any(size.tolerance.tested_states for size in comparison.of_sizes)
     timed = "time", format_time
+    unaided = withhold_inputs(comparison)
+
+    def pair(title: str, figure: Callable[[SizeResult], str]) -> Iterator[Line]:
+        yield Line(title, figure)
+        if unaided is not None:
+            sizes = {size.nodes: size for size in unaided.of_sizes}
+            yield Line(WITHOUT_INPUTS, lambda size: figure(sizes[size.nodes]))
+
     return (
         Line("smallest quorum", lambda size: _format_count(size.quorum.smallest if size.quorum else None)),
-        Line("crashes tolerated", lambda size: format_crashes(size.tolerance.largest, size.tolerance.is_exact)),
+        *pair("crashes tolerated", lambda size: format_crashes(size.tolerance.largest, size.tolerance.is_exact)),
         *(
             _build_process_type_row(kind.name)
             for kind in comparison.protocol.kinds
             if len(comparison.protocol.kinds) > 1
         ),
-        Line("partitions tolerated", _format_tolerated_partitions),
+        *pair("partitions tolerated", _format_tolerated_partitions),
         *([Line("  evidence", lambda size: size.tolerance.evidence)] if has_tests else []),
-        Line(
+        *pair(
             f"availability (node uptime {100 * assumptions.each:.10g} %)",
             lambda size: format_availability(size.availability),
         ),

@@ -26,6 +26,7 @@ from oneleader.tools.compare.number_format import (
     join_words,
 )
 from oneleader.tools.compare.result import Comparison, SizeResult
+from oneleader.tools.compare.unaided import list_forbidden_inputs
 from oneleader.tools.given import describe_given_values
 from oneleader.tools.tune.estimates import Estimate
 
@@ -53,6 +54,10 @@ def list_warnings(comparison: Comparison) -> list[str]:
         unmeasured.setdefault(size.problem, []).append(format_size(comparison.protocol, size))
     return [
         *(line for size in comparison.of_sizes for line in _list_size_warnings(comparison.protocol, size)),
+        *(
+            f"The spec says `without input {name}`, so do not rely on the figures that need this input"
+            for name in list_forbidden_inputs(comparison)
+        ),
         *(
             f"{join_words(sizes)}: failover and message load were not measured: {problem}"
             for problem, sizes in unmeasured.items()

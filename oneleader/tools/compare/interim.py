@@ -27,7 +27,10 @@ def describe_tolerance(_: Record, cells: Cells) -> str:
     tolerance = cells.tolerance.tolerance
     evidence = "" if tolerance.largest is None else f" ({tolerance.evidence})"
     crashes = format_crashes(tolerance.largest, tolerance.is_exact) + evidence
-    return f"{crashes}, {describe_needs(tolerance.needs)}" if tolerance.needs else crashes
+    crashes += f", {describe_needs(tolerance.needs)}" if tolerance.needs else ""
+    if (unaided := tolerance.without_inputs()) != tolerance:
+        crashes += f"; without inputs: {format_crashes(unaided.largest, unaided.is_exact)}"
+    return crashes
 
 
 def describe_safety(record: Record, cells: Cells) -> str:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from oneleader.tools.compare.number_format import UNKNOWN, format_crashes, format_size
 from oneleader.tools.compare.result import Comparison, SizeResult
+from oneleader.tools.compare.unaided import withhold_inputs
 from oneleader.tools.tune.estimates import Estimate
 
 if TYPE_CHECKING:
@@ -35,7 +36,9 @@ def render_figure(comparison: Comparison, form: str) -> bytes:
         canvas = Figure(figsize=FIGURE_INCHES, layout="constrained")
         axes: list[Axes] = list(canvas.subplots(2, 3).flat)
         inputs = comparison.assumptions
-        canvas.suptitle(f"{comparison.protocol.title}: fault tolerance and cost by cluster size")
+        canvas.suptitle(
+            f"{comparison.protocol.title}: fault tolerance and cost by cluster size{_describe_inputs(comparison)}"
+        )
         _plot_crashes(axes[0], comparison)
         _plot_unavailability(axes[1], comparison)
         _plot_failover(axes[2], comparison)
@@ -50,6 +53,14 @@ def render_figure(comparison: Comparison, form: str) -> bytes:
         buffer = io.BytesIO()
         canvas.savefig(buffer, format=form, dpi=150, metadata={"Date": None} if form == "svg" else {"Software": None})
     return buffer.getvalue()
+
+
+def _describe_inputs(comparison: Comparison) -> str:
+    """Return a second line for the title if a plotted figure needs an input."""
+    if (unaided := withhold_inputs(comparison)) is None:
+        return ""
+    crashes = (format_crashes(size.tolerance.largest, size.tolerance.is_exact) for size in unaided.of_sizes)
+    return f"\nThe figures need inputs. Crashes tolerated without any: {', '.join(crashes)}"
 
 
 def _plot_crashes(axes: Axes, comparison: Comparison) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import math
 import textwrap
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 
 from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
@@ -27,6 +28,7 @@ from oneleader.tools.compare.number_format import (
 )
 from oneleader.tools.compare.result import Comparison, ProofStatus, SizeResult
 from oneleader.tools.compare.trials import Elections
+from oneleader.tools.compare.unaided import WITHOUT_INPUTS, list_forbidden_inputs, list_input_needs, withhold_inputs
 from oneleader.tools.compare.zones import Layout, Placement, Zone
 from oneleader.tools.uncalled_inputs import describe_uncalled_inputs
 
@@ -41,11 +43,12 @@ TOLERATED = "tolerated"
 
 @immutable
 class Column:
-    """A placement, or a cluster size whose nodes are all in one place."""
+    """A placement, or a cluster size whose nodes are all in one place. `unaided` has its figures without inputs."""
 
     title: str
     size: SizeResult
     placement: Placement | None
+    unaided: Column | None = None
 
     @property
     def availability(self) -> str:
@@ -64,7 +67,10 @@ def _list_columns(comparison: Comparison) -> list[Column]:
     """Return a column for each size that has no placement, and one for each placement."""
     placed = [Column(f"zones {each.layout}", comparison.get_size(each), each) for each in comparison.placements]
     unplaced = [size for size in comparison.of_sizes if all(column.size is not size for column in placed)]
-    return [*(Column(format_size(comparison.protocol, size), size, None) for size in unplaced), *placed]
+    columns = [*(Column(format_size(comparison.protocol, size), size, None) for size in unplaced), *placed]
+    if (unaided := withhold_inputs(comparison)) is None:
+        return columns
+    return [replace(column, unaided=other) for column, other in zip(columns, _list_columns(unaided), strict=True)]
 
 
 def format_tolerance(comparison: Comparison, table_width: int | None = None) -> Iterator[str]:
@@ -74,24 +80,36 @@ def format_tolerance(comparison: Comparison, table_width: int | None = None) -> 
     def format_row(title: str, cell: Callable[[Column], str], evidence: str) -> str:
         return _format_row(comparison, title, cell, evidence, table_width)
 
-    tolerance = describe_tolerance_evidence(comparison)
-    if condition := describe_condition(comparison):
-        tolerance += f", {condition}"
+    def format_rows(title: str, cell: Callable[[Column], str], evidence: str, condition: str = "") -> Iterator[str]:
+        """Yield a figure with and without inputs. The second comes first if the spec rules out their help."""
+
+        def format_unaided(column: Column) -> str:
+            return cell(column.unaided or column)
+
+        if list_forbidden_inputs(comparison):
+            yield format_row(title, format_unaided, f"{evidence}, without inputs")
+            yield format_row("  with inputs", cell, condition or "if they are called after the failure")
+        else:
+            yield format_row(title, cell, ", ".join(filter(None, (evidence, condition))))
+            if list_input_needs(comparison):
+                yield format_row(WITHOUT_INPUTS, format_unaided, "if none is called after the failure")
+
+    tolerance = describe_tolerance_evidence(comparison), describe_condition(comparison)
     uptime = f"assuming {100 * assumptions.each:.10g} % node uptime"
     yield format_row(comparison.protocol.title, lambda column: column.title, "evidence")
     yield format_row("quorum", _format_quorum, "from the spec")
-    yield format_row(
+    yield from format_rows(
         "failures tolerated",
         lambda column: format_crashes(column.size.tolerance.largest, column.size.tolerance.is_exact),
-        tolerance,
+        *tolerance,
     )
     if comparison.placements:
-        yield format_row("one zone can be down", lambda column: _count_zones(column, _describe_loss), tolerance)
-        yield format_row("  or cut off", lambda column: _count_zones(column, _describe_isolation), tolerance)
+        yield from format_rows("one zone can be down", lambda column: _count_zones(column, _describe_loss), *tolerance)
+        yield from format_rows("  or cut off", lambda column: _count_zones(column, _describe_isolation), *tolerance)
         uptime += f", {100 * comparison.placements[0].layout.uptime:.10g} % per zone"
     safety = describe_safety_evidence(comparison)
     yield format_row("safety", lambda column: describe_safety(column.size), safety)
-    yield format_row("availability", lambda column: column.availability, uptime)
+    yield from format_rows("availability", lambda column: column.availability, uptime)
     if comparison.placements:
         yield format_row(
             "write latency, mean", lambda column: _format_writes(column, min), "simulated, best leader zone"
@@ -141,7 +159,10 @@ def _format_row(
 ) -> str:
     """Format a row. Evidence that exceeds `width` is wrapped in its column, or else below the figures."""
     columns, name = _list_columns(comparison), comparison.protocol.title
-    widths = [max(MIN_COLUMN_WIDTH, len(column.title), len(column.availability)) for column in columns]
+    widths = [
+        max(MIN_COLUMN_WIDTH, len(column.title), len(column.availability), len((column.unaided or column).availability))
+        for column in columns
+    ]
     cells = [cell(column).rjust(own) for column, own in zip(columns, widths, strict=True)]
     title_width = max(TITLE_WIDTH, len(name))
     figures = "  ".join((title.ljust(title_width), *cells, " "))
@@ -235,8 +256,17 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
     yield "Use --verbose for partitions, message counts and confidence intervals."
 
 
+def format_placements(comparison: Comparison, width: int) -> Iterator[str]:
+    """Yield the results for each zone of each placement, for the verbose output."""
+    unaided = withhold_inputs(comparison) or comparison
+    for placement, other in zip(comparison.placements, unaided.placements, strict=True):
+        yield from ("", *format_placement(placement, width))
+        if other != placement:
+            yield from ("", "Without inputs:", *format_placement(other, width))
+
+
 def format_placement(placement: Placement, width: int) -> Iterator[str]:
-    """Yield the results for each zone of a placement, for the verbose output."""
+    """Yield the results for each zone of a placement."""
     layout, zones = placement.layout, placement.zones
     table = [
         [f"zones {layout}", *(f"zone {number}" for number in range(1, len(zones) + 1))],

@@ -18,7 +18,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     iter_crash_scenarios,
     iter_partition_scenarios,
 )
-from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
+from oneleader.modelcheck.liveness.models.needs import Need, describe_needs, merge_needs
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -68,6 +68,10 @@ class Tolerance:
         """Return what is known about every reachable state."""
         return Tolerance(tuple(map(discount_test, self.crashes)), tuple(map(discount_test, self.partitions)))
 
+    def without_inputs(self) -> Tolerance:
+        """Return what is tolerated if the application calls no input after the failure."""
+        return Tolerance(tuple(map(_discount_inputs, self.crashes)), tuple(map(_discount_inputs, self.partitions)))
+
     @property
     def keeps(self) -> bool:
         """Whether some scenario with at most `largest` crashes has states in which only the current leader can lead."""
@@ -103,6 +107,14 @@ class Tolerance:
 def discount_test(result: ScenarioResult) -> ScenarioResult:
     """Return a result that is only tested as unknown, for the outputs that promise an answer for every state."""
     return replace(result, answer=Answer.UNKNOWN, winners=(), needs=(), is_tested=False) if result.is_tested else result
+
+
+def _discount_inputs(result: ScenarioResult) -> ScenarioResult:
+    if not (needs := [need for need in result.needs if need.inputs]):
+        return result
+    answer = Answer.DOES_NOT if any(need.is_certain for need in needs) else Answer.UNKNOWN
+    reason = f"a leader can be elected {describe_needs(needs)}"
+    return ScenarioResult(result.scenario, answer, (), result.states, result.seconds, reason)
 
 
 def evaluate_tolerance(

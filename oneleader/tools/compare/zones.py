@@ -79,28 +79,47 @@ def analyze_placement(
     model: Model, tolerance: Tolerance, layout: Layout, node_uptime: float, world: World, samples: int, seed: int
 ) -> Placement:
     """Evaluate a layout for a spec with one process type. The zones receive the nodes in order."""
-    protocol, names = model.protocol, model.names[0]
-    groups = [frozenset(names[start:end]) for start, end in pairwise(accumulate(layout.counts, initial=0))]
-    crashes = {describe_group(protocol, result.scenario.down): result for result in tolerance.crashes}
-    partitions = {_sort_shapes(model, result.scenario.sides): result for result in tolerance.partitions}
     round_trips = layout.compute_round_trips()
 
-    def analyze_zone(group: frozenset[Name]) -> Zone:
+    def sample(group: frozenset[Name]) -> Writes | None:
+        leaders = sorted(name.number for name in group)
+        return sample_writes(model, world.delay, world.store, samples, seed, leaders, lambda a, b: round_trips[a][b])
+
+    writes = [sample(group) for group in _group_nodes(model, layout)]
+    return Placement(layout, *_judge_zones(model, tolerance, layout, node_uptime, writes))
+
+
+def apply_tolerance(placement: Placement, model: Model, tolerance: Tolerance, node_uptime: float) -> Placement:
+    """Return a placement with other results for its fault scenarios."""
+    writes = [zone.writes for zone in placement.zones]
+    zones, availability = _judge_zones(model, tolerance, placement.layout, node_uptime, writes)
+    return replace(placement, zones=zones, availability=availability)
+
+
+def _group_nodes(model: Model, layout: Layout) -> list[frozenset[Name]]:
+    return [frozenset(model.names[0][start:end]) for start, end in pairwise(accumulate(layout.counts, initial=0))]
+
+
+def _judge_zones(
+    model: Model, tolerance: Tolerance, layout: Layout, node_uptime: float, writes: Sequence[Writes | None]
+) -> tuple[tuple[Zone, ...], Availability]:
+    protocol, names, groups = model.protocol, model.names[0], _group_nodes(model, layout)
+    crashes = {describe_group(protocol, result.scenario.down): result for result in tolerance.crashes}
+    partitions = {_sort_shapes(model, result.scenario.sides): result for result in tolerance.partitions}
+
+    def judge_zone(group: frozenset[Name], own_writes: Writes | None) -> Zone:
         others = frozenset(names) - group
         isolation = partitions[_sort_shapes(model, (group, others))]
         winners = {describe_group(protocol, isolation.scenario.sides[index]) for index in isolation.winners}
-        leaders = sorted(name.number for name in group)
-        writes = sample_writes(model, world.delay, world.store, samples, seed, leaders, lambda a, b: round_trips[a][b])
         leads_alone = bool(winners) and describe_group(protocol, others) not in winners
-        return Zone(len(group), crashes[describe_group(protocol, group)], isolation, writes, leads_alone)
+        return Zone(len(group), crashes[describe_group(protocol, group)], isolation, own_writes, leads_alone)
 
-    zones = tuple(map(analyze_zone, groups))
     outcomes = []
     for flags in product((False, True), repeat=len(names)):
         down = frozenset(name for name, is_down in zip(names, flags, strict=True) if is_down)
         probability = prod(_probability(len(group), len(group & down), node_uptime, layout.uptime) for group in groups)
         outcomes.append((probability, crashes[describe_group(protocol, down)]))
-    return Placement(layout, zones, sum_availability(outcomes))
+    return tuple(map(judge_zone, groups, writes)), sum_availability(outcomes)
 
 
 def _sort_shapes(model: Model, sides: Sequence[frozenset[Name]]) -> tuple[str, ...]:

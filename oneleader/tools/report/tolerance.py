@@ -107,11 +107,16 @@ def _describe_crashes(columns: Sequence[Tolerance | None], bounds: str) -> Itera
             return state("evidence.bounded", bounds=bounds)
         return state(f"evidence.{tolerance.evidence}")
 
-    unknown = state("tolerance.unknown")
-    figures = (unknown if result is None else format_crashes(result.largest, result.is_exact) for result in columns)
-    yield ToleranceRow(title=state("tolerance.crashes"), cells=tuple(figures))
+    def count_crashes(title: str, results: Sequence[Tolerance | None]) -> ToleranceRow:
+        unknown = state("tolerance.unknown")
+        figures = (unknown if result is None else format_crashes(result.largest, result.is_exact) for result in results)
+        return ToleranceRow(title=state(title), cells=tuple(figures))
+
+    yield count_crashes("tolerance.crashes", columns)
     cells = tuple(state("evidence.none") if result is None else name_evidence(result) for result in columns)
     yield ToleranceRow(title=state("tolerance.evidence"), cells=cells)
+    if (unaided := [result and result.without_inputs() for result in columns]) != list(columns):
+        yield count_crashes("tolerance.crashes_without_inputs", unaided)
 
 
 def tabulate_clusters(evidence: Evidence, clusters: Sequence[Cluster]) -> ToleranceSection | None:

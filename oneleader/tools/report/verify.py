@@ -221,7 +221,8 @@ def compare_reports(received: ReceivedReport, made: Report, protocol: Protocol) 
     if faults := tuple(_list_omitted_conditions(made, received.wording)) or find_evident_faults(received):
         return VerificationResult(faults, ())
     if received.report.tolerance is not None and made.tolerance is not None:
-        tolerance = restrict_tolerance(received.report.tolerance, made.tolerance, protocol)
+        computed = received.wording.restrict(made.tolerance) if _is_released(received) else made.tolerance
+        tolerance = restrict_tolerance(received.report.tolerance, computed, protocol)
         made = msgspec.structs.replace(made, tolerance=tolerance)
     try:
         if is_this_build(received.report.made_by):

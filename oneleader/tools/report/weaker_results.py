@@ -19,7 +19,7 @@ from oneleader.tools.report.model import CheckSection, ExplorationRow, Report, T
 from oneleader.tools.report.properties import LIVENESS_KIND_NAMES
 
 EVIDENCE_ORDER = ("evidence.none", "evidence.tested", "evidence.bounded", "evidence.checked", "evidence.proved")
-SEARCHED_ROWS = ("tolerance.crashes", "tolerance.evidence")
+SEARCHED_ROWS = ("tolerance.crashes", "tolerance.evidence", "tolerance.crashes_without_inputs")
 CERTAINTY = re.compile(r'"kind":"condition\.(assuming|only_if)"')
 LIMIT = re.compile(r"(?<=<= )[0-9]+")
 

@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from oneleader.tools.report.model import FIRST_FORMAT_WITH_WORDING, FORMAT, Fact, Part, Statement, Text
+from oneleader.tools.report.model import FIRST_FORMAT_WITH_WORDING, FORMAT, Fact, Part, Statement, Text, ToleranceRow
 
 T = TypeVar("T")
 
@@ -74,7 +74,7 @@ class Wording(Part, frozen=True):
         return result  # type: ignore[no-any-return]
 
     def _has_phrase(self, part: object) -> bool:
-        text = part.text if isinstance(part, Fact) else part
+        text = part.text if isinstance(part, Fact) else part.title if isinstance(part, ToleranceRow) else part
         return not isinstance(text, Statement) or text.kind in self.phrases
 
 
