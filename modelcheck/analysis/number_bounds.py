@@ -206,6 +206,19 @@ def list_inferred_bounds(protocol: Protocol, row: ir.Row) -> tuple[ir.Bound, ...
     return tuple(ir.Bound(*place, min(own.inputs[place] for own in caps)) for place in places)
 
 
+def find_untried_numbers(model: Instance) -> dict[str, int]:
+    """Return for each argument the largest literal that it meets, if its inferred bound is too low to reach that."""
+    caps, numbers = model.caps, {}
+    for place, parameter in find_nat_parameters(model.protocol).items():
+        if place in caps.inputs and place not in caps.declared:
+            inlined = inline_all_definitions(model.protocol)
+            uses = find_uses(inlined, parameter, caps.declared, (inlined.properties, inlined.leader))
+            largest = max((int(other.value) for other in uses.compared if isinstance(other, ir.Constant)), default=0)
+            if largest > caps.inputs[place] and caps.declared.keys().isdisjoint(uses.variables):
+                numbers[place[1]] = largest
+    return numbers
+
+
 def find_restrictive_input_caps(model: Instance, claim: ir.Property, raised_by: int) -> dict[tuple[str, str], int]:
     """Return the bounds of the arguments for which a larger value may do something that no smaller one does.
 

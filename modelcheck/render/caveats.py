@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from oneleader.modelcheck.analysis.number_bounds import find_untried_numbers
 from oneleader.modelcheck.base.outcome import bound_omission_probability, describe_probability
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_network_assumption
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, LeadsToResult, RecoversResult, StaysResult
@@ -111,6 +112,8 @@ def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -
     yield Fact("other cluster sizes")
     if is_bounded:
         yield Fact("runs that exceed the bounds")
+    for name, number in find_untried_numbers(explorations[0].model).items():
+        yield Fact(f"{name} near {number}, although the spec tests that number (add `{name} <= {number + 1}`)")
     if omitted := _list_omitted_faults(verdicts[0].protocol, explorations):
         yield Fact(f"{join_words(omitted)}, which the spec declares but these checks exclude")
     if unrun_count and not any(exploration.answer is Answer.VIOLATED for exploration in explorations):

@@ -112,6 +112,14 @@ def test_run_to_a_number_that_only_the_goal_names_can_be_replayed(run, tmp_path)
     assert run("replay", body, "run.json") == HOLDS
 
 
+@pytest.mark.parametrize(("bounds", "status"), [("", HOLDS), ("put.x <= 601", VIOLATED)])
+def test_verdict_names_the_bound_that_an_untried_number_needs(run, tmp_path, bounds, status):
+    body = "    lag: nat = 0\ninput put(x: nat): lag := x\naction stand if lag < 3: ok := true\n"
+    assert run("check", f"{body}safety fresh: lag + 1 < 600\n", "--engine", "python", bounds=bounds) == status
+    output = " ".join(run_cli("check", "p.elect", "--engine", "python", cwd=tmp_path).stdout.split())
+    assert ("`put.x <= 601`" in output) == (status == HOLDS)
+
+
 @pytest.mark.parametrize("faults", ["restart", "crash"], ids=["compiled", "reference"])
 def test_compare_finds_dead_end_despite_unrelated_input(tmp_path, faults):
     (tmp_path / "p.elect").write_text(f"""protocol p
