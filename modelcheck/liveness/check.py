@@ -133,6 +133,11 @@ def liveness_properties(model: Model) -> list[Property]:
     ]
 
 
+def list_timely_properties(model: Model) -> list[Property]:
+    """Return the selected properties that timely runs can test."""
+    return [claim for claim in liveness_properties(model) if claim.kind is not PropertyKind.LEADS_TO]
+
+
 def can_use_second_process(limits: Limits) -> bool:
     """Return whether work may run out of order on another core.
 

@@ -80,7 +80,7 @@ def _make_local_reader(
     return read
 
 
-def _execute(statements: tuple[ir.Statement, ...], run: HandlerExecution, point: int) -> None:
+def execute(statements: tuple[ir.Statement, ...], run: HandlerExecution, point: int) -> None:
     """Execute statements that belong to the coverage point `point`."""
     for statement in statements:
         match statement:
@@ -89,7 +89,7 @@ def _execute(statements: tuple[ir.Statement, ...], run: HandlerExecution, point:
                     if arm.condition is None or evaluate(arm.condition, run.scope):
                         # Entering an arm also covers the block that contains the `if`.
                         run.taken |= {point, arm.point}
-                        _execute(arm.body, run, arm.point)
+                        execute(arm.body, run, arm.point)
                         break
                 continue
             case ir.Assign():
@@ -115,7 +115,7 @@ def _execute(statements: tuple[ir.Statement, ...], run: HandlerExecution, point:
             case ir.For():
                 for element in sorted(evaluate(statement.domain, run.scope)):
                     run.locals[statement.variable.identity] = element
-                    _execute(statement.body, run, point)
+                    execute(statement.body, run, point)
                 continue
             case ir.Call():
                 procedure = run.model.procedures[statement.procedure]
@@ -126,7 +126,7 @@ def _execute(statements: tuple[ir.Statement, ...], run: HandlerExecution, point:
                             f"{parameter.name} = {argument} is outside the range of {parameter.type}", statement.span
                         )
                     run.locals[parameter.identity] = argument
-                _execute(procedure.body, run, point)
+                execute(procedure.body, run, point)
                 continue
             case ir.Pass():
                 pass
@@ -211,7 +211,7 @@ def run_handlers(
             if handler.guard is None or evaluate(handler.guard, run.scope):
                 if handler.waits:
                     return EventEffect(process, (), frozenset())
-                _execute(handler.body, run, handler.point)
+                execute(handler.body, run, handler.point)
                 return EventEffect(run.result(), tuple(run.sent), frozenset(run.taken))
         except StepError as failed:
             return EventEffect(None, tuple(run.sent), frozenset(run.taken), failed.failure)

@@ -121,6 +121,7 @@ FOR_EVER = "the following steps repeat forever:"
 """The heading shown before the loop of a lasso."""
 CALM = "faults stop here, and the time limit starts:"
 """The heading shown before the fault-free suffix of a trace."""
+NO_RECOVERY = "no recovery after this step"
 ARBITRARY = "a state that satisfies the invariant, not necessarily reachable"
 FAULTS = frozenset({step.name for step in environment.FAULTS.values()} | {environment.LOSS.name})
 
@@ -185,6 +186,8 @@ def describe_trace(trace: Trace) -> TraceDescription:
             tick_scene = describe_trace_step(trace, number, state, successor)
             scenes.append(replace(tick_scene, title=describe_elapsed_time(model, ticks), ticks=ticks))
             ticks = 0
+        if trace.violation is not None and number == trace.violation.critical_step and not ticks and scenes:
+            scenes[-1] = replace(scenes[-1], notes=(*scenes[-1].notes, Note(NO_RECOVERY, Tone.FAILS)))
         state = successor.state or state
     return TraceDescription(
         format_title(model), names, start_scene(trace), tuple(scenes), _describe_ending(trace), trace.loop, trace.calm
@@ -413,7 +416,9 @@ def _describe_ending(trace: Trace) -> Conclusion:
         # A standard property is a sentence, which would read as a fact about the run without a label.
         is_sentence = violation.property != FAILURE and violation.text == STANDARD_TEXTS.get(violation.property)
         text = f"required: {violation.text}" if is_sentence else violation.text
-        return Conclusion(True, verdict, text, claim.description if claim else "", violation.clauses)
+        return Conclusion(
+            True, verdict, text, claim.description if claim else "", (*violation.clauses, *violation.aftermath)
+        )
     if trace.shows is not None:
         return Conclusion(False, trace.shows.verdict, trace.shows.text, "", trace.shows.clauses)
     claim = declared.get(trace.witness)

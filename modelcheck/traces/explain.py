@@ -34,7 +34,7 @@ from oneleader.spec.formatting.show import merge_quantifiers, show_over, show_va
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lowering.clocks import restore_time_syntax
 from oneleader.spec.source import NOWHERE
-from oneleader.spec.traversal import find_nodes, iter_subexpressions, list_free_locals
+from oneleader.spec.traversal import find_nodes, iter_subexpressions, list_free_locals, walk_with_callees
 from oneleader.spec.types import BoolType, kind_of
 
 MAX_WITNESSES = 3
@@ -117,6 +117,21 @@ def _list_written_conjuncts(protocol: ir.Protocol, condition: ir.Expression) -> 
             return _list_written_conjuncts(protocol, left) + _list_written_conjuncts(protocol, right)
         case _:
             return [condition]
+
+
+def explain_guard(condition: ir.Expression, scope: Scope) -> str:
+    """Say which part of a condition in a handler is false, with its line and the values that it reads."""
+    while isinstance(condition, ir.Logical) and condition.connective is ir.Connective.AND:
+        if is_expansion(scope.model.protocol, condition):
+            break
+        condition = condition.right if evaluate(condition.left, scope) else condition.left
+    parameters = tuple(item for item in list_free_locals(condition) if item.identity in scope.locals)
+    reads = (node for node in walk_with_callees(scope.model.protocol, condition) if isinstance(node, ir.Read))
+    own = (node for node in reads if isinstance(node.process, ir.Self))
+    values = {_label_variable(node.process, node.variable, "", scope): _format_value(node, scope) for node in own}
+    bindings = [*_format_parameters(parameters, scope), *(f"{label} = {value}" for label, value in values.items())]
+    details = f": {', '.join(dict.fromkeys(bindings))}" if bindings else ""
+    return f"`{_quote(condition, scope)}` is false (line {condition.span.line}{details})"
 
 
 def explain_violation(trace: Trace, item: CheckedProperty) -> Violation:

@@ -3,13 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterator
-from dataclasses import replace
+from dataclasses import field, replace
 
-from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
+from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import attempt_step, take_initial_step
 from oneleader.spec.analysis.input_flow import find_nat_parameters
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Bound
+
+
+@immutable
+class LastingFaults:
+    """The processes that stay down after the end of a trace, and the links that keep losing every message."""
+
+    down: tuple[Name, ...] = ()
+    cut: tuple[tuple[Name, Name], ...] = ()
 
 
 @immutable
@@ -24,6 +32,14 @@ class Violation:
     clauses: tuple[str, ...]
     verdict: str = ""
     """A headline that replaces the default "... is false" when the trace is rendered."""
+    lasting: LastingFaults | None = None
+    """For a dead end or a stall, the faults with which the cluster goes on from the last state."""
+    is_stall: bool = False
+    """Whether the property fails only as far as timely runs are concerned. See `modelcheck.liveness.timely`."""
+    aftermath: tuple[str, ...] = field(default=(), compare=False)
+    """Sentences about what the cluster does from then on. A saved trace omits them."""
+    critical_step: int | None = field(default=None, compare=False)
+    """The step from which on no run that was tried has recovered, if one has from the state before it."""
 
 
 @immutable

@@ -74,7 +74,7 @@ def confirm_violation(trace: Trace, claim: Property, *, for_all_arguments: bool 
         case PropertyKind.RECOVERS:
             if claim.within is not None:
                 return replay_bounded_response(trace, claim)
-            return _replay_recovers(trace, claim)
+            return confirm_dead_end(trace, claim, MAX_STATES)
         case PropertyKind.LEADS_TO:
             violation = _replay_leads_to(trace, claim)
             if for_all_arguments and has_fair_inputs(trace.model):
@@ -111,13 +111,19 @@ def _follow_trace(prepared: Model, trace: Trace) -> list[State]:
 # recovers ------------------------------------------------------------------------------------------------------------
 
 
-def _replay_recovers(trace: Trace, claim: Property) -> Violation:
+def confirm_dead_end(
+    trace: Trace, claim: Property, max_states: int, groups: Sequence[tuple[Name, ...]] = ()
+) -> Violation:
+    """Return the violation of a `recovers` in the last state, or raise `InvalidCounterexampleError`.
+
+    `groups` selects some of the groups of processes that the property allows to be permanently down.
+    """
     if trace.loop is not None:
         raise InvalidCounterexampleError(
             f"the trace has a cycle, but a counterexample to `{claim.name}` ends in a single state"
         )
     model = trace.model
-    groups, phase = list_crash_groups(model, claim)
+    all_groups, phase = list_crash_groups(model, claim)
     reasons: list[str] = []
     doubts: tuple[str, ...] = ()
     extra_capacities = () if model.network.is_growing_set else range(1, MAX_EXTRA_CAPACITY + 1)
@@ -129,12 +135,12 @@ def _replay_recovers(trace: Trace, claim: Property) -> Violation:
         last = _follow_trace(reference.with_faulty_phase_bounds(prepared), trace)[-1]
         reasons = reasons if extra_capacity else []
         too_large, is_blocked = None, False
-        for gone in groups:
+        for gone in groups or all_groups:
             if (seed := reference.begin_stable_phase(prepared, claim, last, gone, phase)) is None:
                 continue
             check = DeadEndCheck(prepared, phase)
             try:
-                reason, size, bounds = _explore_suffix(prepared, check, seed, gone, phase)
+                reason, size, bounds = _explore_suffix(prepared, check, seed, gone, phase, max_states)
             except InvalidCounterexampleError as error:
                 too_large = error  # Another group of survivors may still be stuck.
                 continue
@@ -167,7 +173,7 @@ class _SuffixResult(NamedTuple):
 
 
 def _explore_suffix(
-    prepared: Model, check: DeadEndCheck, seed: State, gone: Sequence[Name], phase: Phase
+    prepared: Model, check: DeadEndCheck, seed: State, gone: Sequence[Name], phase: Phase, max_states: int
 ) -> _SuffixResult:
     """Explore the fault-free states after `seed`.
 
@@ -180,7 +186,7 @@ def _explore_suffix(
 
     list_steps = partial(reference.iter_stable_steps, prepared, phase=phase)
     try:
-        successors, cut = reference.explore_from([seed], list_steps, reference.limit_visits(MAX_STATES))
+        successors, cut = reference.explore_from([seed], list_steps, reference.limit_visits(max_states))
     except InvalidCounterexampleError:
         if check.is_unreachable(seed, gone):
             return _SuffixResult("", 0, ())

@@ -8,7 +8,7 @@ from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.liveness.models.crashed_counters import find_unread_processes, normalize_crashed_counters
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import take_initial_step
-from oneleader.modelcheck.traces.trace import Violation
+from oneleader.modelcheck.traces.trace import LastingFaults, Violation
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.formatting.quote import quote
 from oneleader.spec.formatting.show import show_duration
@@ -138,6 +138,7 @@ def describe_dead_end(
         claim.name,
         quote(model.protocol, claim.expression),
         tuple(_describe_dead_end(claim, gone, state_count, is_dead_end, bounds)),
+        lasting=LastingFaults(tuple(gone)),
     )
 
 

@@ -1,0 +1,263 @@
+"""Number the local states and the events of a model, and compute each effect once with the reference semantics.
+
+A run then consists of small integers, and a step costs a look-up instead of the evaluation of a handler.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import chain
+from typing import NamedTuple, cast
+
+from oneleader.modelcheck.semantics import handlers, reference
+from oneleader.modelcheck.semantics.evaluate import evaluate
+from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State, Step, StepKind
+from oneleader.spec import protocol as ir
+
+EVALUATION_COST = 12
+"""The number of known steps that take about as long as evaluating a handler or a property."""
+STARTS = (StepKind.RESTART, StepKind.DISK_LOSS)
+
+Locals = tuple[int, ...]
+"""The number of each process's local state."""
+
+
+class UndecidedRunError(Exception):
+    """A run says nothing about liveness, because it is too long or has a runtime error, which other searches report."""
+
+
+class Timer(NamedTuple):
+    """A timer of one process, with its duration in milliseconds.
+
+    Attributes:
+        position: Its index among the timers of its process.
+        clock: The index of the variable that counts its ticks. It has none unless the model enforces its duration.
+    """
+
+    process: int
+    position: int
+    event: int
+    shortest: int
+    longest: int
+    clock: int | None
+
+
+class Effect(NamedTuple):
+    """One result of an event.
+
+    Attributes:
+        local: The next local state of the process.
+        deliveries: The events that deliver the sent messages.
+        resets: The timers that start again.
+        stops: The timers that are no longer armed.
+        chosen: The processes that the handler has chosen.
+        is_handled: Whether any guard has accepted the event.
+        is_beyond: Whether it exceeds a bound on a number.
+    """
+
+    local: int
+    deliveries: tuple[int, ...]
+    resets: tuple[int, ...]
+    stops: tuple[int, ...]
+    chosen: tuple[Name, ...]
+    is_handled: bool
+    is_beyond: bool
+
+
+class Cluster:
+    """The processes of a model, numbered across all types. `cost` counts the work so far, in known steps.
+
+    Attributes:
+        states: The local state with each number.
+        steps: The step of each event, without the choices of its handler.
+        actors: The process that takes each event.
+        links: The sender and the receiver of each event that is a delivery, and otherwise its process twice.
+        requests: For each action and input, its events, grouped by their arguments.
+    """
+
+    def __init__(self, model: Model) -> None:
+        self.model = model
+        self.cost = 0
+        self.names = tuple(chain(*model.names))
+        self.numbers = {name: number for number, name in enumerate(self.names)}
+        self.states: list[ProcessState] = []
+        self.owners: list[Name] = []
+        self.steps: list[Step] = []
+        self.actors: list[int] = []
+        self.links: list[tuple[int, int]] = []
+        self._state_numbers: dict[tuple[Name, ProcessState], int] = {}
+        self._event_numbers: dict[Step, int] = {}
+        self._deliveries: dict[Packet, int] = {}
+        self._candidates: dict[int, list[handlers.Candidate]] = {}
+        self._effects: dict[tuple[int, int], tuple[Effect, ...] | None] = {}
+        self._later: dict[tuple[int, int], int] = {}
+        self._crashed: dict[int, int] = {}
+        self.timers = tuple(self._iter_timers())
+        self._own_timers = [
+            [(number, timer.position) for number, timer in enumerate(self.timers) if timer.process == process]
+            for process in range(len(self.names))
+        ]
+        clocks = model.protocol.clocks
+        self.tick = 0 if clocks is None else clocks.timing.tick
+        self.may_lose = model.network.loss or model.fault(ir.FaultKind.CUT) is not None
+        self.requests = {
+            event.name: [
+                [self.number_event(Step(_classify(event), name, event.name, arguments)) for name in names]
+                for arguments in (
+                    reference.enumerate_arguments(model, event) if isinstance(event, ir.OnInput) else [()]
+                )
+            ]
+            for kind, names in zip(model.protocol.kinds, model.names, strict=True)
+            for event in model.spontaneous[kind.name]
+            if names
+        }
+        self.actions = tuple(name for name, calls in self.requests.items() if self._is_action(calls))
+        self.inputs = tuple(name for name in self.requests if name not in self.actions)
+
+    def number_state(self, name: Name, state: ProcessState) -> int:
+        number = self._state_numbers.setdefault((name, state), len(self.states))
+        if number == len(self.states):
+            self.states.append(state)
+            self.owners.append(name)
+        return number
+
+    def number_event(self, step: Step) -> int:
+        assert step.process is not None
+        number = self._event_numbers.setdefault(step, len(self.steps))
+        if number == len(self.steps):
+            actor = self.numbers[step.process]
+            self.steps.append(step)
+            self.actors.append(actor)
+            self.links.append((actor if step.packet is None else self.numbers[step.packet.sender], actor))
+        return number
+
+    def number_deliveries(self, packets: Iterable[Packet]) -> tuple[int, ...]:
+        known, events = self._deliveries, []
+        for packet in packets:
+            if (event := known.get(packet)) is None:
+                event = known[packet] = self.number_event(Step(StepKind.DELIVER, packet.receiver, packet=packet))
+            events.append(event)
+        return tuple(events)
+
+    def number_processes(self, state: State) -> Locals:
+        return tuple(map(self.number_state, self.names, chain(*state.processes)))
+
+    def build_state(self, locals_: Iterable[int]) -> State:
+        """Return a global state with nothing but these local states."""
+        states = iter([self.states[local] for local in locals_])
+        processes = tuple(tuple(next(states) for _ in names) for names in self.model.names)
+        return State(processes, frozenset(), frozenset(), (), (), frozenset())
+
+    def list_effects(self, local: int, event: int) -> tuple[Effect, ...]:
+        """Return an effect for each choice of the handler, or none if it waits. Raises UndecidedRunError."""
+        try:
+            effects = self._effects[local, event]
+        except KeyError:
+            effects = self._effects[local, event] = self._compute_effects(local, event)
+        if effects is None:
+            raise UndecidedRunError
+        return effects
+
+    def crash(self, local: int) -> int:
+        if local not in self._crashed:
+            name = self.owners[local]
+            state = reference.crash_process(
+                self.model, self.model.kinds[name.kind], self.states[local], disk=False, up=False
+            )
+            self._crashed[local] = self.number_state(name, state)
+        return self._crashed[local]
+
+    def advance_clocks(self, local: int, ticks: int) -> int:
+        """Return a local state of a timed model after some ticks."""
+        if (local, ticks) not in self._later:
+            name, state, clocks = self.owners[local], self.states[local], self.model.protocol.clocks
+            assert clocks is not None
+            values = list(state.values)
+            for clock in (clock for clock in clocks.timers if clock.kind == name.kind):
+                position = self.model.variable_index[name.kind, clock.variable]
+                if values[position] >= 0:
+                    values[position] = min(values[position] + ticks, clock.top)
+            self.cost += EVALUATION_COST // 4
+            self._later[local, ticks] = self.number_state(name, state._replace(values=tuple(values)))
+        return self._later[local, ticks]
+
+    def measure_age(self, local: int, timer: Timer) -> int:
+        """Return for how many milliseconds an armed timer has run, as far as the state records that."""
+        return 0 if timer.clock is None else int(self.states[local].values[timer.clock]) * self.tick
+
+    def match_handlers(self, step: Step) -> list[handlers.Candidate]:
+        """Return the handlers that may accept an event, in the order in which their guards are tried."""
+        model, name = self.model, step.process
+        assert name is not None
+        if step.packet is not None:
+            return handlers.match_receivers(model, step.packet)
+        if step.kind is StepKind.TIMEOUT:
+            return handlers.match_handlers(model, name, ir.OnTimeout(step.name))
+        if step.kind in STARTS:
+            return handlers.match_handlers(model, name, ir.OnStart())
+        event = next(event for event in model.spontaneous[name.kind] if event.name == step.name)
+        return handlers.match_handlers(model, name, event, step.arguments)
+
+    def _compute_effects(self, local: int, event: int) -> tuple[Effect, ...] | None:
+        model, step, before = self.model, self.steps[event], self.states[local]
+        name, process = self.owners[local], before
+        self.cost += EVALUATION_COST
+        if step.kind in STARTS:
+            is_lost = step.kind is StepKind.DISK_LOSS
+            process = reference.crash_process(model, model.kinds[name.kind], process, disk=is_lost, up=True)
+        # A reset stores True, which tells it apart from the 1 of a timer that was armed already.
+        flags = list(map(int, process.armed))
+        if step.kind is StepKind.TIMEOUT:
+            flags[model.timer_index[name.kind, step.name]] = 0
+        process = process._replace(armed=cast("tuple[bool, ...]", tuple(flags)))
+        if (candidates := self._candidates.get(event)) is None:
+            candidates = self._candidates[event] = self.match_handlers(step)
+        if any(handler.waits for handler, _ in candidates) and self._defers(name, process, candidates):
+            return ()
+        has_choices = any(handler.choices for handler, _ in candidates)
+        choices = reference.resolve_choices(model, name, process, candidates) if has_choices else [((), candidates)]
+        effects = []
+        for chosen, bound in choices:
+            after, sent, taken, _ = handlers.run_handlers(model, name, process, bound)
+            if after is None:
+                return None
+            if not taken and step.kind is not StepKind.TIMEOUT and step.kind not in STARTS:
+                return (Effect(local, (), (), (), (), is_handled=False, is_beyond=False),)
+            timers = self._own_timers[self.actors[event]]
+            effects.append(
+                Effect(
+                    self.number_state(name, after._replace(armed=tuple(map(bool, after.armed)))),
+                    self.number_deliveries(sent),
+                    tuple(number for number, position in timers if after.armed[position] is True),
+                    tuple(number for number, position in timers if before.armed[position] > after.armed[position]),
+                    chosen,
+                    bool(taken),
+                    bool(taken) and reference.find_exceeded_number(model, name, after, sent) is not None,
+                )
+            )
+        return tuple(effects)
+
+    def _defers(self, name: Name, process: ProcessState, candidates: list[handlers.Candidate]) -> bool:
+        execution = handlers.HandlerExecution(self.model, name, process)
+        for handler, arguments in candidates:
+            execution.locals.update(arguments)
+            if handler.guard is None or evaluate(handler.guard, execution.scope):
+                return handler.waits
+        return False
+
+    def _iter_timers(self) -> Iterable[Timer]:
+        protocol = self.model.protocol
+        for process, name in enumerate(self.names):
+            for position, timer in enumerate(self.model.kinds[name.kind].timers):
+                duration = (timer.low, timer.high) if protocol.timing is None else protocol.timing.duration(timer)
+                clock = None if protocol.clocks is None else protocol.clocks.timer(name.kind, timer.name)
+                variable = None if clock is None else self.model.variable_index[name.kind, clock.variable]
+                event = self.number_event(Step(StepKind.TIMEOUT, name, timer.name))
+                yield Timer(process, position, event, *duration, variable)
+
+    def _is_action(self, calls: list[list[int]]) -> bool:
+        return self.steps[calls[0][0]].kind is StepKind.ACTION
+
+
+def _classify(event: ir.OnAction | ir.OnInput) -> StepKind:
+    return StepKind.INPUT if isinstance(event, ir.OnInput) else StepKind.ACTION

@@ -1,0 +1,79 @@
+"""Test recovery from the last state of a given run, such as a saved stall or a scenario."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+
+from oneleader.modelcheck.liveness.counterexamples.replay import confirm_dead_end
+from oneleader.modelcheck.liveness.errors import (
+    InvalidCounterexampleError,
+    RefutedCounterexampleError,
+    UnverifiableCounterexampleError,
+)
+from oneleader.modelcheck.liveness.models.needs import Need
+from oneleader.modelcheck.liveness.timely.cluster import Cluster
+from oneleader.modelcheck.liveness.timely.diagnosis import describe_stall, diagnose
+from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath, resume_survivors
+from oneleader.modelcheck.liveness.timely.trials import Trials
+from oneleader.modelcheck.liveness.timely.walks import read_state
+from oneleader.modelcheck.traces.trace import LastingFaults, Trace, Violation
+from oneleader.spec.protocol import Property, PropertyKind
+
+DEAD_END_STEPS = 40_000
+"""The budget of the search that may show a stall to be a dead end, in evaluated steps."""
+
+
+def confirm_stall(trace: Trace, claim: Property, faults: LastingFaults) -> Violation:
+    """Return the stall in which a trace ends, or raise `InvalidCounterexampleError` if it ends in none."""
+    if claim.kind not in (PropertyKind.RECOVERS, PropertyKind.STAYS):
+        raise InvalidCounterexampleError(f"`{claim.name}` is neither a `recovers` nor a `stays`")
+    if trace.loop is not None or (trace.steps and trace.steps[-1].failure is not None):
+        raise InvalidCounterexampleError("a stall begins in the last state of a run without a cycle or an error")
+    return _confirm(Trials(Cluster(trace.model), claim), trace, faults)
+
+
+def _confirm(trials: Trials, trace: Trace, faults: LastingFaults) -> Violation:
+    start = read_state(trials.cluster, resume_survivors(trace.model, trace.states[-1], faults.down))
+    is_allowed = set(faults.down) in map(set, trials.groups) and (trials.is_stays or not faults.cut)
+    if not is_allowed or not trials.is_covered(start, faults):
+        raise InvalidCounterexampleError(f"`{trials.claim.name}` says nothing about these survivors in the last state")
+    undecided = trials.undecided_count
+    diagnosis = diagnose(trials, trials.crash(start, faults), faults)
+    if diagnosis.is_stall:
+        return describe_stall(trials, faults, diagnosis, len(trace))
+    if trials.undecided_count > undecided:
+        raise UnverifiableCounterexampleError("a run with real timers has a runtime error, or is too long")
+    outcome = "keeps the condition of" if trials.is_stays else "reaches the goal of"
+    condition = f", but only if {Need(diagnosis.helpful).describe_aids()}" if diagnosis.helpful else ""
+    raise RefutedCounterexampleError(f"with real timers, a run {outcome} {trials.claim.name}{condition}")
+
+
+def confirm_briefly(trace: Trace, cluster: Cluster, claim: Property, faults: LastingFaults) -> Violation:
+    """Return the dead end in which a trace ends, as far as a small search can. Raises InvalidCounterexampleError."""
+    offers = len(cluster.timers) + sum(len(events) for calls in cluster.requests.values() for events in calls)
+    return confirm_dead_end(trace, claim, DEAD_END_STEPS // (30 + offers), [faults.down])
+
+
+def find_failure(trace: Trace, claim: Property) -> Trace | None:
+    """Return the trace with a dead end of a `recovers`, or else with a stall, or None if all survivors recover.
+
+    Raises UnverifiableCounterexampleError if some survivors could not be tested.
+    """
+    trials, violations = Trials(Cluster(trace.model), claim), list[Violation]()
+    for faults in _iter_covered_faults(trials, trace):
+        with suppress(RefutedCounterexampleError):
+            violations.append(_confirm(trials, trace, faults))
+            with suppress(InvalidCounterexampleError):
+                if claim.within is None:
+                    violations = [confirm_briefly(trace, trials.cluster, claim, faults)]
+                    break
+    return explain_aftermath(replace(trace, violation=violations[0])) if violations else None
+
+
+def _iter_covered_faults(trials: Trials, trace: Trace) -> Iterator[LastingFaults]:
+    for faults in map(LastingFaults, trials.groups):
+        state = resume_survivors(trace.model, trace.states[-1], faults.down)
+        if trials.is_covered(read_state(trials.cluster, state), faults):
+            yield faults

@@ -1,0 +1,180 @@
+"""Simulate one run of a cluster, in which timers keep their durations and messages arrive at once."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Collection, Sequence
+from random import Random
+from typing import NamedTuple, TypeVar
+
+from oneleader.modelcheck.liveness.timely.cluster import Cluster, Effect, Locals
+
+T = TypeVar("T")
+JITTER = 1e-6
+"""The milliseconds by which a timer may be late, so that timers that are due together fire in any order."""
+MAX_BURST = 200
+"""The deliveries after which time passes anyway, because processes may answer each other forever."""
+
+
+class Start(NamedTuple):
+    """The state in which a run starts. Unless the model has clocks, every armed timer has just been reset.
+
+    Attributes:
+        in_flight: The deliveries that are still to happen, oldest first.
+        old: The deliveries of lost messages that a monotonic message set still allows.
+    """
+
+    locals: Locals
+    in_flight: tuple[int, ...] = ()
+    old: tuple[int, ...] = ()
+
+
+class Run:
+    """A run in progress. Each method that takes a step may raise `UndecidedRunError`.
+
+    Attributes:
+        cut: The links that lose every message.
+        in_flight: The messages that may arrive next.
+        deferred: The messages that wait for their receiver to change its state.
+        due: The time at which each timer fires.
+        timeouts: The number of timers that have fired so far.
+        changes: The number of steps so far that have changed a local state.
+        on_step: Receives each event before its effect is applied.
+    """
+
+    def __init__(self, cluster: Cluster, start: Start, rng: Random) -> None:
+        self.cluster = cluster
+        self.locals = list(start.locals)
+        self.cut: Collection[tuple[int, int]] = ()
+        self.in_flight = list(start.in_flight)
+        self.deferred: list[int] = []
+        self.now = 0.0
+        self.timeouts = 0
+        self.changes = 0
+        self.has_endless_burst = False
+        self.on_step: Callable[[int, Effect], None] | None = None
+        self.random = rng.random
+        self._is_ordered = not cluster.model.network.reordering
+        self._is_up = [cluster.states[local].up for local in start.locals]
+        self._burst = 0
+        self._ticks = 0
+        self.due = [math.inf] * len(cluster.timers)
+        for number, timer in enumerate(cluster.timers):
+            if cluster.states[self.locals[timer.process]].armed[timer.position]:
+                self._reset(number)
+
+    def choose(self, options: Sequence[T]) -> T:
+        """Return a random element. Only `random()` has the same results in every version of Python."""
+        return options[int(self.random() * len(options))]
+
+    def advance(self, max_ticks: float = math.inf) -> bool:
+        """Deliver a message, or else wait for the next timer. Return whether either was possible."""
+        if self.in_flight and self._burst < MAX_BURST:
+            self._burst += 1
+            self.deliver(self.pop_message())
+            return True
+        self.has_endless_burst |= bool(self.in_flight)
+        self._burst = 0
+        return self.wait(max_ticks) or bool(self.in_flight)
+
+    def wait(self, max_ticks: float = math.inf) -> bool:
+        """Let time pass, and return whether any timer is armed. The ticks before a timeout are a step of their own."""
+        cluster, due = self.cluster, self.due
+        if (first := min(due, default=math.inf)) == math.inf:
+            return False
+        if cluster.tick and (ticks := int(min(first // cluster.tick - self._ticks, max_ticks))) > 0:
+            cluster.cost += 1
+            self.changes += 1
+            self._ticks += ticks
+            self.now = self._ticks * cluster.tick
+            self.locals = [cluster.advance_clocks(local, ticks) for local in self.locals]
+        else:
+            self.now = max(self.now, first)
+            self.fire(due.index(first))
+        return True
+
+    def fire(self, timer: int) -> None:
+        """Fire an armed timer, whether or not it is due."""
+        self.timeouts += 1
+        self.take(self.cluster.timers[timer].event)
+
+    def fire_any(self) -> bool:
+        """Fire a random timer among those that the model lets fire at any time, and return whether one is armed."""
+        timers = self.cluster.timers
+        armed = [timer for timer, due in enumerate(self.due) if due < math.inf and timers[timer].clock is None]
+        if armed:
+            self.fire(self.choose(armed))
+        return bool(armed)
+
+    def skip_to_idle_timers(self, earlier: Sequence[float]) -> bool:
+        """Make the first timer due that has not changed since `due` was `earlier`, and return whether there is one.
+
+        A timer of an hour then fires without an hour of heartbeats. The other idle timers advance by the same amount.
+        """
+        idle = [timer for timer, due in enumerate(self.due) if due == earlier[timer] < math.inf]
+        skipped = min((self.due[timer] for timer in idle), default=0) - self.now
+        for timer in idle:
+            self.due[timer] -= skipped
+        return bool(idle)
+
+    def pop_message(self) -> int:
+        """Remove a random message that may arrive next."""
+        in_flight = self.in_flight
+        position = int(self.random() * len(in_flight))
+        if self._is_ordered:
+            links = self.cluster.links
+            link = links[in_flight[position]]
+            position = next(index for index, event in enumerate(in_flight) if links[event] == link)
+        return in_flight.pop(position)
+
+    def deliver(self, event: int) -> None:
+        links = self.cluster.links
+        if not self._is_up[self.cluster.actors[event]] or links[event] in self.cut:
+            return
+        is_behind = self._is_ordered and any(links[other] == links[event] for other in self.deferred)
+        if is_behind or not self.take(event):
+            self.deferred.append(event)
+
+    def request(self, names: Sequence[str]) -> bool:
+        """Offer a random one of these actions or inputs to the processes, and return whether one has accepted it."""
+        cluster = self.cluster
+        events = self.choose(cluster.requests[self.choose(names)])
+        first = int(self.random() * len(events))
+        for event in events[first:] + events[:first]:
+            cluster.cost += 1
+            if self._is_up[actor := cluster.actors[event]]:
+                effects = cluster.list_effects(self.locals[actor], event)
+                if effects and effects[0].is_handled:
+                    return self.take(event)
+        return False
+
+    def take(self, event: int) -> bool:
+        """Take an event, and return False if its process defers it."""
+        cluster = self.cluster
+        cluster.cost += 1
+        actor = cluster.actors[event]
+        before = self.locals[actor]
+        effects = cluster.list_effects(before, event)
+        if not effects:
+            return False
+        effect = effects[0] if len(effects) == 1 else self.choose(effects)
+        if self.on_step is not None:
+            self.on_step(event, effect)
+        self.locals[actor] = effect.local
+        self.in_flight += effect.deliveries
+        for timer in effect.stops:
+            self.due[timer] = math.inf
+        for timer in effect.resets:
+            self._reset(timer)
+        if effect.local != before:
+            self.changes += 1
+            if self.deferred:
+                self.in_flight[:0] = self.deferred
+                self.deferred = []
+        return True
+
+    def _reset(self, number: int) -> None:
+        timer = self.cluster.timers[number]
+        self.due[number] = self.now + timer.shortest + (timer.longest - timer.shortest + JITTER) * self.random()
+        if timer.clock is not None:
+            self.due[number] -= self.cluster.measure_age(self.locals[timer.process], timer)

@@ -1,0 +1,227 @@
+"""Look for stalls in some models, with a fixed seed and a budget of steps."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cache
+from itertools import permutations
+from random import Random
+
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.liveness.check import is_plain_recovers, list_timely_properties
+from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError, RefutedCounterexampleError
+from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state
+from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids, Need, merge_needs
+from oneleader.modelcheck.liveness.results import TimelyResult
+from oneleader.modelcheck.liveness.timely.cluster import Cluster
+from oneleader.modelcheck.liveness.timely.diagnosis import UNTIMELY, Diagnosis, describe_stall, diagnose
+from oneleader.modelcheck.liveness.timely.last_state import confirm_briefly
+from oneleader.modelcheck.liveness.timely.observers import abstract_states
+from oneleader.modelcheck.liveness.timely.runs import Start
+from oneleader.modelcheck.liveness.timely.trials import BRIEF, Trials
+from oneleader.modelcheck.liveness.timely.walks import Position, read_state, take_walk
+from oneleader.modelcheck.semantics.model import Model, State, Step, StepKind, Successor, link_order
+from oneleader.modelcheck.traces.shrink import Shrinker
+from oneleader.modelcheck.traces.step_cache import StepCache
+from oneleader.modelcheck.traces.trace import LastingFaults, Trace, is_behaviour
+from oneleader.spec.protocol import Property
+
+SEED = 1
+WALK_SHARE = 0.5
+"""The share of the work that is reserved for the walks. The properties divide the rest equally."""
+SAMPLING_RATE = 0.2
+"""The share of the states without a new kind of local state that are tested, as far as the budget allows."""
+SHRINKING_STEPS = 25_000
+
+
+def find_stalls(
+    model: Model, claims: Sequence[Property], steps: int, check_stop: Callable[[], None], seed: int = SEED
+) -> list[TimelyResult]:
+    """Test some properties of a model whose initial state is valid. A dead end ends the test of all of them.
+
+    The test takes at least `steps` steps, and more as long as its walks find new kinds of local state.
+    """
+    cluster, rng, initial = Cluster(model), Random(seed), get_initial_state(model)
+    tests = [_Test(Trials(cluster, claim), check_stop) for claim in claims]
+    abstract, seen = abstract_states(cluster), set[int]()
+    origin = Position([], lambda: read_state(cluster, initial))
+    for test in tests:
+        for group in test.trials.groups:
+            test.examine(origin, origin.get_start(), LastingFaults(tuple(group)))
+    limit = steps
+    while cluster.cost < limit and (open_tests := [test for test in tests if test.trace is None]):
+        check_stop()
+        cluster.cost += 1
+        for position in take_walk(cluster, initial, rng):
+            start, known = position.get_start(), len(seen)
+            seen.update(map(abstract, start.locals))
+            if is_new := len(seen) > known:
+                limit = max(limit, min(cluster.cost + steps // 8, steps * budgets.TIMELY_GROWTH))
+            elif rng.random() >= SAMPLING_RATE:
+                continue
+            walk_cost = cluster.cost - sum(test.cost for test in tests)
+            allowance = (walk_cost * (1 - WALK_SHARE) / WALK_SHARE + is_new * steps) / len(open_tests)
+            for test in (test for test in open_tests if test.trace is None and test.cost <= allowance):
+                test.examine(position, start, test.choose_faults(start, rng))
+        if any(test.is_dead_end for test in tests):
+            break
+    return [test.conclude() for test in tests]
+
+
+@dataclass
+class _Test:
+    """The test of one property. `helpful` has the aids that have already let the cluster recover."""
+
+    trials: Trials
+    check_stop: Callable[[], None]
+    cost: int = 0
+    trace: Trace | None = None
+    diagnosis: Diagnosis = field(default_factory=Diagnosis)
+    needs: list[Need] = field(default_factory=list)
+    helpful: list[Aids] = field(default_factory=list)
+    examined: set[object] = field(default_factory=set)
+    decided_count: int = 0
+
+    @property
+    def is_dead_end(self) -> bool:
+        return self.trace is not None and self.trace.violation is not None and not self.trace.violation.is_stall
+
+    def conclude(self) -> TimelyResult:
+        trials = self.trials
+        needs = self.needs
+        if self.trace is not None and not self.is_dead_end and is_plain_recovers(trials.claim):
+            needs = [*needs, Need(UNTIMELY, self.diagnosis.is_certain)]
+        result = TimelyResult(trials.cluster.model, trials.claim, self.decided_count, merge_needs(needs), self.trace)
+        return replace(
+            result, is_certain=self.diagnosis.is_certain, has_untimely_escape=self.diagnosis.has_untimely_escape
+        )
+
+    def choose_faults(self, start: Start, rng: Random) -> LastingFaults:
+        """Crash a random group, or break random links that a `stays` with a quorum does not depend on."""
+        trials, names = self.trials, self.trials.cluster.names
+        if not trials.is_stays:
+            groups = trials.groups
+            first = int(rng.random() * len(groups))
+            cost = trials.cluster.cost
+            choices = (LastingFaults(tuple(group)) for group in (*groups[first:], *groups[:first]))
+            faults = next((item for item in choices if trials.is_covered(start, item)), LastingFaults(tuple(groups[0])))
+            self.cost += trials.cluster.cost - cost
+            return faults
+        protected = [links for _, links in trials.list_protected_links(start.locals)]
+        if not protected or rng.random() < 0.3:
+            return LastingFaults()
+        spared, share = protected[int(rng.random() * len(protected))], 0.2 + 0.6 * rng.random()
+        links = (link for link in permutations(range(len(names)), 2) if link not in spared and rng.random() < share)
+        return LastingFaults(cut=tuple((names[sender], names[receiver]) for sender, receiver in links))
+
+    def examine(self, position: Position, start: Start, faults: LastingFaults) -> None:
+        """Test one state, and keep its run if it stalls."""
+        trials, cost = self.trials, self.trials.cluster.cost
+        crashed = trials.crash(start._replace(old=()), faults)
+        if self.trace is None and (key := (crashed, faults)) not in self.examined and trials.is_covered(start, faults):
+            self.examined.add(key)
+            undecided = trials.undecided_count
+            if trials.fails(crashed, faults, BRIEF):
+                crashed = trials.crash(start, faults)
+                if self._is_unaided(crashed, faults) and self._note(diagnose(trials, crashed, faults)).is_stall:
+                    self._keep_run(position.steps, faults)
+            self.decided_count += trials.undecided_count == undecided
+        self.cost += trials.cluster.cost - cost
+
+    def _is_unaided(self, start: Start, faults: LastingFaults) -> bool:
+        return all(self.trials.fails(start, faults, BRIEF, aids) for aids in self.helpful)
+
+    def _note(self, diagnosis: Diagnosis) -> Diagnosis:
+        self.check_stop()
+        self.needs += diagnosis.needs
+        if diagnosis.helpful and diagnosis.helpful not in self.helpful:
+            self.helpful.append(diagnosis.helpful)
+        return diagnosis
+
+    def _keep_run(self, steps: Sequence[Step], faults: LastingFaults) -> None:
+        """Repeat the steps in the reference semantics, shorten the run, and diagnose its last state again."""
+        trials, whole = self.trials, _repeat_steps(self.trials.cluster.model, steps)
+        for trace, own in self._iter_simpler_runs(whole, faults):
+            start = read_state(trials.cluster, trace.states[-1])
+            diagnosis = (
+                diagnose(trials, trials.crash(start, own), own) if trials.is_covered(start, own) else Diagnosis()
+            )
+            if not diagnosis.is_stall:
+                continue
+            assert is_behaviour(trace), "the step cache has produced no real run"
+            if is_plain_recovers(trials.claim) and not diagnosis.has_untimely_escape:
+                lossy = _lose_messages(trace, own) if trials.cluster.may_lose else trace
+                try:
+                    self.trace = replace(lossy, violation=confirm_briefly(lossy, trials.cluster, trials.claim, own))
+                    return
+                except RefutedCounterexampleError:
+                    if trials.inputs and not diagnosis.is_certain:  # The way to the goal may consist of inputs.
+                        return
+                except InvalidCounterexampleError:
+                    pass
+            self.trace = replace(trace, violation=describe_stall(trials, own, diagnosis, len(trace)))
+            self.diagnosis = diagnosis
+            return
+
+    def _iter_simpler_runs(self, whole: Trace, faults: LastingFaults) -> Iterator[tuple[Trace, LastingFaults]]:
+        """Yield a short run that fails brief tests, and then the whole one."""
+        trials = self.trials
+        aids = (NO_AIDS, *(frozenset({name}) for name in sorted(trials.inputs)), *self.helpful)
+
+        @cache
+        def fails(start: Start, own: LastingFaults) -> bool:
+            self.check_stop()
+            crashed = trials.crash(start, own)
+            return trials.is_covered(start, own) and all(trials.fails(crashed, own, BRIEF, some) for some in aids)
+
+        def read(state: State) -> Start:
+            start = read_state(trials.cluster, state)
+            return start if self.helpful else start._replace(old=())
+
+        simplest = faults
+        for link in faults.cut:
+            fewer = replace(simplest, cut=tuple(other for other in simplest.cut if other != link))
+            simplest = fewer if fails(read(whole.states[-1]), fewer) else simplest
+        shrinker = Shrinker(whole, lambda state: fails(read(state), simplest), SHRINKING_STEPS)
+        shrinker.shrink()
+        yield shrinker.get_trace(), simplest
+        yield whole, faults
+
+
+def move_run(trace: Trace, model: Model) -> Trace | None:
+    """Return a stall or a dead end in a model with other bounds, or None if that model does not contain it."""
+    violation, own = trace.violation, trace.model
+    assert violation is not None and violation.lasting is not None
+    if model == own:
+        return trace
+    claim = next((claim for claim in list_timely_properties(model) if claim.name == violation.property), None)
+    if claim is None or get_initial_state(model).processes != trace.start.processes:
+        return None
+    moved = _repeat_steps(model, [item.step for item in trace.steps])
+    if len(moved) < len(trace) or moved.states[-1].processes != trace.states[-1].processes:
+        return None
+    if violation.is_stall:
+        return replace(moved, violation=violation)
+    try:
+        return replace(moved, violation=confirm_briefly(moved, Cluster(model), claim, violation.lasting))
+    except InvalidCounterexampleError:
+        return None
+
+
+def _repeat_steps(model: Model, steps: Sequence[Step]) -> Trace:
+    """Return the run with those of the steps that change the state."""
+    known, taken = StepCache(model), list[Successor]()
+    start = state = get_initial_state(model)
+    for step in steps:
+        if (successor := known.take(state, step)) is not None and successor.state is not None:
+            taken.append(successor)
+            state = successor.state
+    return Trace(model, start, tuple(taken))
+
+
+def _lose_messages(trace: Trace, faults: LastingFaults) -> Trace:
+    """Append the loss of every queued message that a survivor could still receive."""
+    links = (link for link in sorted(trace.states[-1].links, key=link_order) if link.receiver not in faults.down)
+    losses = [Step(StepKind.LOSE, packet=packet) for link in links for packet in link.queue]
+    return _repeat_steps(trace.model, [*(item.step for item in trace.steps), *losses]) if losses else trace
