@@ -18,13 +18,19 @@ from oneleader.modelcheck.render.columns import (
     list_explorations,
     merge_sizes,
 )
-from oneleader.modelcheck.render.conditions import NO_EARLIER_INPUT, describe_idle_inputs, describe_risk
+from oneleader.modelcheck.render.conditions import (
+    NO_EARLIER_INPUT,
+    describe_idle_inputs,
+    describe_risk,
+    list_other_stalls,
+)
 from oneleader.modelcheck.render.environment import state_faults, state_timing
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.labels import list_property_names, summarize_properties
 from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.render.property_table import NOT_CHECKED
 from oneleader.modelcheck.render.report import describe_network, time_to_json, warn_of_small_sizes
+from oneleader.modelcheck.render.stalls import list_untested
 from oneleader.modelcheck.search.models import describe_fixed_constants
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict, collect_needs, list_partial_stays
 from oneleader.spec.analysis.constants import describe_assumptions
@@ -91,12 +97,15 @@ def list_conditions(explorations: Sequence[Exploration]) -> Iterator[Fact]:
         verb = "passes" if any(name in search.tested for search in explorations) else "holds"
         for need in needs:
             short = f"{name} {verb} {need.describe()}"
-            if need.is_certain:
+            if need.has_untimely_timeouts:
+                yield Fact(f"{short}. With real timers, the cluster can stay stuck otherwise.", short)
+            elif need.is_certain:
                 yield Fact(f"{short}. {describe_risk(need, has_deadline=name in deadlines).capitalize()}.", short)
             else:
                 without = "such a call" if need.inputs and not need.has_old_messages else "them"
                 long = f"{name} {verb} if {need.describe_aids()}. Whether it {verb} without {without} is unknown."
                 yield Fact(long, short)
+    yield from (Fact(f"{name} {phrase}") for name, phrase in list_other_stalls(explorations).items())
     for name in list_partial_stays(explorations):
         short = f"{name} holds {NO_EARLIER_INPUT}"
         yield Fact(f"{short}. The steady states that inputs lead to were checked only in part.", short)
@@ -128,6 +137,8 @@ def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -
         short = f"proof-only invariants with {' and with '.join(merge_sizes(reasons))}"
         yield Fact(f"proof-only invariants with {sizes}: {reason}", short)
     yield from _list_open_properties(verdicts, columns)
+    if not any(exploration.answer is Answer.VIOLATED for exploration in explorations):
+        yield from list_untested(explorations)
     if counts := [
         r.start_states for e in explorations for r in e.liveness if isinstance(r, RecoversResult) and r.is_tested
     ]:
@@ -135,7 +146,8 @@ def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -
     if skipped := [sizes for verdict in verdicts for sizes in _describe_skipped_models(verdict)]:
         short = f"{' and '.join(merge_sizes(skipped))} (not explored)"
         yield Fact(f"models that were not explored: {'; '.join(dict.fromkeys(skipped))}", short)
-    if walks := sum(outcome.sampled.walks for outcome in outcomes if outcome.sampled is not None):
+    samples = (search.outcome.sampled for search in explorations if search.outcome and not search.is_timely)
+    if walks := sum(sample.walks for sample in samples if sample is not None):
         yield Fact(f"every state that {count(walks, 'random walk')} did not visit")
     if (chance := bound_omission_probability(outcomes)) is not None:
         yield Fact(f"states that hash compaction may have missed: {describe_probability(chance)}")

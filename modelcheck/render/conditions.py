@@ -4,9 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from oneleader.modelcheck.liveness.check import is_plain_recovers
 from oneleader.modelcheck.liveness.models.needs import Need, describe_needs
 from oneleader.modelcheck.render.layout import join_words
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict, collect_needs, list_partial_stays
+from oneleader.modelcheck.search.verdict import (
+    Answer,
+    Exploration,
+    Verdict,
+    collect_needs,
+    list_partial_stays,
+    list_stalls,
+)
 
 NO_EARLIER_INPUT = "assuming that the application has called no input"
 
@@ -17,10 +25,17 @@ def describe_conditions(explorations: Sequence[Exploration]) -> str:
     for name, needs in collect_needs(explorations).items():
         conditions.setdefault(name, []).append(describe_needs(needs))
     conditions |= {name: [NO_EARLIER_INPUT] for name in list_partial_stays(explorations)}
+    conditions |= {name: [phrase] for name, phrase in list_other_stalls(explorations).items()}
     names_by_condition: dict[str, list[str]] = {}
     for name, parts in conditions.items():
         names_by_condition.setdefault(", and ".join(parts), []).append(name)
     return "; ".join(f"{join_words(names)}: {condition}" for condition, names in names_by_condition.items())
+
+
+def list_other_stalls(explorations: Sequence[Exploration]) -> dict[str, str]:
+    """Return a phrase for each property with a stall that is not stated as the need of a `recovers`."""
+    claims = (result.claim for result in list_stalls(explorations))
+    return {claim.name: "fails in a test with real timers" for claim in claims if not is_plain_recovers(claim)}
 
 
 def qualify(text: str, verdict: Verdict) -> str:

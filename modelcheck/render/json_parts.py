@@ -11,7 +11,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from oneleader.modelcheck.liveness.models.needs import OLD_MESSAGES, Need
+from oneleader.modelcheck.liveness.models.needs import OLD_MESSAGES, UNTIMELY_TIMEOUTS, Need
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
@@ -125,15 +125,26 @@ class NeedPart(Part):
         list[str] | msgspec.UnsetType,
         with_description("The calls with which one run escapes from a dead end, if they are known and have arguments."),
     ] = msgspec.UNSET
+    untimely_timeouts: Annotated[
+        bool | msgspec.UnsetType,
+        with_description("Present and true if a timer that ignores its duration can help instead."),
+    ] = msgspec.UNSET
 
 
 def convert_needs(needs: Iterable[Need]) -> list[NeedPart]:
     return [
-        NeedPart(need.inputs, need.has_old_messages, need.is_certain, list(need.calls) or msgspec.UNSET)
+        NeedPart(
+            need.inputs,
+            need.has_old_messages,
+            need.is_certain,
+            list(need.calls) or msgspec.UNSET,
+            need.has_untimely_timeouts or msgspec.UNSET,
+        )
         for need in needs
     ]
 
 
 def read_need(part: NeedPart) -> Need:
     needed = (*part.inputs, OLD_MESSAGES) if part.old_messages else part.inputs
-    return Need(frozenset(needed), part.certain, calls=tuple(part.calls or ()))
+    timeouts = [UNTIMELY_TIMEOUTS] if part.untimely_timeouts else []
+    return Need(frozenset((*needed, *timeouts)), part.certain, calls=tuple(part.calls or ()))

@@ -13,6 +13,7 @@ from oneleader.modelcheck.liveness.results import (
     LivenessResult,
     RecoversResult,
     StaysResult,
+    TimelyResult,
 )
 from oneleader.modelcheck.render.json_parts import (
     convert_assumed,
@@ -35,6 +36,7 @@ from oneleader.modelcheck.render.verdict_schema import (
     Recovers,
     SampledPart,
     Search,
+    StallPart,
     Stays,
     StoppedBy,
     TimeAssumed,
@@ -51,6 +53,7 @@ from oneleader.modelcheck.search.verdict import (
     PropertyResult,
     Verdict,
     collect_needs,
+    list_stalls,
 )
 from oneleader.modelcheck.search.walks import WalkViolation
 from oneleader.modelcheck.semantics.model import Model
@@ -94,8 +97,15 @@ def verdict_to_json(
             tested=verdict.tested or UNSET,
             beyond=UNSET if beyond is None else _convert_beyond(beyond),
             beyond_bounds=UNSET if walked is None else _convert_walked(walked),
+            stalls=list(map(_convert_stall, list_stalls(verdict.explorations))) or UNSET,
         )
     )
+
+
+def _convert_stall(result: TimelyResult) -> StallPart:
+    trace = result.trace
+    assert trace is not None and trace.violation is not None
+    return StallPart(result.claim.name, result.is_certain, list(trace.violation.aftermath), trace_to_json(trace))
 
 
 def _convert_walked(walked: WalkViolation) -> ViolationBeyondBounds:

@@ -7,12 +7,13 @@ from dataclasses import replace
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.scheduler import time_stage
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
+from oneleader.modelcheck.liveness.check import list_timely_properties
 from oneleader.modelcheck.search.combine import build_verdict
 from oneleader.modelcheck.search.evidence import Search
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.record import Entry
 from oneleader.modelcheck.search.tasks import Agenda
-from oneleader.modelcheck.search.verdict import Answer, PythonLimit, Verdict
+from oneleader.modelcheck.search.verdict import Answer, PythonLimit, Verdict, attach_timely_results
 from oneleader.modelcheck.search.witnesses import complete_coverage
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import is_deferring, wait_for_checks
@@ -28,10 +29,11 @@ class Conclusions:
 
     @property
     def is_violated(self) -> bool:
+        walks = self._agenda.walks
         return (
             any(entry.is_violated for entry in self._agenda.record.entries)
             or (self._request.needs_coverage and any(verdict.answer is Answer.VIOLATED for verdict in self.verdicts))
-            or (self._request.is_strict and self._agenda.walks.beyond is not None)
+            or (self._request.is_strict and (walks.beyond is not None or walks.ends_at_stall))
         )
 
     def needs(self, entry: Entry) -> bool:
@@ -61,10 +63,16 @@ class Conclusions:
             self._publish(
                 build_verdict(self._request.protocol, walks.beyond.check, [walks.beyond.to_exploration(options)], ())
             )
+        elif self._request.is_strict and walks.stalls:
+            self.verdicts.clear()
+            stall = walks.stalls[0].to_exploration(options)
+            self._publish(build_verdict(self._request.protocol, self._request.checks[0].name, [stall], ()))
         elif not self.is_violated:
             if status is not None:
                 self._finish_stopped(status, options)
             self._require_walks(status)
+        if self._request.timely is not None:
+            self.verdicts = attach_timely_results(self.verdicts, walks.timely)
 
     def _finish_violated(self, index: int, status: Status | None, options: Options) -> None:
         del self.verdicts[index:]
@@ -92,7 +100,9 @@ class Conclusions:
     def _require_walks(self, status: Status | None) -> None:
         """Make a strict request unknown unless all of its walks have run."""
         walks, failures = self._agenda.walks, self._agenda.walks.failures
-        if not walks.has_finished:
+        models = (entry.model for entry in self._agenda.record.entries)
+        lacks_timely_runs = self._request.timely is not None and not walks.has_tested_timers
+        if not walks.has_finished or (lacks_timely_runs and any(map(list_timely_properties, models))):
             cause = "were interrupted" if status is Status.CANCELLED else "did not finish within the time limit"
             failures = [f"the random walks {cause}"]
         is_required = self._request.is_strict and self._request.walks is not None

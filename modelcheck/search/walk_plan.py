@@ -12,7 +12,7 @@ from dataclasses import replace
 from itertools import groupby, islice
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.liveness.check import SMALL_SIZE
+from oneleader.modelcheck.liveness.check import SMALL_SIZE, list_timely_properties
 from oneleader.modelcheck.search.models import DEFAULT_CHANNEL, configure
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.questions import plan_models
@@ -30,6 +30,10 @@ SMALL_SHARES, LARGE_SHARES = (1 / 8, 3 / 8), (1 / 4, 1 / 4)
 MAX_VARIANTS = 2
 """The combinations of faults and founders for one size and its bounds. Each needs a compilation."""
 MAX_ASSIGNMENTS = 4
+MAX_TIMELY_VARIANTS, MAX_TIMELY_ASSIGNMENTS = 4, 6
+
+_Variant = tuple[list[Model], Row, Row]
+"""The models that differ only in their constants, their row, and that row before its bounds were raised."""
 
 
 @immutable
@@ -54,15 +58,34 @@ class WalkTarget:
 
 def plan_walks(protocol: Protocol, checks: Sequence[Check], scope: WalkScope, options: Options) -> Iterator[WalkTarget]:
     """Yield the models in the order in which they are walked. A size that the spec rules out has none."""
+
+    def divide(rows: Sequence[Row], declared: Sequence[Row], share: float) -> Iterator[WalkTarget]:
+        variants = list(islice(_iter_variants(protocol, rows, declared, options), MAX_VARIANTS))
+        return _divide(variants, budgets.WALK_STEPS * share, MAX_ASSIGNMENTS)
+
     for rows in _choose_rows(protocol, checks, scope):
         shares = SMALL_SHARES if max(rows[0].sizes[0]) <= SMALL_SIZE else LARGE_SHARES
         raised = [_raise_bounds(protocol, row, options) for row in rows]
         if raised == rows:
-            yield from _divide(protocol, rows, rows, sum(shares), options)
+            yield from divide(rows, rows, sum(shares))
             continue
-        yield from _divide(protocol, rows, rows, shares[0], options)
+        yield from divide(rows, rows, shares[0])
         if scope.raises_bounds:
-            yield from _divide(protocol, raised, rows, shares[1], options)
+            yield from divide(raised, rows, shares[1])
+
+
+def plan_timely_runs(
+    protocol: Protocol, checks: Sequence[Check], scope: WalkScope, options: Options
+) -> Iterator[WalkTarget]:
+    """Yield the models of the timely runs. Their walks need no compiler, so they can cover more variants."""
+    for declared in _choose_rows(protocol, checks, scope):
+        rows = [_raise_bounds(protocol, row, options) for row in declared] if scope.raises_bounds else declared
+        variants = (
+            item for item in _iter_variants(protocol, rows, declared, options) if list_timely_properties(item[0][0])
+        )
+        yield from _divide(
+            list(islice(variants, MAX_TIMELY_VARIANTS)), budgets.TIMELY_STEPS / 2, MAX_TIMELY_ASSIGNMENTS
+        )
 
 
 def _choose_rows(protocol: Protocol, checks: Sequence[Check], scope: WalkScope) -> Iterator[list[Row]]:
@@ -99,25 +122,25 @@ def _raise_bounds(protocol: Protocol, row: Row, options: Options) -> Row:
     return replace(row, bounds=bounds, channel=min((row.channel or DEFAULT_CHANNEL) + HEADROOM, MAX_CHANNEL))
 
 
-def _divide(
-    protocol: Protocol, rows: Sequence[Row], declared: Sequence[Row], share: float, options: Options
-) -> Iterator[WalkTarget]:
-    def iter_variants() -> Iterator[tuple[list[Model], Row, Row]]:
-        for row, original in zip(rows, declared, strict=True):
-            with suppress(SpecError):
-                models = plan_models(protocol, Check("", (row,)), options)
-                for variant, group in groupby(models, lambda model: replace(model, given=())):
-                    if not variant.for_proofs:
-                        yield spread_assignments(list(group)), row, original
-
-    variants = list(islice(iter_variants(), MAX_VARIANTS))
-    for models, row, original in variants:
-        steps = int(budgets.WALK_STEPS * share / len(variants) / len(models))
-        yield from (WalkTarget(model, row, original, steps) for model in models)
+def _iter_variants(
+    protocol: Protocol, rows: Sequence[Row], declared: Sequence[Row], options: Options
+) -> Iterator[_Variant]:
+    for row, original in zip(rows, declared, strict=True):
+        with suppress(SpecError):
+            models = plan_models(protocol, Check("", (row,)), options)
+            for variant, group in groupby(models, lambda model: replace(model, given=())):
+                if not variant.for_proofs:
+                    yield list(group), row, original
 
 
-def spread_assignments(models: list[Model]) -> list[Model]:
+def _divide(variants: Sequence[_Variant], steps: float, assignments: int) -> Iterator[WalkTarget]:
+    for group, row, original in variants:
+        models = spread_assignments(group, assignments)
+        yield from (WalkTarget(model, row, original, int(steps / len(variants) / len(models))) for model in models)
+
+
+def spread_assignments(models: list[Model], count: int = MAX_ASSIGNMENTS) -> list[Model]:
     """Select a few assignments of the constants, from the most varied to the most uniform."""
     ranked = sorted(models, key=lambda model: -sum(len(set(values)) for _, values in model.given))
-    positions = {number * (len(ranked) - 1) // (MAX_ASSIGNMENTS - 1) for number in range(MAX_ASSIGNMENTS)}
+    positions = {number * (len(ranked) - 1) // (count - 1) for number in range(count)}
     return [ranked[position] for position in sorted(positions)]

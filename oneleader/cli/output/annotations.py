@@ -51,6 +51,12 @@ def annotate_beyond_bounds(trace: Trace, message: str) -> None:
     _annotate("warning", protocol.source, _locate(protocol, trace, None), "check: violated beyond the bounds", message)
 
 
+def annotate_stall(trace: Trace, message: str) -> None:
+    """Warn about a run after which a liveness property fails with real timers."""
+    protocol = trace.model.protocol
+    _annotate("warning", protocol.source, _locate(protocol, trace, None), "check: fails with real timers", message)
+
+
 def annotate_proof(protocol: Protocol, result: ProofResult) -> None:
     """Annotate a proof that failed."""
     if not result:

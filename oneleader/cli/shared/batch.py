@@ -137,7 +137,8 @@ def _summarize(status: int, result: Result | None) -> str:
     if counterexample is not None and counterexample.violated_property:
         return f"{result.answer}: {counterexample.violated_property}"
     findings = getattr(result, "findings", None)
-    if findings is not None and findings.violated is None and (status == 1 or findings.walked is not None):
+    has_finding = findings is not None and (findings.walked is not None or bool(getattr(result, "stalls", ())))
+    if findings is not None and findings.violated is None and (status == 1 or has_finding):
         from oneleader.modelcheck.render.summary import state_answer  # `fmt` must not load the checker.
 
         return state_answer(findings)

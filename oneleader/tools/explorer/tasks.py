@@ -19,7 +19,8 @@ from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.goal import parse_goal, search_goal
 from oneleader.modelcheck.search.minimal_faults import find_minimal_faults, summarize_causes
 from oneleader.modelcheck.search.models import build_model, describe_sizes
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Answer, Verdict, list_stalls
+from oneleader.modelcheck.search.walk_plan import WalkScope
 from oneleader.modelcheck.traces.trace import Trace, is_behaviour
 from oneleader.spec.analysis.founders import expand_founder_choices, find_founder_variables
 from oneleader.spec.diagnostics import Diagnostic, SpecError
@@ -137,11 +138,14 @@ def check_setup(chosen: Setup, notify: ProgressCallback) -> SearchResult:
 
 def _check(chosen: Setup, claims: tuple[Property, ...], options: Options, notify: ProgressCallback) -> Verdict:
     plan = CheckPlan(replace(chosen.protocol, properties=claims), (chosen.check,), options, whole=chosen.protocol)
+    plan = replace(plan, timely=WalkScope((chosen.model.sizes,), raises_bounds=False))
     return run_checks(plan, replace(RUN, report=notify)).verdicts[0]
 
 
 def _first_trace(verdict: Verdict) -> Trace | None:
-    return next((exploration.trace for exploration in verdict.explorations if exploration.trace is not None), None)
+    traces = [exploration.trace for exploration in verdict.explorations]
+    traces += [result.trace for result in list_stalls(verdict.explorations)]
+    return next((trace for trace in traces if trace is not None), None)
 
 
 def _get_replay_keys(chosen: Setup, trace: Trace) -> tuple[str, ...] | None:

@@ -1,0 +1,69 @@
+"""Test the liveness properties of a spec in timely runs, with the sizes and bounds of the default random walks.
+
+The result depends only on the spec. It is cached unless it has a run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+from oneleader.modelcheck.base.outcome import Outcome, SamplingInfo, Status
+from oneleader.modelcheck.liveness.check import list_timely_properties
+from oneleader.modelcheck.liveness.results import TimelyResult
+from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath
+from oneleader.modelcheck.liveness.timely.stalls import SEED, find_stalls, move_run
+from oneleader.modelcheck.search.exploration import report_bad_initial_state
+from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.reuse import recall, remember
+from oneleader.modelcheck.search.walk_plan import WalkScope, WalkTarget, plan_timely_runs
+from oneleader.modelcheck.search.walks import WalkViolation, fit_violation
+from oneleader.spec.protocol import Check, Property, Protocol
+
+
+def iter_timely_results(
+    protocol: Protocol, checks: Sequence[Check], scope: WalkScope, options: Options, seed: int = SEED
+) -> Iterator[tuple[TimelyResult, WalkViolation | None]]:
+    """Yield the result of each property in each model, with its run in the lowest bounds that contain it.
+
+    A property is not tested again after a stall, and a dead end is the last result. Raises like `options.run.check`.
+    """
+    stalled: set[str] = set()
+    for target in plan_timely_runs(protocol, checks, scope, options):
+        claims = [claim for claim in list_timely_properties(target.model) if claim.name not in stalled]
+        if not claims or report_bad_initial_state(target.model) is not None:
+            continue
+        options.run.report(f"timely runs with {describe_sizes(target.model)}")
+        for result in _recall_or_test(target, claims, options, seed):
+            if result.trace is None:
+                yield result, None
+                continue
+            found = fit_violation(protocol, target, _summarize(result, seed), partial(move_run, result.trace))
+            with suppress(KeyboardInterrupt):  # The run matters more than its explanation.
+                found = replace(found, trace=explain_aftermath(found.trace))
+            yield replace(result, model=found.trace.model, trace=found.trace), found
+            if not result.is_stall:
+                return
+            stalled.add(result.claim.name)
+
+
+def _recall_or_test(target: WalkTarget, claims: list[Property], options: Options, seed: int) -> list[TimelyResult]:
+    model, run = target.model, options.run
+    key = "timely runs", model, tuple(claim.name for claim in claims), target.steps, seed
+    shared = (model, model.protocol, *model.protocol.properties)
+    results: list[TimelyResult] | None = recall(key, run, shared)
+    if results is None:
+        results = find_stalls(model, claims, target.steps, run.check, seed)
+        if all(result.trace is None for result in results):
+            remember(key, results, run, shared)
+    return sorted(results, key=lambda result: result.trace is not None and not result.is_stall)
+
+
+def _summarize(result: TimelyResult, seed: int) -> Outcome:
+    """Return the figures of the test in the form of random walks, each of which starts in one of its states."""
+    sampled = SamplingInfo(seed, result.start_states, is_default=True)
+    count = result.start_states
+    return Outcome(Status.WALKS, count, 0, (count,), (), frozenset(), frozenset(), 0.0, 0, sampled)

@@ -1,0 +1,129 @@
+"""Timely runs find the clusters that only an impossible timeout would save, and no others."""
+
+import pytest
+
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.liveness.models.needs import UNTIMELY_TIMEOUTS
+from oneleader.modelcheck.traces.trace import is_behaviour
+from tests.modelcheck.liveness.timely.timely_support import FIXED_WATCHDOG, USURPERS, WATCHDOG, run_timely
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def _few_steps(monkeypatch):
+    monkeypatch.setattr(budgets, "TIMELY_STEPS", 12_000)
+
+
+def add(text, declarations, primary=""):
+    return text.replace("    timer beat", f"{primary}    timer beat", 1) + declarations
+
+
+def assert_passes(text):
+    results = run_timely(text)
+    assert results
+    assert all(result.start_states and result.trace is None for result in results)
+    return results
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        "",
+        "network: reliable\n",
+        "network: loss\n",
+        "network: reordering\n",
+        "network: duplication, reordering\n",
+        "network: loss\ntimed: tick 100 ms, delay 100 ms, free silence\n",
+    ],
+)
+def test_useless_primary_stalls_on_every_network(settings):
+    (result,) = run_timely(WATCHDOG + settings)
+    assert result.is_stall
+    assert result.is_certain
+    assert result.has_untimely_escape
+    assert is_behaviour(result.trace)
+    assert [step.step.name for step in result.trace.steps] == ["jam"]
+    assert [(need.aids, need.is_certain) for need in result.needs] == [({UNTIMELY_TIMEOUTS}, True)]
+    assert result.trace.violation.critical_step == 1
+    assert not any(result.needs for result in assert_passes(FIXED_WATCHDOG + settings))
+
+
+def test_stall_depends_on_the_constants():
+    text = add(FIXED_WATCHDOG, "", "    given chatty: bool\n").replace("if not jammed:\n", "if chatty or not jammed:\n")
+    (result,) = (result for result in run_timely(text) if result.trace)
+    assert dict(result.model.given) == {("primary", "chatty"): (True,)}
+
+
+def test_stall_with_a_choice_and_a_deferred_message():
+    text = WATCHDOG.replace("    broadcast alive()", "    choose target in standby\n    send alive() to target")
+    text = text.replace("on alive()", "on alive() from sender if active: wait\non alive()") + "network: reliable\n"
+    (result,) = run_timely(text)
+    assert result.is_certain
+
+
+def test_allowed_input_is_a_need_and_no_stall():
+    text = add(WATCHDOG, "input repair() at primary: jammed := false\n")
+    (result,) = assert_passes(text)
+    assert [need.aids for need in result.needs] == [{"repair", UNTIMELY_TIMEOUTS}]
+    (result,) = run_timely(text.replace("somebody_serves:", "somebody_serves without input repair:"))
+    assert result.is_certain
+
+
+def test_stall_is_only_tested_if_an_input_has_untried_arguments():
+    text = add(WATCHDOG, "input report(load: nat) at primary: jammed := jammed or load > 3\n")
+    (result,) = run_timely(text)
+    assert result.is_stall
+    assert not result.is_certain
+
+
+@pytest.mark.parametrize(
+    ("primary", "declarations"),
+    [
+        ("    timer audit: 3600 s\n", "on timeout audit: jammed := false\n"),
+        ("    count: nat = 0\n    timer audit: 100 ms\n", "LOOP if count >= 900:\n    jammed := false\n"),
+        ("    timer audit: 1 s\n", "on timeout audit: pass\naction mend at primary: jammed := false\n"),
+    ],
+    ids=["long timer", "many retries", "action"],
+)
+def test_patient_cluster_does_not_stall(primary, declarations):
+    declarations = declarations.replace("LOOP", "on timeout audit")
+    if "count" in primary:
+        declarations += "on timeout audit:\n    count := count + 1\n    reset audit\n"
+    text = add(WATCHDOG, declarations, primary).replace(
+        "jammed: jammed := true", "jammed:\n    jammed := true\n    reset audit"
+    )
+    assert_passes(text.replace("1 standby", "1 standby, count <= 1") if "count" in primary else text)
+
+
+def test_escape_that_needs_a_tie_is_found_by_the_search():
+    assert_passes(WATCHDOG.replace("beat: 100 ms", "beat: 300 ms"))
+
+
+def test_dead_end_is_no_stall():
+    (result,) = run_timely(WATCHDOG.replace("active := true", "active := false"))
+    assert not result.is_stall
+    assert result.trace.violation.lasting is not None
+    assert not result.needs
+
+
+def test_runtime_error_in_the_future_decides_nothing():
+    text = WATCHDOG.replace("    broadcast alive()", "    assert not jammed\n    broadcast alive()")
+    assert all(result.trace is None for result in run_timely(text))
+
+
+def test_leader_is_lost_if_a_link_stays_broken():
+    (result,) = run_timely(USURPERS)
+    assert len(result.trace.violation.lasting.cut) == 1
+    assert not result.is_certain
+    assert not result.needs
+
+
+def test_leaders_that_never_settle():
+    (result,) = run_timely(USURPERS.replace("beat: 100 ms", "beat: 600 ms").replace(" with a quorum within 100 ms", ""))
+    assert result.is_stall
+    assert not result.trace.violation.lasting.cut
+
+
+def test_leader_stays_without_a_quorum_clause():
+    assert_passes(USURPERS.replace(" with a quorum within 100 ms", ""))

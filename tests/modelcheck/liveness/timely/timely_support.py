@@ -1,0 +1,62 @@
+"""Small specs that get stuck with real timers, and a way to test them without a search."""
+
+from oneleader import api
+from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.timely_runs import iter_timely_results
+from oneleader.modelcheck.search.walk_plan import WalkScope
+
+# A primary that no longer serves keeps its standby from taking over.
+WATCHDOG = """\
+protocol watchdog
+process primary:
+    jammed: bool = false
+    timer beat: 100 ms
+process standby:
+    active: bool = false
+    timer silence: 300 ms .. 500 ms
+message alive() from primary to standby
+on start at primary: reset beat
+on start at standby: reset silence
+on timeout beat:
+    broadcast alive()
+    reset beat
+input jam() at primary if not jammed: jammed := true
+on alive() from sender if not active: reset silence
+on timeout silence: active := true
+recovers somebody_serves: (exists p in primary: not p.jammed) or exists s in standby: s.active
+check quick: 1 primary, 1 standby
+"""
+FIXED_WATCHDOG = WATCHDOG.replace("    broadcast alive()", "    if not jammed:\n        broadcast alive()")
+
+# Each node takes over from a silent leader, without asking anybody.
+USURPERS = """\
+protocol usurpers
+process node:
+    durable term: nat = 0
+    leads: bool = false
+    timer election: 300 ms .. 500 ms
+    timer beat: 100 ms
+message heartbeat(term: nat)
+on start: reset election
+on timeout election if not leads:
+    term := term + 1
+    leads := true
+    broadcast heartbeat(term)
+    reset beat
+on timeout beat if leads:
+    broadcast heartbeat(term)
+    reset beat
+on heartbeat(t) from sender if t >= term:
+    term := t
+    leads := false
+    reset election
+stays a_leader_stays with a quorum within 100 ms: leads
+check quick: 3 nodes, term <= 2
+"""
+
+
+def run_timely(text, seed=1):
+    """Return the results in the declared sizes."""
+    protocol = api.parse(text)
+    scope = WalkScope(tuple(sizes for check in protocol.checks for row in check.rows for sizes in row.sizes))
+    return [result for result, _ in iter_timely_results(protocol, protocol.checks, scope, Options(), seed)]
