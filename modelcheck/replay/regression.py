@@ -24,11 +24,12 @@ from oneleader.modelcheck.replay.event_models import (
     require_initial_start,
 )
 from oneleader.modelcheck.replay.events import Event, list_prerequisites, match_event, may_be_queued_later, read_events
-from oneleader.modelcheck.replay.run import UnconfirmedViolationError, is_about_the_future, replay
+from oneleader.modelcheck.replay.run import UnconfirmedViolationError, add_aftermath, is_about_the_future, replay
 from oneleader.modelcheck.replay.trace_file import (
     decode_trace,
     list_constants,
     read_constants,
+    read_stall,
     read_trace,
     validate_positions,
 )
@@ -43,7 +44,7 @@ from oneleader.modelcheck.traces.explain import explain_violation
 from oneleader.modelcheck.traces.shrink import is_hit
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import Property, PropertyKind, Protocol
 
 MAX_VISITS = 50_000
 """The number of states and assignments of constants, beyond one state per event, after which the answer is unknown."""
@@ -147,8 +148,26 @@ def describe_omitted_properties(trace: Trace) -> Iterator[str]:
         yield f"Not checked to the end, because of a fault that it excludes: {', '.join(names)}."
 
 
+def judge_recovery(trace: Trace, claims: Iterable[Property]) -> tuple[Trace | None, tuple[str, ...]]:
+    """Test some `recovers` properties in the last state. Return the run to a dead end, or else notes on any stalls."""
+    from oneleader.modelcheck.liveness.timely.last_state import find_failure  # Few traces need it.
+
+    notes: list[str] = []
+    for claim in claims:
+        try:
+            failure = find_failure(trace, claim)
+        except UnverifiableCounterexampleError as error:
+            notes.append(f"{claim.name} was not decided, because {error}.")
+            continue
+        if failure is not None and (violation := failure.violation) is not None:
+            if not violation.is_stall:
+                return failure, ()
+            notes += [f"{violation.verdict}:", *(f"- {text}" for text in (*violation.clauses, *violation.aftermath))]
+    return None, tuple(notes)
+
+
 def _report_failure(trace: Trace) -> Regression:
-    return Regression(ReplayAnswer.FAILS, describe_trace(trace).ending.verdict, trace)
+    return Regression(ReplayAnswer.FAILS, describe_trace(trace).ending.verdict, add_aftermath(trace))
 
 
 class _Path(NamedTuple):
@@ -252,15 +271,24 @@ class _EventSearch:
             return Regression(ReplayAnswer.PASSES, [*impossible, "its events violate no safety property"][0], trace)
         # This module is slow to import, and few traces are about liveness.
         from oneleader.modelcheck.liveness.counterexamples.changed_run import confirm_changed_run
+        from oneleader.modelcheck.liveness.timely.last_state import confirm_stall
 
         self.visits += LIVENESS_VISITS
         positions = (self.file.loop_from, self.file.calm_after, self.file.at_rest.after if self.file.at_rest else None)
         loop, calm, settled = (None if position is None else path.lengths[position] for position in positions)
         marked = replace(trace, loop=None if loop == len(trace) else loop, calm=calm, settled=settled)
+        claim = next(claim for claim in trace.model.protocol.properties if claim.name == self.name)
+        stall = read_stall(self.file, trace.model)
         try:
+            if stall is not None:
+                return _report_failure(replace(trace, violation=confirm_stall(trace, claim, stall)))
             return _report_failure(confirm_changed_run(marked, self.name))
         except RefutedCounterexampleError as error:
-            return Regression(ReplayAnswer.PASSES, str(error), trace)
+            # An edit that only lets an impossible timeout leave a dead end is no fix.
+            is_dead_end = stall is None and claim.kind is PropertyKind.RECOVERS and claim.within is None
+            return Regression(
+                ReplayAnswer.PASSES, str(error), trace, judge_recovery(trace, [claim])[1] if is_dead_end else ()
+            )
         except InvalidCounterexampleError as error:
             if impossible and not isinstance(error, UnverifiableCounterexampleError):
                 return Regression(ReplayAnswer.PASSES, impossible[0], trace)

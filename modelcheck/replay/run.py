@@ -20,7 +20,7 @@ from oneleader.modelcheck.semantics.reference import (
 from oneleader.modelcheck.traces.explain import explain, explain_failure, explain_standard
 from oneleader.modelcheck.traces.state_diff import describe_changes
 from oneleader.modelcheck.traces.step_text import describe_packet, describe_step
-from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.modelcheck.traces.trace import LastingFaults, Trace, Violation
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
 
 MAX_LISTED_STEPS = 30
@@ -63,11 +63,20 @@ def replay_for_display(saved: SavedTrace) -> tuple[Trace, str]:
     A file omits inferred bounds, so it is intact even if its author tried fewer arguments. Raises ReplayError.
     """
     try:
-        return replay(saved), ""
+        return add_aftermath(replay(saved)), ""
     except UnconfirmedViolationError as error:
         if saved.other_text and not isinstance(error.cause, LargerArgumentsError):
             raise
         return error.trace, error.reason
+
+
+def add_aftermath(trace: Trace) -> Trace:
+    """Say what happens after a dead end or a stall. Return any other trace as it is."""
+    if trace.violation is None or trace.violation.lasting is None:
+        return trace
+    from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath  # Few traces need it.
+
+    return explain_aftermath(trace)
 
 
 def replay(saved: SavedTrace) -> Trace:
@@ -94,7 +103,7 @@ def replay(saved: SavedTrace) -> Trace:
         return trace
     if not saved.is_violation:
         return replace(trace, witness=_check_witness(trace, saved.shows))
-    return replace(trace, violation=explain_violation(trace, saved.shows))
+    return replace(trace, violation=explain_violation(trace, saved.shows, saved.stall))
 
 
 def _replay_step(model: Model, number: int, state: State, saved: SavedStep, *, may_wait: bool) -> Successor:
@@ -203,14 +212,17 @@ def is_about_the_future(model: Model, name: str) -> bool:
     return any(claim.name == name and claim.kind in LIVENESS_KINDS for claim in model.protocol.properties)
 
 
-def explain_violation(trace: Trace, name: str) -> Violation:
-    """Explain how a trace violates the property `name`. Raises ReplayError if it does not."""
+def explain_violation(trace: Trace, name: str, stall: LastingFaults | None = None) -> Violation:
+    """Explain how a trace violates the property `name`, or ends in its `stall`. Raises ReplayError if it does not."""
     if is_about_the_future(trace.model, name):
         # This module is slow to import, and few traces are about liveness.
         from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
+        from oneleader.modelcheck.liveness.timely.last_state import confirm_stall
 
         claim = next(claim for claim in trace.model.protocol.properties if claim.name == name)
         try:
+            if stall is not None:
+                return confirm_stall(trace, claim, stall)
             return confirm_violation(trace, claim, for_all_arguments=True)
         except InvalidCounterexampleError as error:
             # Only the subclasses depend on which calls are possible.

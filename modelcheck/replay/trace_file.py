@@ -20,6 +20,7 @@ from oneleader.modelcheck.replay.trace_format import File, PacketPart, ProcessPa
 from oneleader.modelcheck.replay.trace_writer import (
     BOUNDED_RESPONSE_VERSION,
     FORMAT,
+    STALL_VERSION,
     STAYS_VERSION,
     VERSION,
     TraceError,
@@ -36,6 +37,7 @@ from oneleader.modelcheck.semantics.model import (
     Step,
     StepKind,
 )
+from oneleader.modelcheck.traces.trace import LastingFaults
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.founders import assign_founders, find_founder_variables
 from oneleader.spec.analysis.input_flow import find_nat_parameters
@@ -91,6 +93,8 @@ class SavedTrace:
     """For a counterexample to `stays`, the number of steps before the run reaches a steady state."""
     calm: int | None = None
     """For a counterexample to `recovers ... within`, the number of steps before faults stop."""
+    stall: LastingFaults | None = None
+    """For a run to a stall, the faults that last."""
     other_text: str = ""
     """A warning if the trace was recorded for another version of the spec. The trace is still judged by its steps."""
 
@@ -122,7 +126,9 @@ def decode_trace(text: str) -> File:
         if re.search(rf'"{FORMAT}"\s*:', text.partition("\n")[0]):
             raise TraceError("this trace was recorded by a node; use `oneleader validate-trace` for it") from None
         raise TraceError(f"not a valid trace file: {error}; save one with `oneleader check --trace FILE`") from None
-    if file.calm_after is not None:
+    if file.stall is not None and file.calm_after is None and file.at_rest is None:
+        version = STALL_VERSION
+    elif file.calm_after is not None:
         version = BOUNDED_RESPONSE_VERSION
     elif file.at_rest is None:
         version = VERSION
@@ -185,7 +191,20 @@ def _parse_trace(file: File, protocol: Protocol) -> SavedTrace:
         file.loop_from,
         None if file.at_rest is None else file.at_rest.after,
         file.calm_after,
+        read_stall(file, reader.model),
     )
+
+
+def read_stall(file: File, model: Model) -> LastingFaults | None:
+    """Return the lasting faults of a run to a stall. Raises TraceError."""
+    if file.stall is None:
+        return None
+    names = {str(name): name for group in model.names for name in group}
+    try:
+        cut = tuple((names[sender], names[receiver]) for sender, receiver in file.stall.cut)
+        return LastingFaults(tuple(names[name] for name in file.stall.down), cut)
+    except KeyError as error:
+        raise TraceError(f"`stall` names the unknown process {error}") from None
 
 
 def read_values(model: Model, saved: Sequence[Any], type_: Type) -> Iterator[Value]:

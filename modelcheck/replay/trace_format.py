@@ -91,6 +91,11 @@ class RestPart(_Strict):
     heard: list[str]
 
 
+class StallPart(_Strict):
+    down: list[str]
+    cut: list[tuple[str, str]]
+
+
 class File(_Strict):
     format: str
     version: int
@@ -109,3 +114,4 @@ class File(_Strict):
     timed: str | None = None
     at_rest: RestPart | None = None
     calm_after: Annotated[int, msgspec.Meta(ge=0)] | None = None
+    stall: StallPart | None = None

@@ -21,7 +21,7 @@ from oneleader.modelcheck.semantics.model import (
     Successor,
 )
 from oneleader.modelcheck.traces.step_text import describe_step
-from oneleader.modelcheck.traces.trace import Trace, fit_input_bounds
+from oneleader.modelcheck.traces.trace import LastingFaults, Trace, fit_input_bounds
 from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.types import (
@@ -44,6 +44,8 @@ STAYS_VERSION = 2
 """The format version of a counterexample to `stays`, which has an `at_rest` key that older readers do not know."""
 BOUNDED_RESPONSE_VERSION = 3
 """The format version of a counterexample to `recovers ... within`, which records when faults stop."""
+STALL_VERSION = 4
+"""The format version of a run to a stall, which records the faults that last."""
 
 
 class TraceError(Exception):
@@ -65,7 +67,10 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         }
     elif trace.witness:
         shows = {"result": "witnessed", "property": trace.witness, "text": "", "clauses": []}
-    if trace.calm is not None:
+    lasting = violation.lasting if violation is not None and violation.is_stall else None
+    if lasting is not None:
+        version = STALL_VERSION
+    elif trace.calm is not None:
         version = BOUNDED_RESPONSE_VERSION
     elif trace.settled is None:
         version = VERSION
@@ -94,10 +99,15 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
             else {"at_rest": {"after": trace.settled, "heard": [str(name) for name in model.spared]}}
         ),
         **({} if trace.calm is None else {"calm_after": trace.calm}),
+        **({} if lasting is None else {"stall": _stall_to_json(lasting)}),
         "shows": shows,
         "start": _state_to_json(model, trace.start),
         "steps": [_step_to_json(model, successor) for successor in trace.steps],
     }
+
+
+def _stall_to_json(faults: LastingFaults) -> dict[str, Any]:
+    return {"down": list(map(str, faults.down)), "cut": [list(map(str, link)) for link in faults.cut]}
 
 
 def _choose_bounds(trace: Trace) -> dict[tuple[str, str], int]:

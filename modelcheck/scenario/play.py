@@ -1,6 +1,6 @@
 """Play the lines of a scenario with the reference semantics, and check the safety properties after every step.
 
-The result is about one run, and says nothing about other calls of the inputs.
+Recovery is tested from the last state. The result is about one run, and says nothing about other calls of the inputs.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from dataclasses import replace
 from functools import partial, reduce
 from itertools import islice
 
+from oneleader.modelcheck.liveness.check import is_plain_recovers
 from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.replay.event_models import fit_bounds, is_allowed, iter_assignments
 from oneleader.modelcheck.replay.regression import (
@@ -18,6 +19,7 @@ from oneleader.modelcheck.replay.regression import (
     Regression,
     ReplayAnswer,
     describe_omitted_properties,
+    judge_recovery,
     list_applicable_properties,
 )
 from oneleader.modelcheck.replay.trace_file import list_constants
@@ -37,6 +39,7 @@ from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.analysis.conditions import conjuncts
 from oneleader.spec.protocol import (
+    LIVENESS_KINDS,
     Connective,
     Expression,
     FaultKind,
@@ -137,7 +140,23 @@ class _Player:
                 possible = (step.step for step in list_successors(model, self._state) if step.beyond is None)
                 result = self._report(ReplayAnswer.UNKNOWN, f"line {line.span.line} {error}: {line.text}")
                 return replace(result, enabled=tuple(describe_step(model, step) for step in possible))
-        return self._report(ReplayAnswer.NO_VIOLATION, "every line was played")
+        return self._add_liveness(self._report(ReplayAnswer.NO_VIOLATION, "every line was played"))
+
+    def _add_liveness(self, result: Regression) -> Regression:
+        """Test recovery from the last state, and name the liveness properties about which one run says nothing."""
+        claims = [claim for claim in result.trace.model.protocol.properties if claim.kind in LIVENESS_KINDS]
+        faults = {kind.value for kind in self._kinds}
+        tested = [
+            claim
+            for claim in claims
+            if is_plain_recovers(claim) and not any(fault.value in faults for fault in claim.without)
+        ]
+        dead_end, notes = judge_recovery(result.trace, tested)
+        if dead_end is not None:
+            return Regression(ReplayAnswer.VIOLATED, describe_trace(dead_end).ending.verdict, dead_end, result.notes)
+        if omitted := [claim.name for claim in claims if claim not in tested]:
+            notes = (*notes, f"A scenario cannot check {join_words(omitted)}.")
+        return replace(result, notes=(*result.notes, *notes))
 
     def _iter_steps(self, line: Line) -> Iterator[Successor]:
         """Yield the steps of a line. The caller advances the state after each."""
