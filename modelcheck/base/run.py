@@ -103,6 +103,7 @@ class RunContext:
         budgets: The amounts of CPU time after which the run stops.
         is_superseded: Returns whether other work has found the answer, which stops the run as its deadline would.
         on_stage: Receives each stage of this process when it ends.
+        keep: Receives a topic and the latest result about it, which a command prints if it is interrupted.
     """
 
     deadline: float = math.inf
@@ -118,6 +119,7 @@ class RunContext:
     budgets: tuple[CpuBudget, ...] = ()
     is_superseded: Callable[[], bool] | None = None
     on_stage: Callable[[StageRun], None] | None = None
+    keep: Callable[[str, str], None] = lambda _topic, _result: None
 
     def __reduce__(self) -> tuple[Callable[[float, str], RunContext], tuple[float, str]]:
         """Send only the limits to another process. The deadline becomes a duration, because clocks differ."""

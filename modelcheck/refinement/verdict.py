@@ -85,4 +85,5 @@ def check_refinement(pair: Pair, sizes: Iterable[int], seconds: float, run: RunC
         results.append(last)
         if last.undecided:
             break
+        run.keep(f"size {size}", f"the refinement is proved for {size} of each process type")
     return Refinement(pair, tuple(results))

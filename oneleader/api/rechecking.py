@@ -107,7 +107,11 @@ def run_recheck(
     def report_size(size: SizeCheckResult) -> None:
         if size.obligations:
             refutations = f", {size.refutations} SAT proofs verified" if size.refutations else ""
-            run.report(f"{size.description}: {size.confirmed} of {size.obligations} obligations confirmed{refutations}")
+            line = f"{size.description}: {size.confirmed} of {size.obligations} obligations confirmed{refutations}"
+            run.report(line)
+            run.keep(size.description, line)
+        for problem in size.wrong:
+            run.keep(problem, problem)
 
     solving = Cvc5Options(query_seconds, run, proofs)
     began = time.monotonic()

@@ -110,6 +110,7 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
         )
         result = replace(result, obstacle=obstacle)
         if request.prove and result.answer is Answer.HOLDS:
+            context.keep("upgrade", "the upgrade is safe within the bounds, but it is not proved")
             result = replace(
                 result, proof=_prove_upgrade(build_mixed_cluster(old, new, world, UpgradeMode.FREELY), context)
             )

@@ -113,6 +113,8 @@ def check_report(request: ReportOptions) -> NoReturn:
             _reject(
                 stored, [f"the certificate was written by {rechecked.found.made_by}, which did not write the report"]
             )
+        if rechecked is not None and not rechecked.found.open:
+            context.keep("certificate", "the certificate is valid, but the claims of the report are not verified yet")
         computed = _compute_again(received, protocol, rechecked, context)
         result = compare_reports(received, computed, protocol)
         if result.wrong:

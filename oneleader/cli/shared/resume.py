@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from pathlib import Path
 from typing import Any
@@ -54,8 +54,21 @@ def open_run(request: Any, command: str, *specs: str) -> Iterator[RunContext]:
     with (
         nullcontext(NO_CACHE) if request.resume is None else _open_checkpoint(request, command, specs) as cache,
         progress_line(False if getattr(request, "quiet", False) else getattr(request, "progress", None)) as report,
+        _keep_results() as keep,
     ):
-        yield RunContext(jobs=jobs, cache=cache, report=report)
+        yield RunContext(jobs=jobs, cache=cache, report=report, keep=keep)
+
+
+@contextmanager
+def _keep_results() -> Iterator[Callable[[str, str], None]]:
+    """Provide a function that keeps the latest result about each topic. Ctrl-C prints them."""
+    results: dict[str, str] = {}
+    try:
+        yield results.__setitem__
+    except KeyboardInterrupt:
+        if results:
+            print_note("\n  ".join(("this is the result so far", *results.values())))
+        raise
 
 
 @contextmanager

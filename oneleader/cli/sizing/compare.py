@@ -5,8 +5,7 @@ from __future__ import annotations
 import importlib.util
 import shutil
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -38,6 +37,7 @@ from oneleader.cli.shared.given_option import split_given
 from oneleader.cli.shared.memory import parse_memory
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.simulation_options import split_timers
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.tools.compare.as_csv import comparison_to_csv
 
 EXIT_UNKNOWN = 3
@@ -55,7 +55,6 @@ def run(request: CompareOptions) -> None:
             exit_on_cluster_error(request.on),
             list_stages(request.verbose) as on_stage,
             open_announcer(request.progress) as announce,
-            _announce_sizes(announce) as on_size,
         ):
             result = compare(
                 protocol,
@@ -82,7 +81,7 @@ def run(request: CompareOptions) -> None:
                 context=replace(context, on_stage=on_stage),
                 progress=context.report,
                 on_tolerance=_print_early if is_streaming else ignore,
-                on_size=on_size,
+                on_size=partial(_announce_size, announce, context),
                 on_preview=None if request.progress is False else partial(_announce_table, announce),
                 table_width=measure_terminal(sys.stdout),
                 is_brief=is_streaming and not (request.csv or request.plot or request.resume),
@@ -91,21 +90,9 @@ def run(request: CompareOptions) -> None:
         raise Exit(result.exit_status)
 
 
-@contextmanager
-def _announce_sizes(announce: Callable[[str], None]) -> Iterator[Callable[[int, str], None]]:
-    """Provide a function that announces what is known about a size. Ctrl-C prints the latest line of each."""
-    known: dict[int, str] = {}
-
-    def record(nodes: int, line: str) -> None:
-        known[nodes] = line
-        announce(line)
-
-    try:
-        yield record
-    except KeyboardInterrupt:
-        if known:
-            print_note("\n  ".join(("this is the result so far", *(known[nodes] for nodes in sorted(known)))))
-        raise
+def _announce_size(announce: Callable[[str], None], context: RunContext, nodes: int, line: str) -> None:
+    context.keep(str(nodes), line)
+    announce(line)
 
 
 def _announce_table(announce: Callable[[str], None], table: str) -> None:

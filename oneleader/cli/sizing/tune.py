@@ -8,6 +8,7 @@ import math
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Literal
 
@@ -105,7 +106,8 @@ def _tune(
     start_time = time.monotonic()
     try:
         with exit_on_cluster_error(request.on), start_workers(protocol, files, context, request.on) as work:
-            measurements = explore(work, ground, settings, request.false_elections, _make_progress_bar(context.report))
+            notify, keep = _make_progress_bar(context.report), partial(_keep_front, context)
+            measurements = explore(work, ground, settings, request.false_elections, notify, keep)
             recommendation = choose_and_validate(
                 work, ground, measurements, request.false_elections, leaders, context.report
             )
@@ -345,6 +347,13 @@ def _format_report(
     ]
     table = format_table(list(zip(marks, rows, strict=True))).splitlines()
     return "".join(f"{line}\n" for line in (*map(wrap_paragraph, (*advice, "", *lines)), *table, *legend))
+
+
+def _keep_front(context: RunContext, front: Sequence[Measurement]) -> None:
+    table = format_table([("", measurement) for measurement in front]).splitlines()
+    context.keep(
+        "front", "\n  ".join(("the best settings, with times in milliseconds and without validation:", *table))
+    )
 
 
 def _make_progress_bar(show_progress: Callable[[str], None]) -> Callable[[Progress], None]:

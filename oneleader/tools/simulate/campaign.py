@@ -56,7 +56,9 @@ def run_campaign(
         counted.append(stats)
         context.report(f"{len(counted)} of {len(seeds)} runs")
         if stats.failed:
+            context.keep("failure", f"the run with seed {stats.seed} has failed")
             break
+        context.keep("runs", f"{len(counted)} of {len(seeds)} runs have passed")
     elapsed = time.monotonic() - start_time
     failure = None
     if counted[-1].failed:

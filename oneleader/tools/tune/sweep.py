@@ -46,11 +46,13 @@ def explore(
     settings: Sequence[Setting],
     allowed: float,
     notify: Callable[[Progress], None],
+    on_front: Callable[[Sequence[Measurement]], None] = lambda _: None,
 ) -> tuple[Measurement, ...]:
     """Measure all settings and return the results in the same order.
 
     `allowed` is the acceptable number of spurious elections per day. Each round adds samples for the settings that are
     on the Pareto front or could be recommended, unless they are already precise. The others keep wide intervals.
+    `on_front` receives the Pareto front after each round.
     """
     measurements = [Measurement(setting) for setting in settings]
     parts = [0] * len(measurements)
@@ -71,7 +73,8 @@ def explore(
         for count, ((index, _), sample) in enumerate(zip(probes, results, strict=True), 1):
             measurements[index] = replace(measurements[index], sample=measurements[index].sample + sample)
             notify(Progress(number, concerned, count, len(probes)))
-        front = {result.setting for result in find_pareto_front(measurements)}
+        on_front(best := find_pareto_front(measurements))
+        front = {result.setting for result in best}
         budgets = [
             _plan_next_round(result, measurements, allowed, on_front=result.setting in front) for result in measurements
         ]
