@@ -154,6 +154,10 @@ def lassos_agree(found: Explored, data: st.DataObject) -> None:
     if said.trace is not None:
         assert is_behaviour(said.trace)
         assert confirm_violation(said.trace, claim) == said.trace.violation
+    if expected is Reason.FAIR_COUNTEREXAMPLE:
+        plain = leads_to.check_leads_to(model, claim, Limits(), native=False).trace
+        assert plain is not None and is_behaviour(plain)
+        assert confirm_violation(plain, claim) == plain.violation
     rebased = leads_to.check_leads_to(model, claim, Limits())
     if rebased.rebased:
         event("rebased")

@@ -44,7 +44,8 @@ WORST_FIRST = (
 class StateGraphs:
     """The complete state graphs of a model. Their nodes are states and `BEYOND`, and their edges carry actions.
 
-    A tick that changes nothing is an edge too. `bounds` are the bounds that blocked steps.
+    An edge also carries its `successor`, except for a tick that changes nothing. `bounds` are the bounds that
+    blocked steps.
 
     Attributes:
         steps: The steps that may repeat forever.
@@ -102,7 +103,7 @@ def _add_edges(graph: nx.MultiDiGraph[State | str], state: State, successors: It
     for successor in successors:
         target = BEYOND if successor.beyond is not None else successor.state
         assert target is not None
-        graph.add_edge(state, target, action=action_of(successor.step), bound=successor.beyond)
+        graph.add_edge(state, target, action=action_of(successor.step), bound=successor.beyond, successor=successor)
 
 
 def _add_idle_tick(graph: nx.MultiDiGraph[State | str], model: Model, state: State) -> None:
@@ -126,24 +127,33 @@ def decide_leads_to(graphs: StateGraphs, claim: Property, fairness: Fairness) ->
     return min(reasons, key=WORST_FIRST.index)
 
 
-def _leads_to(
-    graphs: StateGraphs, first: Expression, then: Expression, subject: Name | None, fairness: Fairness
-) -> Reason:
-    def true(goal: Expression, state: State | str) -> bool:
-        return isinstance(state, State) and bool(evaluate(goal, build_property_scope(graphs.model, state, subject)))
+def find_satisfying_states(graphs: StateGraphs, condition: Expression, subject: Name | None) -> set[State]:
+    """Return the states in which a condition holds for a process."""
+    states = (state for state in graphs.steps if isinstance(state, State))
+    return {state for state in states if evaluate(condition, build_property_scope(graphs.model, state, subject))}
 
-    states = [state for state in graphs.steps if isinstance(state, State)]
-    missing = {state for state in states if not true(then, state)}
-    pending = {state for state in missing if true(first, state)}
-    begins = any(true(first, state) for state in states)
+
+def find_pending_states(graphs: StateGraphs, premise: set[State], goal: set[State]) -> set[State]:
+    """Return the states that a run can reach after the premise has held, without passing through the goal."""
+    pending = premise - goal
     for graph in (graphs.faulty, graphs.steps):
         waiting = list(pending)
         while waiting:
             state = waiting.pop()
             for after in graph.successors(state) if state in graph else ():
-                if after in missing and after not in pending:
+                if isinstance(after, State) and after not in goal and after not in pending:
                     pending.add(after)
                     waiting.append(after)
+    return pending
+
+
+def _leads_to(
+    graphs: StateGraphs, first: Expression, then: Expression, subject: Name | None, fairness: Fairness
+) -> Reason:
+    states = [state for state in graphs.steps if isinstance(state, State)]
+    premise, goal = (find_satisfying_states(graphs, condition, subject) for condition in (first, then))
+    missing = set(states) - goal
+    pending = find_pending_states(graphs, premise, goal)
     if next(iter_fair_sets(graphs, pending, fairness), None) is not None:
         return Reason.FAIR_COUNTEREXAMPLE
     pending = {state for state in pending if not awaits_recovery(graphs, state, fairness)}
@@ -155,7 +165,7 @@ def _leads_to(
         return (
             Reason.BOUND_BEFORE_GOAL if any(graphs.steps.has_edge(state, BEYOND) for state in held) else Reason.TIMELOCK
         )
-    if not begins:
+    if not premise:
         return Reason.PREMISE_BEYOND_BOUNDS if graphs.bounds else Reason.PREMISE_NEVER_TRUE
     if next(iter_fair_sets(graphs, set(states), fairness), None) is None:
         return Reason.NO_FAIR_RUN

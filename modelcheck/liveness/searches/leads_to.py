@@ -138,10 +138,20 @@ def _search_model(task: LivenessTask[LeadsToResult], model: Model) -> LeadsToRes
 
 def _check_with_reference(task: LivenessTask[LeadsToResult], prepared: Model, on_visit: VisitCallback) -> LeadsToResult:
     from oneleader.modelcheck.liveness.reference import leads_to as reference_leads_to  # networkx is slow to import
+    from oneleader.modelcheck.liveness.reference.lassos import find_fair_run
 
     graphs = reference_leads_to.build_state_graphs(prepared, task.blank.fairness, on_visit)
     reason = reference_leads_to.decide_leads_to(graphs, task.claim, task.blank.fairness)
-    return replace(task.blank, reason=reason, bounds=tuple(sorted(graphs.bounds)) if reason.holds else ())
+    if reason is not Reason.FAIR_COUNTEREXAMPLE:
+        return replace(task.blank, reason=reason, bounds=tuple(sorted(graphs.bounds)) if reason.holds else ())
+    stem, cycle, subject = find_fair_run(graphs, task.claim, task.blank.fairness)
+    steps = stem + cycle
+    trace = replace(
+        replay_in_checked_model(replace(task.model, caps=prepared.caps, channel=prepared.channel), steps),
+        violation=describe_lasso(prepared, steps, len(stem), {}, task.blank.fairness, subject),
+        loop=len(stem) if cycle else None,
+    )
+    return replace(task.blank, reason=reason, trace=trace)
 
 
 def _check_natively(

@@ -20,7 +20,7 @@ def reason(
         Reason.FAIR_COUNTEREXAMPLE: False,
         Reason.PREMISE_NEVER_TRUE: False,
     }.get(found.reason)
-    if native and found.reason == Reason.FAIR_COUNTEREXAMPLE:
+    if found.reason == Reason.FAIR_COUNTEREXAMPLE:
         assert found.trace is not None and is_behaviour(found.trace)
         assert confirm_violation(found.trace, claim_of(of, name)) == found.trace.violation
     return found.reason
