@@ -90,7 +90,8 @@ def _iter_clauses(trials: Trials, faults: LastingFaults, diagnosis: Diagnosis) -
     elif trials.is_stays:
         yield f"{premise}, the condition is lost again and again in each of {tested}"
     else:
-        calls = "".join(f", and nobody calls `{name}`" for name in sorted(trials.claim.without_inputs))
+        names = " or ".join(f"`{name}`" for name in sorted(trials.claim.without_inputs))
+        calls = f", and nobody calls {names}" if names else ""
         runs = "no run" if diagnosis.is_certain else f"none of {tested}"
         yield f"{premise}{calls}, {runs} reaches the goal"
         if diagnosis.has_untimely_escape:
