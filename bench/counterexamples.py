@@ -1,4 +1,7 @@
-"""Measure the time until `check`, without options and with empty caches, shows the run of a bug."""
+"""Measure the time until `check`, with empty caches, shows the run of a bug.
+
+A liveness bug names its fix in a comment. Both are checked with `--strict`, and the fix must show no run.
+"""
 
 import argparse
 import re
@@ -6,12 +9,13 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from bench.measure import ONELEADER, ROOT, describe_machine, wait_for_answer
+from bench.measure import ONELEADER, ROOT, Timing, describe_machine, wait_for_answer
 
 SPECS = (
     *sorted((ROOT / "bench/bugs").glob("*.elect")),
     *sorted((ROOT / "docs/examples/postgresql/broken").glob("*.elect")),
 )
+FIX = re.compile(r"^# Fix: (\S+)$", re.MULTILINE)
 GOAL_SECONDS, GOAL_SHARE = 15.0, 0.9
 FIRST_STEP = re.compile(r" {0,3}1 {2,}\S")
 """Matches the first step of a chart."""
@@ -21,17 +25,30 @@ def read_run(line: str) -> str:
     return "yes" if FIRST_STEP.match(line) else ""
 
 
+def find_fix(spec: Path) -> Path | None:
+    match = FIX.search(spec.read_text(encoding="utf-8"))
+    return None if match is None else ROOT / match[1]
+
+
+def time_run(spec: Path, options: Sequence[str], limit_seconds: float) -> Timing:
+    return wait_for_answer([*ONELEADER, "check", *options], spec.read_text(encoding="utf-8"), read_run, limit_seconds)
+
+
 def measure_group(title: str, specs: Sequence[Path], limit_seconds: float) -> bool:
     """Print a table for some specs, and return whether they meet the goal."""
     print(f"\n| {title} | Run shown | Wall time | CPU time |\n|---|---|--:|--:|")
     quick_count = 0
     for spec in specs:
-        timing = wait_for_answer([*ONELEADER, "check"], spec.read_text(encoding="utf-8"), read_run, limit_seconds)
+        timing = time_run(spec, ["--strict"] if find_fix(spec) else [], limit_seconds)
         quick_count += bool(timing.answer) and timing.wall_seconds <= GOAL_SECONDS
         shown = timing.answer or "no"
         print(f"| `{spec.stem}` | {shown} | {timing.wall_seconds:.1f} s | {timing.cpu_seconds:.1f} s |", flush=True)
     print(f"\n{quick_count} of {len(specs)} runs were shown within {GOAL_SECONDS:.0f} s.")
-    return quick_count >= GOAL_SHARE * len(specs)
+    fixes = list(dict.fromkeys(filter(None, map(find_fix, specs))))
+    alarms = [fix.stem for fix in fixes if time_run(fix, ["--strict"], limit_seconds).answer]
+    if fixes:
+        print(f"False alarms on {len(fixes)} fixes, each within {limit_seconds:.0f} s: {', '.join(alarms) or 'none'}.")
+    return quick_count >= GOAL_SHARE * len(specs) and not alarms
 
 
 def main() -> int:
