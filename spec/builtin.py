@@ -36,6 +36,12 @@ def _list_declared_properties(text: str) -> frozenset[str]:
     return frozenset(re.findall(r"^(?:safety|step|reachable|recovers|leads_to|stays) (\w+)", text, re.MULTILINE))
 
 
+def is_correct_built_in(name: str, text: str) -> bool:
+    """Return whether a spec is an unedited built-in one that is not deliberately broken."""
+    path = list_builtin_specs(PROTOCOLS).get(name)
+    return path is not None and path.read_text(encoding="utf-8") == text
+
+
 def read_description(path: Path) -> str:
     """Return the one-line description of a built-in spec, or an empty string if it has none."""
     match = DESCRIPTION.search(path.read_text(encoding="utf-8"))

@@ -6,7 +6,9 @@ from collections.abc import Sequence
 
 from oneleader.modelcheck.liveness.check import is_plain_recovers
 from oneleader.modelcheck.liveness.models.needs import Need, describe_needs
+from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.render.layout import join_words
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import (
     Answer,
     Exploration,
@@ -17,6 +19,7 @@ from oneleader.modelcheck.search.verdict import (
 )
 
 NO_EARLIER_INPUT = "assuming that the application has called no input"
+FAILS_WITH_TIMERS = "fails in a test with real timers"
 
 
 def describe_conditions(explorations: Sequence[Exploration]) -> str:
@@ -35,7 +38,27 @@ def describe_conditions(explorations: Sequence[Exploration]) -> str:
 def list_other_stalls(explorations: Sequence[Exploration]) -> dict[str, str]:
     """Return a phrase for each property with a stall that is not stated as the need of a `recovers`."""
     claims = (result.claim for result in list_stalls(explorations))
-    return {claim.name: "fails in a test with real timers" for claim in claims if not is_plain_recovers(claim)}
+    return {claim.name: FAILS_WITH_TIMERS for claim in claims if not is_plain_recovers(claim)}
+
+
+def describe_timely_findings(results: Sequence[TimelyResult]) -> dict[str, str]:
+    """Return a predicate for each property with a condition or a failure, for a command that shows no such run."""
+    findings = {name: f"holds {describe_needs(needs)}" for name, needs in collect_needs((), results).items()}
+    for result in (result for result in results if result.trace is not None):
+        if not result.is_stall:
+            findings[result.claim.name] = f"has a dead end with {describe_sizes(result.model)}"
+        elif not is_plain_recovers(result.claim):
+            findings[result.claim.name] = FAILS_WITH_TIMERS
+    return findings
+
+
+def warn_of_timely_findings(results: Sequence[TimelyResult]) -> list[str]:
+    """Return a sentence for each property, with the command that shows its run if it has one."""
+    shown = {result.claim.name for result in results if result.trace is not None}
+    return [
+        f"{name} {finding}" + ("; to see the run, use `oneleader check`" if name in shown else "")
+        for name, finding in describe_timely_findings(results).items()
+    ]
 
 
 def qualify(text: str, verdict: Verdict) -> str:

@@ -10,7 +10,9 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Outcome, SamplingInfo, Status
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.check import list_timely_properties
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath
@@ -21,7 +23,24 @@ from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.search.walk_plan import WalkScope, WalkTarget, plan_timely_runs
 from oneleader.modelcheck.search.walks import WalkViolation, fit_violation
-from oneleader.spec.protocol import Check, Property, Protocol
+from oneleader.spec.builtin import is_correct_built_in
+from oneleader.spec.protocol import Check, Property, PropertyKind, Protocol
+
+
+def list_timely_findings(
+    protocol: Protocol, run: RunContext, scope: WalkScope = WalkScope(), options: Options = Options()
+) -> tuple[TimelyResult, ...]:
+    """Return the results with a condition or a run, for a command that has no plan of `check`. Raises like `run.check`.
+
+    The correct built-in specs have none in their own environment, as the tests confirm.
+    """
+    checks = scope.checks or protocol.checks
+    is_known = is_correct_built_in(protocol.name, protocol.source.text) and options == Options()
+    has_claims = any(claim.kind in (PropertyKind.RECOVERS, PropertyKind.STAYS) for claim in protocol.properties)
+    if is_known or not (budgets.WALK_STEPS and checks and has_claims):
+        return ()
+    results = iter_timely_results(protocol, checks, scope, options.with_run(run))
+    return tuple(result for result, _ in results if result.needs or result.trace is not None)
 
 
 def iter_timely_results(

@@ -24,6 +24,7 @@ from oneleader.api.errors import (
 from oneleader.api.guarantees import name_standings, prove_node_guarantees
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
@@ -57,6 +58,7 @@ from oneleader.modelcheck.proof.trusted.rewrite_checks import (
 from oneleader.modelcheck.proof.trusted.runtime_models.confirmation import check_guarantee_encoding
 from oneleader.modelcheck.proof.trusted.scope import ANY, MAX_SIZE, expand_size, make_proof_setting, resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
+from oneleader.modelcheck.render.conditions import describe_timely_findings, warn_of_timely_findings
 from oneleader.modelcheck.render.layout import COLUMNS
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.background import check_source
@@ -95,6 +97,7 @@ class ProofResult(Result):
         self.failure = wrong  # The name of the parameter is released.
         self.seconds = seconds
         self.warnings = warnings
+        self.timely: tuple[TimelyResult, ...] = ()
 
     @property
     def answer(self) -> str:
@@ -118,6 +121,11 @@ class ProofResult(Result):
         """The names of the properties that were neither proved for all sizes nor refuted."""
         refuted = self.counterexample.violated_property if self.counterexample else None
         return [name for name in self.proof.not_decided if name != refuted]
+
+    @property
+    def conditions(self) -> dict[str, str]:
+        """The liveness properties that have a condition on timers or fail with real ones, each with that in words."""
+        return describe_timely_findings(self.timely)
 
     @property
     def guarantees(self) -> dict[str, str]:
@@ -169,7 +177,9 @@ class ProofResult(Result):
     def to_json(self) -> dict[str, Any]:
         failure = self.failure or ProofFailure(None, "", False)
         suggested = [clause.text for clause in failure.suggestion.clauses] if failure.suggestion else []
-        return proof_to_json(self.proof, failure.is_real, failure.reason, failure.trace, self.seconds, suggested)
+        return proof_to_json(
+            self.proof, failure.is_real, failure.reason, failure.trace, self.seconds, suggested, self.timely
+        )
 
     def to_text(self) -> str:
         trace = None if self.failure is None else self.failure.trace
@@ -189,7 +199,12 @@ class ProofResult(Result):
             found_count=self.found_count,
             width=width,
         )
-        return [*compared, *lines]
+        return self.qualify([*compared, *lines])
+
+    def qualify(self, lines: Sequence[str]) -> list[str]:
+        """Add the `conditions` to the last line, which is the verdict."""
+        conditions = "".join(f"; {name} {text}" for name, text in self.conditions.items())
+        return [*lines[:-1], lines[-1] + conditions]
 
 
 @public
@@ -429,13 +444,16 @@ def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofL
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
     is_fully_checked = task.finished_checks >= len(protocol.checks)
     warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved and is_fully_checked else ()
+    timely: tuple[TimelyResult, ...] = ()
     if failure is None or not failure.is_real:
         share_proof(task, restored, run)
         if is_any_proved and task.verdicts and not warnings:
             warnings = counterexamples.warn_about_premises(protocol, plan.options, run)
         warnings += counterexamples.warn_about_other_sizes(task.verdicts)
         warnings += () if proof.proved else counterexamples.warn_about_compiler()
-    result = session.make_result(proof, failure, warnings)
+        timely = _test_timers(plan, run) if is_any_proved else ()
+    result = session.make_result(proof, failure, (*warnings, *warn_of_timely_findings(timely)))
+    result.timely = timely
     given = {claim.name for claim in extended.properties} - {claim.name for claim in protocol.properties}
     if result.counterexample and result.counterexample.violated_property in given:
         raise FalseClauseError(result.counterexample, str(clauses))
@@ -443,6 +461,19 @@ def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofL
         message = f"`{failure.violated[0]}` in {clauses} is false in a reachable state; correct or remove it"
         raise InputError(message, "clauses")
     return result
+
+
+def _test_timers(plan: ProofPlan, run: RunContext) -> tuple[TimelyResult, ...]:
+    """Take the timely runs of `check`, because a recovery proof may fire any armed timer."""
+    from oneleader.modelcheck.search.options import Options  # The search engines are slow to import.
+    from oneleader.modelcheck.search.timely_runs import list_timely_findings
+    from oneleader.modelcheck.search.walk_plan import WalkScope
+
+    clusters = [expand_size(plan.protocol, size) for size in plan.options.sizes]
+    fixed = tuple(tuple(filter(None, sizes)) for sizes in clusters if None not in sizes)
+    scope = WalkScope(fixed if len(fixed) == len(clusters) else None)
+    options = Options(network=plan.options.network, faults=plan.options.faults)
+    return list_timely_findings(plan.protocol, run.quiet(), scope, options)
 
 
 def reject_foreign_directory(directory: Path) -> None:

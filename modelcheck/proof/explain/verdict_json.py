@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.explain.json_parts import GuaranteePart, RecoveryPart, build_guarantee_parts
 from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.trusted.certificate.layout import without_to_json
@@ -16,6 +17,7 @@ from oneleader.modelcheck.render.json_parts import (
     Assumed,
     Count,
     FaultPart,
+    NeedPart,
     NetworkPart,
     NotDecided,
     Part,
@@ -25,6 +27,7 @@ from oneleader.modelcheck.render.json_parts import (
     TraceFile,
     Unbounded,
     convert_assumed,
+    convert_needs,
     fault_part,
     network_part,
     one_of,
@@ -34,6 +37,7 @@ from oneleader.modelcheck.render.json_parts import (
 )
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
+from oneleader.modelcheck.search.verdict import collect_needs
 from oneleader.modelcheck.traces.trace import Trace
 
 
@@ -137,10 +141,20 @@ class ProofFile(Part):
     ]
     assume: Assumed | msgspec.UnsetType = msgspec.UNSET
     reduced: ReducedPart | msgspec.UnsetType = msgspec.UNSET
+    needs: Annotated[
+        dict[str, list[NeedPart]] | msgspec.UnsetType,
+        with_description("The `recovers` properties with a condition on timers, as in `check`; absent if none has."),
+    ] = msgspec.UNSET
 
 
 def proof_to_json(
-    proof: Proof, violated: bool, reason: str, trace: Trace | None, seconds: float, suggested: Sequence[str] = ()
+    proof: Proof,
+    violated: bool,
+    reason: str,
+    trace: Trace | None,
+    seconds: float,
+    suggested: Sequence[str] = (),
+    timely: Sequence[TimelyResult] = (),
 ) -> dict[str, Any]:
     """Convert a proof to JSON-serializable values. `violated` says whether `trace` or `reason` is a real violation."""
     if violated:
@@ -184,6 +198,7 @@ def proof_to_json(
                 for part in proof.restricted
             ],
             reduced=_build_reduced_part(proof.reduced if answer == UNKNOWN else None),
+            needs={name: convert_needs(needs) for name, needs in collect_needs((), timely).items()} or msgspec.UNSET,
             solver=proof.solver,
             seconds=round(seconds, 3),
             trace=None if trace is None else trace_to_json(trace),

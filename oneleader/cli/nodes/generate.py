@@ -23,6 +23,9 @@ from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.codegen.deployment.files import list_groups
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
+from oneleader.modelcheck.base.run import make_plain_run
+from oneleader.modelcheck.render.conditions import warn_of_timely_findings
+from oneleader.modelcheck.search.timely_runs import list_timely_findings
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol
 
@@ -100,7 +103,9 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
     is_safe = any(shrink_check(check) == brief for check in held)
     with announce(request, "checking which actions and inputs a recovery needs"):
         requests = warn_about_requests(protocol, request.spec, brief, is_safe=is_safe, jobs=request.jobs)
-    return [*startup, *requests, *safety], predecessor
+    with announce(request, "testing recovery with real timers"):
+        stalls = warn_of_timely_findings(list_timely_findings(protocol, make_plain_run(request.jobs)))
+    return [*startup, *requests, *(f"{request.spec}: {stall}" for stall in stalls), *safety], predecessor
 
 
 def _iter_configured_sizes(protocol: Protocol, request: GenerateOptions | BundleOptions) -> Iterator[tuple[int, ...]]:

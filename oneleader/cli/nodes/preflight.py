@@ -29,7 +29,7 @@ from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.search.walk_plan import WalkScope
 from oneleader.modelcheck.search.walks import WalkViolation, find_walk_violation
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
+from oneleader.spec.builtin import is_correct_built_in
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol
 
@@ -132,7 +132,7 @@ def _walk(
 
     Skip the models that are already `tested`, and yield each violation with the command that shows it.
     """
-    if _is_built_in(protocol):
+    if is_correct_built_in(protocol.name, protocol.source.text):
         return
     options = Options(Limits(threads=run.jobs, run=run))
     passed = list(tested)
@@ -159,11 +159,6 @@ def shrink_check(check: Check) -> Check:
     return replace(check, rows=(replace(row, sizes=(min(row.sizes, key=sum),)),))
 
 
-def _is_built_in(protocol: Protocol) -> bool:
-    built_in = list_builtin_specs(PROTOCOLS).get(protocol.name)
-    return built_in is not None and built_in.read_text(encoding="utf-8") == protocol.source.text
-
-
 def _search(
     protocol: Protocol, checks: Sequence[Check], spec: Path | str, run: RunContext, *, must_run: bool
 ) -> tuple[list[Verdict], list[Model]]:
@@ -175,7 +170,7 @@ def _search(
         reuse=is_reuse_enabled(),
         model_seconds=GENERATION_CHECK_SECONDS,
         asks_liveness=False,
-        walks=None if _is_built_in(protocol) else WalkScope(checks=protocol.checks),
+        walks=None if is_correct_built_in(protocol.name, protocol.source.text) else WalkScope(checks=protocol.checks),
         evidence=list_safety_proofs(protocol, load_records(protocol, run)),
     )
     try:

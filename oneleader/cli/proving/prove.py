@@ -154,7 +154,7 @@ def _print(result: ProofResult, request: ProveOptions) -> None:
     arguments = str(request.spec) + (f" --clauses {shlex.quote(str(request.clauses))}" if request.clauses else "")
     summary = summarize_proof(result.proof, result.failure, result.warnings, result.found_count, arguments, width)
     show_context(summary.context, trace)
-    print_verdict(summary.conclusion)
+    print_verdict(result.qualify(summary.conclusion))
 
 
 def _validate_outputs(request: ProveOptions) -> None:

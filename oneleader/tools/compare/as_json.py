@@ -422,7 +422,7 @@ def _convert_size(result: SizeResult) -> SizePart:
             symmetry=explored.symmetry,
             engine=explored.engine,
             seconds=round(explored.seconds, 3),
-            needs={name: convert_needs(needs) for name, needs in explored.needs.items()},
+            needs={name: convert_needs(needs) for name, needs in result.needs.items()},
             tested=list(explored.tested),
             safety=None if scope is None else SafetyPart(scope.lower_bounds or None, scope.steps),
         ),

@@ -12,6 +12,7 @@ from itertools import pairwise
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, describe_scenario
 from oneleader.modelcheck.liveness.models.needs import describe_needs
+from oneleader.modelcheck.render.conditions import warn_of_timely_findings
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.analysis.constants import describe_assumption
 from oneleader.spec.immutable import immutable
@@ -87,6 +88,7 @@ def _list_size_warnings(protocol: Protocol, size: SizeResult) -> Iterator[str]:
         yield f"{name}: with {_list_examples(protocol, cases)}, a leader can be elected {describe_needs(needs)}"
     for claim, needs in size.explored.needs.items():
         yield f"{name}: {claim} {'passes' if claim in size.explored.tested else 'holds'} {describe_needs(needs)}"
+    yield from (f"{name}: {warning}" for warning in warn_of_timely_findings(size.timely))
     for claim in size.explored.tested:
         yield f"{name}: {claim} is only tested on random states"
     keeping_leader = [case for case in size.tolerance.crashes if case.answer is Survival.KEEPS]

@@ -12,6 +12,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
+from oneleader.modelcheck.render.conditions import describe_timely_findings
 from oneleader.modelcheck.search.attempts import NO_ANSWER
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.immutable import immutable
@@ -107,6 +108,10 @@ def _may_walk(record: Record, cells: Cells) -> bool:
     return is_open and record.request.proofs is None  # A report already has the walks of the prover.
 
 
+def _may_test_timers(record: Record, cells: Cells) -> bool:
+    return record.request.proofs is None and not _is_violated(record, cells)  # A report has its own timely runs.
+
+
 def _may_walk_before_proof(record: Record, cells: Cells) -> bool:
     return record.is_promising and cells is record.smallest and _may_walk(record, cells)
 
@@ -133,7 +138,12 @@ def _describe_walks(record: Record, cells: Cells) -> str:
     return NO_ANSWER if cells.walked_run is None else describe_safety(record, cells)
 
 
+def _describe_timely_runs(_: Record, cells: Cells) -> str:
+    return ", ".join(describe_timely_findings(cells.timely)) or NO_ANSWER
+
+
 WALKS = SizeStage("random walks", stages.walk, _may_walk, _describe_walks)
+TIMELY_RUNS = SizeStage("timely runs", stages.take_timely_runs, _may_test_timers, _describe_timely_runs)
 
 PLAN: Plan = (
     SpecStage("start of the trials", trial_job.start_trials),
@@ -166,7 +176,7 @@ PLAN: Plan = (
         stages.withdraw_proofs,
         lambda record: _has_unasked_proof(record) and record.smallest.best_check.answer is Answer.VIOLATED,
     ),
-    Round((WALKS,)),
+    Round((WALKS, TIMELY_RUNS)),
     Round(
         (
             SizeStage("model check", stages.check),

@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import cache
 
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
+from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, RecoveryProof, split_goal
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import Model
@@ -53,6 +54,7 @@ class Cells:
         checked: The final model check.
         earlier_run: A run that violates safety, from an earlier command.
         walked_run: Such a run from the random walks.
+        timely: The findings of the timely runs.
     """
 
     nodes: int
@@ -65,6 +67,7 @@ class Cells:
     earlier_run: Trace | None = None
     has_walked: bool = False
     walked_run: Trace | None = None
+    timely: tuple[TimelyResult, ...] = ()
 
     @property
     def best_check(self) -> CheckSummary:
@@ -176,7 +179,7 @@ class Record:
             self.request.protocol, cells.sizes, tolerance, self.request.assumptions.each
         )
         figures = compute_quorum(model), tolerance, availability, self._sample_writes(cells.nodes)
-        return SizeResult(cells.nodes, model, *figures, None, None, "", *self.judge_safety(cells))
+        return SizeResult(cells.nodes, model, *figures, None, None, "", *self.judge_safety(cells), timely=cells.timely)
 
     def _sample_writes_uncached(self, nodes: int) -> Writes | None:
         assumptions, world = self.request.assumptions, self.request.assumptions.world

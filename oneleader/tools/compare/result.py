@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
+from oneleader.modelcheck.liveness.results import TimelyResult
+from oneleader.modelcheck.search.verdict import Answer, collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
@@ -77,11 +79,21 @@ class SizeResult:
     """A run from the prover that violates safety beyond the bounds of the check."""
     violated_in_trial: str = ""
     """The property that only a simulated trial has violated, if any. Such a violation has no trace."""
+    timely: tuple[TimelyResult, ...] = ()
+    """The findings of the timely runs."""
 
     @property
     def sizes(self) -> tuple[int, ...]:
         """The number of processes of each type."""
         return self.model.sizes
+
+    @property
+    def needs(self) -> dict[str, tuple[Need, ...]]:
+        """The conditions of the `recovers` properties, from the model check and from the timely runs."""
+        sources = self.explored.needs, collect_needs((), self.timely)
+        return {
+            name: merge_needs(need for own in sources for need in own.get(name, ())) for own in sources for name in own
+        }
 
     @property
     def has_safety_answer(self) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from functools import partial
 
@@ -16,9 +16,11 @@ from oneleader.modelcheck.proof.search.recovery.extend import is_election_promis
 from oneleader.modelcheck.search.attempts import NO_ANSWER
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.reuse import recall_or_compute
+from oneleader.modelcheck.search.timely_runs import list_timely_findings
 from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.search.walk_plan import WalkScope
 from oneleader.modelcheck.source_check.background import check_source
-from oneleader.spec.protocol import Protocol, Row
+from oneleader.spec.protocol import Check, Protocol, Row
 from oneleader.tools.compare import safety
 from oneleader.tools.compare.check_results import CheckSummary, check_size
 from oneleader.tools.compare.number_format import join_words
@@ -58,6 +60,16 @@ def walk(record: Record, cells: Cells, run: RunContext) -> Cells:
     except OutOfTimeError:
         trace = None
     return replace(cells, has_walked=True, walked_run=trace)
+
+
+def take_timely_runs(record: Record, cells: Cells, run: RunContext) -> Cells:
+    """Look for stalls, because the searches and the proofs of a recovery may fire any armed timer."""
+    request = record.request
+    scope = WalkScope((cells.sizes,), checks=(Check("compare", (request.row,)),))
+    with suppress(OutOfTimeError):
+        limited = run.within(record.settings.seconds or None)
+        return replace(cells, timely=list_timely_findings(request.protocol, limited, scope))
+    return cells
 
 
 def check(record: Record, cells: Cells, run: RunContext) -> Cells:

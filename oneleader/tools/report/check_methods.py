@@ -18,6 +18,10 @@ class CheckMethod(NamedTuple):
     options: Options
 
     @property
+    def tests_timers(self) -> bool:
+        return self.plan is REPEATABLE
+
+    @property
     def tests_random_states(self) -> bool:
         return bool(self.options.recovery_budget)
 

@@ -52,6 +52,7 @@ from oneleader.tools.report.phrases import (
     name_leadership,
     quote_names,
 )
+from oneleader.tools.report.properties import describe_timely_finding
 from oneleader.tools.report.wording import load_wording
 
 HASH_DIGITS = 12
@@ -345,6 +346,9 @@ def _disclaim_liveness(evidence: Evidence) -> Iterator[Statement]:
             yield state("not_claimed.tested", name=name, sizes=describe_sizes(evidence.protocol, tested))
     for name, needs in collect_needs(list(evidence.explorations)).items():
         yield state("not_claimed.unaided", name=name, conditions=describe_conditions(needs))
+    for claim in evidence.protocol.properties:
+        if finding := describe_timely_finding(evidence, claim):
+            yield state("not_claimed.real_timers", name=claim.name, finding=finding)
     timed = quote_names(claim.name for claim in evidence.protocol.properties if has_stricter_timing(claim))
     if timed and (causes := list_omitted_causes(evidence.protocol)):
         yield state("not_claimed.untimely", names=timed, causes=causes)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, split_goal
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
@@ -97,6 +98,7 @@ class Evidence:
         restored: The variables whose values must be confirmed before a node rejoins.
         deployment: The author's node configuration, if there is one.
         chosen: The cluster that `--given` describes, if there is one.
+        timely: The findings of the timely runs, or None if the report's author had no such test.
     """
 
     protocol: Protocol
@@ -113,6 +115,7 @@ class Evidence:
     restored: tuple[str, ...] = ()
     deployment: Deployment | None = None
     chosen: Cluster | None = None
+    timely: tuple[TimelyResult, ...] | None = None
 
     @property
     def subject(self) -> Subject:

@@ -92,7 +92,9 @@ def describe_conditions(needs: Iterable[Need]) -> Text:
     for need in needs:
         aids = [state("condition.old_messages")] if need.has_old_messages else []
         aids += [state("condition.inputs", names=quote_names(need.inputs))] if need.inputs else []
-        conditions.append(state("condition.only_if" if need.is_certain else "condition.assuming", aids=tuple(aids)))
+        aids += [state("condition.untimely_timeouts")] if need.has_untimely_timeouts else []
+        doubt = "condition.tested" if need.has_untimely_timeouts else "condition.assuming"
+        conditions.append(state("condition.only_if" if need.is_certain else doubt, aids=tuple(aids)))
     return join_statements("and", conditions)
 
 

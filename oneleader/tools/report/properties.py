@@ -66,6 +66,8 @@ def _build_result(evidence: Evidence, name: str, declared: Property | None) -> P
     answer, where, remarks = _determine_verdict(evidence, name)
     if declared is not None and declared.without:
         remarks.insert(0, state("remark.stated_without", faults=tuple(sorted(kind.value for kind in declared.without))))
+    if declared is not None and answer in (PROVED, Result.HOLDS.value, Result.TESTED.value):
+        remarks += _describe_timers(evidence, declared)
     return PropertyRow(
         name=name,
         kind=declared.kind.value if declared is not None else STANDARD,
@@ -75,6 +77,30 @@ def _build_result(evidence: Evidence, name: str, declared: Property | None) -> P
         where=where,
         remark=join_statements("semicolons", remarks),
     )
+
+
+def _describe_timers(evidence: Evidence, claim: Property) -> Iterator[Statement]:
+    """Yield what a recovery assumes about timers, and what the timely runs have found."""
+    if evidence.timely is None:
+        return
+    if claim.kind is PropertyKind.RECOVERS and any(kind.timers for kind in evidence.protocol.kinds):
+        timing = evidence.protocol.timing
+        if claim.within is not None or (timing is not None and not timing.free):
+            yield state("remark.declared_durations")
+        else:
+            yield state("remark.any_timeout" if timing is None else "remark.free_timeout")
+    if finding := describe_timely_finding(evidence, claim):
+        yield state("remark.real_timers", finding=finding)
+
+
+def describe_timely_finding(evidence: Evidence, claim: Property) -> Statement | None:
+    """State the condition on timers or the stall of a property, if it has one."""
+    results = [result for result in evidence.timely or () if result.claim.name == claim.name]
+    if needs := collect_needs((), results).get(claim.name):
+        return state("timely.condition", conditions=describe_conditions(needs))
+    if stalls := [result.model.sizes for result in results if result.is_stall]:
+        return state("timely.failure", sizes=describe_sizes(evidence.protocol, stalls))
+    return None
 
 
 def format_formula(declared: Property) -> str:

@@ -1,0 +1,71 @@
+"""`prove`, `compare`, `report` and `generate` state the condition on timers that `check` finds."""
+
+import json
+
+import pytest
+
+from oneleader.modelcheck.base import budgets
+from oneleader.tools.report.verify import parse_report
+from tests.compiler import needs_compiler
+from tests.support.commands import run_cli
+
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled", "default_walks")]
+
+# The heartbeats of a jammed first node keep the others from helping out.
+SPEC = """\
+protocol helpers
+process node:
+    durable jammed: bool = false
+    helps: bool = false
+    timer beat: 100 ms
+    timer silence: 300 ms .. 500 ms
+message alive()
+on start:
+    reset beat
+    reset silence
+on timeout beat:
+    broadcast alive()
+    reset beat
+input jam(): jammed := true
+on alive() from sender: reset silence
+on timeout silence: helps := true
+safety keeps_beating: armed(beat)
+safety helps_or_waits: helps or armed(silence)
+recovers somebody_serves: exists n in node: n.helps or not n.jammed
+check quick: 3 nodes
+"""
+NEEDS = {"somebody_serves": [{"inputs": [], "old_messages": False, "certain": True, "untimely_timeouts": True}]}
+
+
+@pytest.fixture
+def run(tmp_path, monkeypatch):
+    monkeypatch.setattr(budgets, "TIMELY_STEPS", 12_000)
+    monkeypatch.setattr(budgets, "WALK_STEPS", 10_000)
+    (tmp_path / "spec.elect").write_text(SPEC)
+    return lambda *arguments: run_cli(*arguments, "--jobs", "1", cwd=tmp_path)
+
+
+def test_prove_states_the_condition(run):
+    result = run("prove", "spec.elect", "--nodes", "3", "--json")
+    assert (result.returncode, json.loads(result.stdout)["needs"]) == (0, NEEDS)
+
+
+def test_compare_states_the_condition(run, tmp_path):
+    (tmp_path / "spec.elect").write_text(SPEC + "leader if node == {self} with token 1\n")
+    result = run("compare", "spec.elect", "--nodes", "3", "--no-prove", "--trials", "2", "--json")
+    assert json.loads(result.stdout)["sizes"][0]["check"]["needs"] == NEEDS
+
+
+def test_report_states_the_condition_and_verifies(run, tmp_path):
+    assert run("report", "spec.elect", "--nodes", "3", "--out", "report.html").returncode == 0
+    report = parse_report((tmp_path / "report.html").read_text(encoding="utf-8")).report
+    assert "not_claimed.real_timers" in [item.kind for item in report.not_claimed]
+    remark = next(row.remark for row in report.properties if row.name == "somebody_serves")
+    assert {"remark.any_timeout", "remark.real_timers"} <= {item.kind for item in remark.values["items"]}
+    assert run("report", "--check", "report.html").returncode == 0
+
+
+def test_generate_warns(run):
+    result = run("generate", "spec.elect", "--out", "package")
+    assert result.returncode == 0
+    assert "somebody_serves" in result.stderr
