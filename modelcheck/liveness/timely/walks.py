@@ -58,7 +58,7 @@ def _walk_with_clocks(cluster: Cluster, start: State, rng: Random) -> Iterator[P
     def weigh(kind: StepKind, name: str) -> float:
         if kind in (StepKind.DELIVER, StepKind.TICK) or (kind is StepKind.TIMEOUT and name not in free):
             return 3.0 if kind is StepKind.DELIVER else 1.0
-        return (0.1 if kind in FAULT_STEPS or kind is StepKind.TIMEOUT else 1.0) * 100 ** -rng.random()
+        return (0.1 if kind in FAULT_STEPS or kind is StepKind.TIMEOUT else 1.0) * math.pow(100, -rng.random())
 
     proposed: list[Step] = []
 
