@@ -5,7 +5,7 @@ The result depends only on the spec. It is cached unless it has a run.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -24,7 +24,7 @@ from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.search.walk_plan import WalkScope, WalkTarget, plan_timely_runs
 from oneleader.modelcheck.search.walks import WalkViolation, fit_violation
 from oneleader.spec.builtin import is_correct_built_in
-from oneleader.spec.protocol import Check, Property, PropertyKind, Protocol
+from oneleader.spec.protocol import Property, PropertyKind, Protocol
 
 
 def list_timely_findings(
@@ -39,20 +39,20 @@ def list_timely_findings(
     has_claims = any(claim.kind in (PropertyKind.RECOVERS, PropertyKind.STAYS) for claim in protocol.properties)
     if is_known or not (budgets.WALK_STEPS and checks and has_claims):
         return ()
-    results = iter_timely_results(protocol, checks, scope, options.with_run(run))
+    results = iter_timely_results(protocol, plan_timely_runs(protocol, checks, scope, options), options.with_run(run))
     return tuple(result for result, _ in results if result.needs or result.trace is not None)
 
 
 def iter_timely_results(
-    protocol: Protocol, checks: Sequence[Check], scope: WalkScope, options: Options, seed: int = SEED
+    protocol: Protocol, targets: Iterable[WalkTarget], options: Options, stalled: Iterable[str] = (), seed: int = SEED
 ) -> Iterator[tuple[TimelyResult, WalkViolation | None]]:
     """Yield the result of each property in each model, with its run in the lowest bounds that contain it.
 
-    A property is not tested again after a stall, and a dead end is the last result. Raises like `options.run.check`.
+    A property that has `stalled` is not tested again, and a dead end is the last result. Raises like `run.check`.
     """
-    stalled: set[str] = set()
-    for target in plan_timely_runs(protocol, checks, scope, options):
-        claims = [claim for claim in list_timely_properties(target.model) if claim.name not in stalled]
+    finished = set(stalled)
+    for target in targets:
+        claims = [claim for claim in list_timely_properties(target.model) if claim.name not in finished]
         if not claims or report_bad_initial_state(target.model) is not None:
             continue
         options.run.report(f"timely runs with {describe_sizes(target.model)}")
@@ -66,7 +66,7 @@ def iter_timely_results(
             yield replace(result, model=found.trace.model, trace=found.trace), found
             if not result.is_stall:
                 return
-            stalled.add(result.claim.name)
+            finished.add(result.claim.name)
 
 
 def _recall_or_test(target: WalkTarget, claims: list[Property], options: Options, seed: int) -> list[TimelyResult]:

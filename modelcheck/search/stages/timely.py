@@ -2,24 +2,45 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from itertools import dropwhile, takewhile
 
+from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.tasks import Agenda
+from oneleader.modelcheck.search.walk_plan import WalkTarget, plan_timely_runs
 
-TIME_SHARE = 0.25
-"""The most of the user's remaining time that the timely runs may take from the searches."""
+TIME_SHARE = 0.15
+"""The most of the user's remaining time that each pass may take from the searches."""
 
 
-def take_timely_runs(agenda: Agenda, options: Options) -> tuple[()]:
+def run_small_clusters(agenda: Agenda, options: Options) -> tuple[()]:
+    return _run(takewhile(_is_small, _plan(agenda, options)), agenda, options)
+
+
+def run_large_clusters(agenda: Agenda, options: Options) -> tuple[()]:
+    return _run(dropwhile(_is_small, _plan(agenda, options)), agenda, options)
+
+
+def _is_small(target: WalkTarget) -> bool:
+    return max(target.model.sizes) <= SMALL_SIZE
+
+
+def _plan(agenda: Agenda, options: Options) -> Iterator[WalkTarget]:
+    request = agenda.request
+    assert request.timely is not None
+    return plan_timely_runs(request.protocol, request.timely.checks or request.checks, request.timely, options)
+
+
+def _run(targets: Iterable[WalkTarget], agenda: Agenda, options: Options) -> tuple[()]:
     """Note the results in `agenda.walks`. A dead end counts like a violation that the random walks have found."""
-    from oneleader.modelcheck.search.timely_runs import iter_timely_results  # A safety violation does not need it.
+    from oneleader.modelcheck.search.timely_runs import iter_timely_results  # A quick violation does not need it.
 
     request, walks = agenda.request, agenda.walks
-    assert request.timely is not None
     run = replace(options.run, pending=None).take_share(TIME_SHARE).within(options.limits.seconds or None)
-    checks = request.timely.checks or request.checks
-    for result, found in iter_timely_results(request.protocol, checks, request.timely, options.with_run(run)):
+    stalled = [stall.property_name for stall in walks.stalls]
+    for result, found in iter_timely_results(request.protocol, targets, options.with_run(run), stalled):
         if found is None or result.is_stall:
             walks.timely.append(result)
         if found is not None and result.is_stall:
@@ -31,7 +52,7 @@ def take_timely_runs(agenda: Agenda, options: Options) -> tuple[()]:
             agenda.note_violation(found)
         if request.is_strict and walks.ends_at_stall:
             break
-    walks.has_tested_timers = True
+    walks.timely_passes += 1
     return ()
 
 

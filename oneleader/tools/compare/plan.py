@@ -16,6 +16,7 @@ from oneleader.modelcheck.render.conditions import describe_timely_findings
 from oneleader.modelcheck.search.attempts import NO_ANSWER
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import LIVENESS_KINDS
 from oneleader.tools.compare import stages, trial_job
 from oneleader.tools.compare.check_results import SafetyScope
 from oneleader.tools.compare.interim import describe_safety, describe_tolerance
@@ -109,7 +110,8 @@ def _may_walk(record: Record, cells: Cells) -> bool:
 
 
 def _may_test_timers(record: Record, cells: Cells) -> bool:
-    return record.request.proofs is None and not _is_violated(record, cells)  # A report has its own timely runs.
+    has_claims = any(claim.kind in LIVENESS_KINDS for claim in record.request.protocol.properties)
+    return has_claims and record.request.proofs is None and not _is_violated(record, cells)  # A report has its own.
 
 
 def _may_walk_before_proof(record: Record, cells: Cells) -> bool:

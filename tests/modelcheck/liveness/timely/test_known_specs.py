@@ -5,7 +5,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.timely_runs import iter_timely_results
-from oneleader.modelcheck.search.walk_plan import WalkScope
+from oneleader.modelcheck.search.walk_plan import WalkScope, plan_timely_runs
 from tests.paths import ROOT
 from tests.recipes.recipes_support import RECIPES, edit_production
 
@@ -16,7 +16,9 @@ CORRECT = sorted(str(path.relative_to(ROOT)) for folder in FOLDERS for path in R
 
 
 def iter_findings(protocol):
-    results = iter_timely_results(protocol, protocol.checks, WalkScope(), Options())
+    results = iter_timely_results(
+        protocol, plan_timely_runs(protocol, protocol.checks, WalkScope(), Options()), Options()
+    )
     return (result for result, _ in results if result.needs or result.trace is not None)
 
 

@@ -3,7 +3,7 @@
 from oneleader import api
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.timely_runs import iter_timely_results
-from oneleader.modelcheck.search.walk_plan import WalkScope
+from oneleader.modelcheck.search.walk_plan import WalkScope, plan_timely_runs
 
 # A primary that no longer serves keeps its standby from taking over.
 WATCHDOG = """\
@@ -55,8 +55,9 @@ check quick: 3 nodes, term <= 2
 """
 
 
-def run_timely(text, seed=1):
+def run_timely(text):
     """Return the results in the declared sizes."""
     protocol = api.parse(text)
     scope = WalkScope(tuple(sizes for check in protocol.checks for row in check.rows for sizes in row.sizes))
-    return [result for result, _ in iter_timely_results(protocol, protocol.checks, scope, Options(), seed)]
+    targets = plan_timely_runs(protocol, protocol.checks, scope, Options())
+    return [result for result, _ in iter_timely_results(protocol, targets, Options())]
