@@ -27,17 +27,19 @@ from oneleader.spec.builtin import is_correct_built_in
 from oneleader.spec.protocol import Property, PropertyKind, Protocol
 
 
+def may_have_findings(protocol: Protocol, options: Options = Options()) -> bool:
+    """Return whether timely runs could find anything. The tests confirm that the correct built-in specs pass them."""
+    is_known = is_correct_built_in(protocol.name, protocol.source.text) and options == Options()
+    has_claims = any(claim.kind in (PropertyKind.RECOVERS, PropertyKind.STAYS) for claim in protocol.properties)
+    return has_claims and not is_known and budgets.WALK_STEPS > 0
+
+
 def list_timely_findings(
     protocol: Protocol, run: RunContext, scope: WalkScope = WalkScope(), options: Options = Options()
 ) -> tuple[TimelyResult, ...]:
-    """Return the results with a condition or a run, for a command that has no plan of `check`. Raises like `run.check`.
-
-    The correct built-in specs have none in their own environment, as the tests confirm.
-    """
+    """Return the results with a condition or a run, for a command other than `check`. Raises like `run.check`."""
     checks = scope.checks or protocol.checks
-    is_known = is_correct_built_in(protocol.name, protocol.source.text) and options == Options()
-    has_claims = any(claim.kind in (PropertyKind.RECOVERS, PropertyKind.STAYS) for claim in protocol.properties)
-    if is_known or not (budgets.WALK_STEPS and checks and has_claims):
+    if not checks or not may_have_findings(protocol, options):
         return ()
     results = iter_timely_results(protocol, plan_timely_runs(protocol, checks, scope, options), options.with_run(run))
     return tuple(result for result, _ in results if result.needs or result.trace is not None)

@@ -14,9 +14,9 @@ from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.render.conditions import describe_timely_findings
 from oneleader.modelcheck.search.attempts import NO_ANSWER
+from oneleader.modelcheck.search.timely_runs import may_have_findings
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import LIVENESS_KINDS
 from oneleader.tools.compare import stages, trial_job
 from oneleader.tools.compare.check_results import SafetyScope
 from oneleader.tools.compare.interim import describe_safety, describe_tolerance
@@ -110,8 +110,8 @@ def _may_walk(record: Record, cells: Cells) -> bool:
 
 
 def _may_test_timers(record: Record, cells: Cells) -> bool:
-    has_claims = any(claim.kind in LIVENESS_KINDS for claim in record.request.protocol.properties)
-    return has_claims and record.request.proofs is None and not _is_violated(record, cells)  # A report has its own.
+    is_open = record.request.proofs is None and not _is_violated(record, cells)  # A report has its own timely runs.
+    return is_open and may_have_findings(record.request.protocol)
 
 
 def _may_walk_before_proof(record: Record, cells: Cells) -> bool:
