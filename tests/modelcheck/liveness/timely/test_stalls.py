@@ -96,6 +96,29 @@ def test_patient_cluster_does_not_stall(primary, declarations):
     assert_passes(text.replace("1 standby", "1 standby, count <= 1") if "count" in primary else text)
 
 
+def test_input_that_starts_a_long_recovery_is_no_stall():
+    declarations = (
+        "input repair(level: nat) at primary:\n    count := 0\n    reset audit\n"
+        "on timeout audit if count >= 900: jammed := false\n"
+        "on timeout audit:\n    count := count + 1\n    reset audit\n"
+    )
+    text = add(WATCHDOG, declarations, "    count: nat = 0\n    timer audit: 100 ms\n")
+    assert_passes(text.replace("1 standby", "1 standby, count <= 1"))
+
+
+def test_stays_with_a_fair_input_is_left_untested():
+    text = (
+        "protocol fed\nprocess node:\n    is_fed: bool = false\n    timer hunger: 2 s\n    timer hunt: 1 s\n"
+        "timed: tick 1 s\nnetwork: loss\non start: reset hunt\n"
+        "on timeout hunt:\n    is_fed := true\n    reset hunger\n"
+        "on timeout hunger:\n    is_fed := false\n    reset hunt\n"
+        "input feed() if is_fed: reset hunger\nstays fed: is_fed\ncheck quick: 1 node\n"
+    )
+    assert run_timely(text)[0].is_stall
+    (result,) = run_timely(text + "fairness: weak input feed\n")
+    assert (result.start_states, result.trace) == (0, None)
+
+
 def test_escape_that_needs_a_tie_is_found_by_the_search():
     assert_passes(WATCHDOG.replace("beat: 100 ms", "beat: 300 ms"))
 
