@@ -268,7 +268,8 @@ class Node:
                 must include everything that the node had acknowledged before the loss.
 
         Returns:
-            True if the node is now rejoining with these values, and False if it was not waiting for any.
+            True if the node is now rejoining or has rejoined by itself, and False if it was not waiting for values.
+            A register whose peers then contradict the values discards them, and lists them as `unrestored` again.
 
         Raises:
             ValueError: A variable is missing or unknown, or a value is invalid. Nothing was changed.

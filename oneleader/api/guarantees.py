@@ -19,6 +19,8 @@ from oneleader.modelcheck.proof.trusted.runtime_models.membership_roles import f
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_token_variable
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import changes_members
 from oneleader.modelcheck.proof.trusted.runtime_models.term_skipping import list_skipped_variables
+from oneleader.runtime.register.layout import BUILT_IN_IDENTITY
+from oneleader.spec.analysis.identity import identity
 from oneleader.spec.protocol import Protocol
 
 if TYPE_CHECKING:
@@ -53,6 +55,13 @@ def describe_losses(protocol: Protocol, results: Sequence[GuaranteeResult]) -> t
     """Explain each guarantee that the nodes of such a spec would be expected to keep, but do not."""
     optional = _find_optional_variables(protocol) if any(result.loss for result in results) else ()
     return (*describe_unmet(protocol, results), *describe_confirmations(results, optional))
+
+
+def describe_node_losses(protocol: Protocol, results: Sequence[GuaranteeResult]) -> tuple[str, ...]:
+    """Explain the losses that remain in a generated node. One of the built-in register needs no confirmation."""
+    if identity(protocol) == BUILT_IN_IDENTITY:
+        return tuple(describe_unmet(protocol, results))
+    return describe_losses(protocol, results)
 
 
 def _find_optional_variables(protocol: Protocol) -> set[str]:

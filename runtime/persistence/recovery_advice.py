@@ -29,6 +29,7 @@ class Recovery:
     """The variables whose confirmed values let the node rejoin."""
     members_change: bool = False
     skips_terms: bool = False
+    has_register: bool = False
 
 
 def format_steps(problem: str, *steps: str) -> str:
@@ -48,6 +49,11 @@ def advise_on_lost_state(node: Name | None = None, recovery: Recovery | None = N
         )
     if recovery.members_change:
         return f"If the state is lost, {replace}\n{START_OVER}"
+    if recovery.restored and recovery.has_register:
+        return (
+            "If the state is lost, run `confirm-restored CONFIG --from-peers` while the node is running.\n"
+            "It then rejoins with the newest entry of the other members."
+        )
     if recovery.restored:
         values = " ".join(f"{name}=VALUE" for name in recovery.restored)
         return (

@@ -7,11 +7,13 @@ from typing import Any
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.persistence.recovery_advice import Recovery
 from oneleader.runtime.process import Process
+from oneleader.runtime.register.layout import find_restorable_layout, restores_itself
 
 
 def can_rejoin(settings: Settings, process: Process[Any, Any]) -> bool:
     """Return whether the node rejoins its cluster by itself."""
-    return _is_rejoining_proved(settings, process) and not find_recovery(settings, process).restored
+    needs_confirmation = find_recovery(settings, process).restored and not restores_itself(process)
+    return _is_rejoining_proved(settings, process) and not needs_confirmation
 
 
 def find_recovery(settings: Settings, process: Process[Any, Any]) -> Recovery:
@@ -19,6 +21,7 @@ def find_recovery(settings: Settings, process: Process[Any, Any]) -> Recovery:
     rejoining = process.rejoining
     return Recovery(
         restored=rejoining.list_requested() if rejoining and _is_rejoining_proved(settings, process) else (),
+        has_register=find_restorable_layout(process) is not None,
         members_change=process.founders is not None,
         skips_terms=(rejoining or process.skipping) is not None,
     )

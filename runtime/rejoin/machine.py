@@ -20,6 +20,8 @@ from msgspec.structs import replace
 
 CompletesQuorum = Callable[[frozenset[int]], bool]
 """Tests whether some peers and the rejoining node together are a quorum."""
+Entry = tuple[int, int, bytes]
+"""The term, the version and the encoded content of a register's entry. A newer entry is greater."""
 
 
 class Question(msgspec.Struct, frozen=True, array_like=True, tag="rejoin question"):
@@ -42,6 +44,8 @@ class Answer(msgspec.Struct, frozen=True, array_like=True, tag="rejoin answer"):
     term: int | None = None
     promise: float = 0.0
     """The seconds for which the sender, as a leader, asks the lease layer of its peers to promise."""
+    entry: Entry | None = None
+    """The sender's entry, if its spec has a register. Releases before 0.8.0 neither send nor read it."""
 
 
 class Peer(msgspec.Struct, frozen=True):
@@ -61,6 +65,8 @@ class Progress(msgspec.Struct, frozen=True):
     promise: float = 0.0
     """The longest promise that the node may have made before it lost its state."""
     answered: frozenset[int] = frozenset()
+    entry: Entry | None = None
+    """The newest entry in the answers of both rounds."""
 
 
 class State(msgspec.Struct, frozen=True):
@@ -111,9 +117,10 @@ def receive(state: State, peer: int, reply: Answer, fresh_nonce: int) -> State:
     if reply.term is None or state.peers[peer].birth != reply.birth:
         return state
     term, promise = max(progress.term, reply.term), max(progress.promise, reply.promise)
-    progress = Progress(progress.round, term, promise, progress.answered | {peer})
+    entry = max(filter(None, (progress.entry, reply.entry)), default=None)
+    progress = Progress(progress.round, term, promise, progress.answered | {peer}, entry)
     if progress.round == 1 and _has_heard_everyone(state, progress):
-        progress = Progress(2, term, promise)
+        progress = Progress(2, term, promise, entry=entry)
     return replace(state, progress=progress)
 
 

@@ -15,10 +15,12 @@ from oneleader.runtime.base.clock import Call, Clock
 from oneleader.runtime.base.time_format import format_duration
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.process import Name
+from oneleader.runtime.register.entries import contradicts
 from oneleader.runtime.rejoin import machine
 from oneleader.runtime.rejoin.abstention import Abstainer
 from oneleader.runtime.rejoin.machine import Answer, Peer, Progress, Question
 from oneleader.runtime.rejoin.peer_registry import PEER_WAIT_SECONDS, PeerRegistry
+from oneleader.runtime.rejoin.restoration import Restoration
 from oneleader.runtime.rejoin.rollback_detection import Ages
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.storage import StorageError
@@ -95,7 +97,7 @@ class Rejoiner:
         self._may_be_backup = registry.promises.is_stored
         self._vouches_from = math.inf
         """When the node starts to answer in round 2. Until then, it may be about to find that its own state is lost."""
-        self._restored: Mapping[str, Any] = {}
+        self.restoration = Restoration(replica.process)
         self._is_storing = False
         """Whether the node has all answers, but a crash could still undo its rejoining."""
 
@@ -103,6 +105,11 @@ class Rejoiner:
     def is_rejoining(self) -> bool:
         """Whether the node has begun to rejoin, and has not finished."""
         return self._state.progress is not None
+
+    @property
+    def has_rejoined(self) -> bool:
+        """Whether the node has finished rejoining since it started, even if that is not on disk yet."""
+        return self._is_storing or self.completed > 0
 
     def start(self) -> None:
         """Record that the node has started."""
@@ -125,6 +132,12 @@ class Rejoiner:
         log.warning("%s is rejoining the cluster, because %s %s", me, path, cause)
         self._began_at = self._loop.time()
         self._warn_at = self._began_at + FIRST_WARNING_SECONDS
+        self._incarnate(witness, known_birth)
+
+    def _incarnate(self, witness: Name, known_birth: int | None = None) -> None:
+        """Start round 1 under a new birth, so that no earlier answer counts."""
+        if self._retry is not None:
+            self._retry.cancel()
         birth = max(self._read_time(), self._state.birth + 1, (known_birth or 0) + 1)
         self._state = machine.begin(self._state, birth, self._abstainer.get_term())
         if self._replica.lease is not None:
@@ -143,10 +156,26 @@ class Rejoiner:
         The values reach the disk together with the term, and the state is marked as outdated until after that write.
         A node that crashes in between therefore needs a new confirmation, and never takes a step without the values.
         """
-        self._restored = values
+        is_new = values != self.restoration.confirmed
+        if is_new:
+            self.restoration.confirm(values)
         self._replica.suspend()
         self._replica.readmit()
-        self.begin(self._settings.me, self._registry.latest_own_birth)
+        if not self.is_rejoining:
+            self.begin(self._settings.me, self._registry.latest_own_birth)
+        elif is_new and self.restoration.codec is not None:  # The answers must be later than the typed entry.
+            self._incarnate(self._settings.me)
+
+    def verify_restored(self, values: Mapping[str, Any], *, is_current: bool) -> None:
+        """Raise `ValueError` if the entry in `values` contradicts that of a node which has rejoined by itself.
+
+        A newer entry does so only if the node `is_current`, which means that it has had the time to catch up.
+        """
+        codec, typed = self.restoration.codec, self.restoration.find_typed(values)
+        if codec is not None and typed is not None:
+            own = codec.read_state(self._replica.state)
+            if contradicts(typed, own, self._abstainer.get_term(), is_complete=is_current):
+                raise ValueError(f"{codec.describe_contradiction(typed, own)}. The node has rejoined with their entry")
 
     def handle_note(self, sender: Name, text: bytes) -> None:
         """Handle a note from `sender`, ignoring notes of other types."""
@@ -173,10 +202,12 @@ class Rejoiner:
         self._adopt(state, sender)
         may_vouch = self._loop.time() >= self._vouches_from and not self._replica.is_suspended
         if reply is not None and (question.round == 1 or may_vouch):
+            if (codec := self.restoration.codec) is not None:
+                reply = msgspec.structs.replace(reply, entry=codec.read_state(self._replica.state))
             self._transport.send_note(sender, msgspec.msgpack.encode(reply))
 
     def _receive(self, sender: Name, reply: Answer) -> None:
-        before = self._state
+        before, reply = self._state, self.restoration.screen(sender, reply)
         self._adopt(machine.receive(before, sender.number, reply, self._draw_nonce()), sender)
         completes_quorum = None if self._replica.process.confirmation is None else self._completes_quorum
         self._state, result = machine.finish(self._state, completes_quorum)
@@ -199,12 +230,16 @@ class Rejoiner:
         self._state = state
 
     def _finish(self, result: Progress) -> None:
+        if (restored := self.restoration.conclude(result)) is None:
+            log.error("%s has refused the confirmed values: %s", self._settings.me, self.restoration.refusal)
+            self._incarnate(self._settings.me)
+            return
         if self._retry is not None:
             self._retry.cancel()
         if self._replica.lease is not None:
             self._replica.lease.forget_promise(result.promise, self._began_at)
         self._registry.confirm_birth(self._settings.me, self._state.birth)
-        self._abstainer.abstain(result.term, self._restored)
+        self._abstainer.abstain(result.term, restored)
         if self._replica.failure is None:
             self._ages.set_outdated(None)
             self._vouches_from = self._loop.time()
@@ -245,10 +280,12 @@ class Rejoiner:
         missing = [peer for number, peer in sorted(self._peers.items()) if number not in progress.answered]
         silent = "it has not answered yet" if progress.round == 1 else "it is rejoining too, or has not answered yet"
         details = "; ".join(f"{peer}: {self._transport.explain_silence(peer) or silent}" for peer in missing)
-        if progress.round == 1:
+        if self.restoration.needs_confirmation:
+            reason = self._explain_missing_entry()
+        elif progress.round == 1:
             reason = f"{self._settings.me} is rejoining, and needs an answer from every member. {details}"
             refusals = filter(None, map(self._transport.get_refusal, missing))
-            if self._restored and any(refusal.reason is Reason.STATE for refusal in refusals):
+            if self.restoration.confirmed and any(refusal.reason is Reason.STATE for refusal in refusals):
                 reason += ". Upgrade any member that runs a release before 0.6.0"
         else:
             reason = (
@@ -257,6 +294,17 @@ class Rejoiner:
                 "raise the setting `tokens-above`, and move every state file and its `-journal` file away"
             )
         return RejoinStatus(progress.round, tuple(map(str, missing)), reason)
+
+    def _explain_missing_entry(self) -> str:
+        me, restoration = self._settings.me, self.restoration
+        if not restoration.entryless or restoration.codec is None:
+            return f"{me} has refused the confirmed values: {restoration.refusal}. Run `confirm-restored --from-peers`"
+        values = " ".join(f"{name}=VALUE" for name in restoration.codec.variables)
+        return (
+            f"{me} is rejoining, but got no entry from {', '.join(map(str, sorted(restoration.entryless)))}, whose "
+            "release is older than 0.8.0 or whose spec has other fields. Upgrade them, or find the newest entry in "
+            f"the /status of all other members, and run `confirm-restored CONFIG {values}`"
+        )
 
     def _draw_nonce(self) -> int:
         return self._random.getrandbits(62) + 1

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
 import msgspec
@@ -10,8 +10,12 @@ import msgspec
 from oneleader.runtime.process import Name, Named, Process
 
 
-def parse_values(process: Process[Any, Any], members: Iterable[Name], values: Mapping[str, object]) -> dict[str, Any]:
+def parse_values(
+    process: Process[Any, Any], members: Iterable[Name], values: Mapping[str, object], supplied: Collection[str] = ()
+) -> dict[str, Any]:
     """Convert values from the form in which `/status` shows them to the form that the state has.
+
+    The `supplied` variables need no value.
 
     Raises:
         ValueError: A variable is missing or unknown, or a value does not have its variable's type.
@@ -21,7 +25,7 @@ def parse_values(process: Process[Any, Any], members: Iterable[Name], values: Ma
     ranges = {
         name: allowed
         for name, allowed in rejoining.restored.items()
-        if name in values or name not in rejoining.optional
+        if name in values or name not in (*rejoining.optional, *supplied)
     }
     problems = [f"`{name}` is missing" for name in ranges if name not in values]
     problems += [f"`{name}` is not one of them" for name in values if name not in ranges]

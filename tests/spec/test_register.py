@@ -9,8 +9,7 @@ from oneleader import api
 from oneleader.modelcheck.proof.search.stored_invariants import list_stored_invariants
 from oneleader.modelcheck.proof.trusted.clauses import append_clauses
 from oneleader.spec.builtin import list_builtin_specs
-from tests.docs.markdown import apply_diff, blocks_of
-from tests.paths import ROOT
+from tests.runtime.application.register_support import add_second_number
 from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow
@@ -73,11 +72,6 @@ def model_lost_disk(enough, nodes):
     text = re.sub(r"^ +(timer|reset|stop|content)\b.*\n", "", text, flags=re.MULTILINE)
     text = re.sub(r"^on .* from \w+ if ", r"\g<0>disk != lost and ", text, flags=re.MULTILINE)
     return text + LOST_DISK.replace("ENOUGH", enough).replace("SIZE", str(nodes))
-
-
-def add_second_number():
-    (diff,) = blocks_of("diff", (ROOT / "docs/how-to/keep-a-checkpoint.md",))
-    return apply_diff(TEXT, diff)
 
 
 def run_on(text, directory, command, *options):

@@ -10,7 +10,7 @@ from oneleader import __version__
 from oneleader.api.buildable import require_buildable
 from oneleader.api.checking import select_checks
 from oneleader.api.generating import GeneratedPackage, build_package, validate_package_directory, write_package
-from oneleader.api.guarantees import check_spec_obligations, describe_losses
+from oneleader.api.guarantees import check_spec_obligations, describe_node_losses
 from oneleader.cli.nodes import generate_tests
 from oneleader.cli.nodes.deployment import plan_deployment, write_new
 from oneleader.cli.nodes.preflight import list_sizes, list_warnings, print_warnings, shrink_check
@@ -139,4 +139,4 @@ def print_package_summary(where: Path, spec: Path, protocol: Protocol, emitted: 
 def warn_about_guarantees(protocol: Protocol, spec: Path, *, is_upgrade: bool, jobs: int | None = None) -> list[str]:
     """Return a warning for each guarantee of the runtime that a node of this spec lacks, or that needs an operator."""
     results = check_spec_obligations(protocol, is_upgrade=is_upgrade, jobs=jobs)
-    return [f"{spec}: {line}" for line in describe_losses(protocol, results)]
+    return [f"{spec}: {line}" for line in describe_node_losses(protocol, results)]

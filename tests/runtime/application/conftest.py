@@ -3,6 +3,7 @@ import importlib
 import pytest
 
 from tests.runtime.application.package_support import write_package, write_spec
+from tests.runtime.application.register_support import write_packages
 
 
 @pytest.fixture(scope="session")
@@ -12,3 +13,11 @@ def package(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.syspath_prepend(directory)
         return importlib.import_module("service_elector")
+
+
+@pytest.fixture(scope="session")
+def register_packages(tmp_path_factory):
+    write_packages(directory := tmp_path_factory.mktemp("registers"))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(directory)
+        yield directory

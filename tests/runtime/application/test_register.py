@@ -1,49 +1,10 @@
 """Generated nodes of `production_register`, and the hand-over of the log store, on the test cluster."""
 
-import asyncio
-import contextlib
-import importlib
-
 import pytest
 
-from oneleader.codegen.python.template_values import RuntimeSupport
-from tests.paths import ROOT
-from tests.runtime.application.package_support import write_package
+from tests.runtime.application.register_support import read, run_with_leader
 
-pytestmark = pytest.mark.slow
-
-ENTRY = ("stored_term", "stored_version", "stored_value")
-
-
-@pytest.fixture(scope="module", autouse=True)
-def packages(tmp_path_factory):
-    directory = tmp_path_factory.mktemp("packages")
-    support = RuntimeSupport("", ("term", "voted_for"), restored=("stored",))
-    write_package(ROOT / "spec/protocols/production_register.elect", directory / "register_elector", support)
-    write_package(ROOT / "docs/examples/log_store/freshest.elect", directory / "log_elector")
-    with pytest.MonkeyPatch.context() as patch:
-        patch.syspath_prepend(directory)
-        yield
-
-
-def run_with_leader(scenario, package="register_elector"):
-    """Call `scenario` with a cluster that node1 leads, and with its three elections."""
-    election_type = importlib.import_module(package).AsyncElection
-    cluster_type = importlib.import_module(f"{package}.testing").AsyncCluster
-
-    async def run():
-        async with cluster_type(3, timeout=120) as cluster, contextlib.AsyncExitStack() as stack:
-            nodes = [await stack.enter_async_context(election_type(cluster.config(name))) for name in cluster.names]
-            await cluster.elect("node1")
-            await cluster.advance(0.1)
-            await scenario(cluster, *nodes)
-
-    asyncio.run(run())
-
-
-def read(election):
-    outputs = election.snapshot().outputs
-    return outputs.committed_version, outputs.committed_value
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("register_packages")]
 
 
 def test_write_compares_the_version_and_reaches_every_node():
@@ -86,26 +47,6 @@ def test_successor_wins_although_it_has_missed_a_write(monkeypatch):
         assert await one.inputs.transfer("node2")
         await cluster.advance(0.05)
         assert (two.token(), read(two)) == (token + 1, (1, 7))
-
-    run_with_leader(scenario)
-
-
-def test_restored_node_preserves_a_commit():
-    async def scenario(cluster, one, two, three):
-        await cluster.wait_until(lambda: three.snapshot().outputs.committed_term == one.token())
-        await cluster.isolate("node3")
-        assert await one.inputs.write(0, 7)
-        await cluster.wait_until(lambda: read(one) == (1, 7))
-        await cluster.lose_disk("node2")
-        await cluster.restart("node2")
-        await cluster.wait_until(lambda: two.snapshot().unrestored == ENTRY)
-        newest = max([node.node.status().state[name] for name in ENTRY] for node in (one, three))
-        assert two.confirm_restored(**dict(zip(ENTRY, newest, strict=True)))
-        await cluster.heal()
-        await cluster.wait_until(lambda: two.snapshot().unavailable is None)
-        await cluster.crash("node1")
-        await cluster.wait_for_leader()
-        await cluster.wait_until(lambda: read(two) == read(three) == (1, 7))
 
     run_with_leader(scenario)
 
