@@ -14,154 +14,38 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import logging
 import time
-import warnings
 from collections.abc import AsyncIterator, Callable, Mapping
 from typing import Any
 
 from oneleader.runtime.application.errors import NodeFailedError as NodeFailedError
 from oneleader.runtime.application.errors import NotParticipatingError as NotParticipatingError
-from oneleader.runtime.application.exchange import Exchange
-from oneleader.runtime.application.input_queue import InputQueue
 from oneleader.runtime.application.snapshots import Snapshot as Snapshot
-from oneleader.runtime.application.snapshots import SnapshotFeed
 from oneleader.runtime.base.loop_calls import awaits_in_loop, require_loop, runs_in_loop
-from oneleader.runtime.base.task_supervisor import TaskSupervisor
-from oneleader.runtime.cluster.address_book import AddressKeeper, restore_addresses
-from oneleader.runtime.cluster.address_reload import AddressReloader, read_members
-from oneleader.runtime.cluster.admission import Admission
-from oneleader.runtime.cluster.departed_nodes import watch_departed
-from oneleader.runtime.cluster.membership import MembershipManager
+from oneleader.runtime.cluster.address_reload import read_members
 from oneleader.runtime.configuration.errors import ConfigError
-from oneleader.runtime.configuration.given import bind_given
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.coordination.service import LockService
-from oneleader.runtime.coordination.transport import CoordinationTransport
-from oneleader.runtime.execution.counters import LeadershipTime
-from oneleader.runtime.leadership.blocks import RunningBlocks, find_first_cleanup
-from oneleader.runtime.leadership.change_notifier import Changed, ChangeNotifier
-from oneleader.runtime.leadership.handover import Handover
-from oneleader.runtime.leadership.leader_move import LeaderMover
-from oneleader.runtime.leadership.open_terms import OpenTerms
-from oneleader.runtime.leadership.withdrawal import Withdrawal
-from oneleader.runtime.lease.confirmation import NEVER
-from oneleader.runtime.lease.mode import ExclusiveMode, Exclusivity
+from oneleader.runtime.leadership.blocks import find_first_cleanup
+from oneleader.runtime.leadership.change_notifier import Changed
+from oneleader.runtime.lease.mode import Exclusivity
 from oneleader.runtime.lifecycle.connecting import tls_files as tls_files
-from oneleader.runtime.lifecycle.disk_failure import handle_disk_hang, supervise_disk
 from oneleader.runtime.lifecycle.host import Host
-from oneleader.runtime.lifecycle.node_disk import NodeDisk
-from oneleader.runtime.lifecycle.shutdown import leave_cluster
-from oneleader.runtime.lifecycle.wiring import Wiring
-from oneleader.runtime.observability.leader_announcer import LeaderAnnouncer
+from oneleader.runtime.lifecycle.node_core import NodeCore
+from oneleader.runtime.lifecycle.opening import assemble_node
 from oneleader.runtime.observability.readiness import Readiness, assess_readiness
-from oneleader.runtime.observability.stall_warning import StallWarning
 from oneleader.runtime.observability.state_display import display_state
 from oneleader.runtime.observability.status import Status as Status
 from oneleader.runtime.persistence.disk_watch import HANG_SECONDS
-from oneleader.runtime.process import Name, Process
-from oneleader.runtime.rejoin.peer_registry import StateReplacedError
-from oneleader.runtime.rejoin.rejoiner import Rejoiner, RejoinStatus
-from oneleader.runtime.replica import Replica, TakenStep
-from oneleader.runtime.step_down import CannotStepDownError, can_choose_successor
+from oneleader.runtime.process import Process
+from oneleader.runtime.rejoin.rejoiner import RejoinStatus
+from oneleader.runtime.replica import TakenStep
+from oneleader.runtime.step_down import CannotStepDownError as CannotStepDownError
 from oneleader.runtime.term import Term as Term
-from oneleader.runtime.transport.tcp import TcpTransport
-
-log = logging.getLogger("oneleader")
 
 
-MAX_CHECK_INTERVAL_SECONDS = 1.0
-"""Maximum seconds between two leadership checks on a leader. The monotonic clock may miss a system suspend."""
-
-
-class Node:
+class Node(NodeCore):
     """A running node. Create it with `open_node`. Its application API works from any thread, except `leadership`."""
-
-    disk: NodeDisk
-    """The open state file, which `open_node` sets."""
-
-    def __init__(
-        self,
-        settings: Settings,
-        replica: Replica,
-        transport: TcpTransport | CoordinationTransport,
-        failed: asyncio.Future[None],
-    ) -> None:
-        self.settings = settings
-        self.blocks = RunningBlocks(settings.me, replica)
-        self.terms = OpenTerms(settings.me, self.blocks)
-        self.stalls = StallWarning(settings.me, replica.process)
-        self.mode: ExclusiveMode | None = None
-        """Whether the node leads only with grants. None if it has no lease layer."""
-        self.rejoiner: Rejoiner | None = None
-        """None if the spec does not allow rejoining."""
-        self.admission: Admission | None = None
-        """None for the client of a lock service."""
-        self.loop = asyncio.get_running_loop()
-        self.tasks = TaskSupervisor()
-        self.withdrawal = Withdrawal(
-            settings.me, replica, self.blocks, lambda: self.loop.call_soon(self.check_leadership)
-        )
-        self._started_at = time.monotonic()
-        self._led = LeadershipTime()
-        self._check_handle: asyncio.TimerHandle | None = None
-        self._leads_until = NEVER
-        """The end of confirmed leadership at the last check."""
-        self._kept_token: int | None = None
-        """The token of the term in which the node stays leader even though no leadership block is running."""
-        self._warned_immediate_return = False
-        self.on_renewal: Callable[[int, float], None] = lambda _, __: None
-        """Receives the token and the end of confirmed leadership, whenever that may have moved."""
-        self.feeds = [SnapshotFeed()]
-        """The receivers of the node's snapshots, beginning with its own."""
-        self._attach(replica, transport, failed)
-        self._notifier = ChangeNotifier(settings.me, lambda token: self.announcer.announce_change(token))
-        self.electorate: MembershipManager | None = None
-        """Manages membership changes. None if membership is fixed."""
-        self.mover: LeaderMover | None = None
-        self.reloader: AddressReloader | None = None
-        """Both are None for the client of a lock service."""
-
-    def _attach(
-        self, replica: Replica, transport: TcpTransport | CoordinationTransport, failed: asyncio.Future[None]
-    ) -> None:
-        self.replica, self.transport, self._failed = replica, transport, failed
-        self.handover = Handover(self.settings, replica, transport, lambda: self.list_successors())
-        self.announcer = LeaderAnnouncer(
-            self.settings, replica, transport, self.loop, self._describe_slow_writes, lambda: self.exchange.publish()
-        )
-        get_leader = self.announcer.leaders.get_leader_name
-        queue = InputQueue(replica, self.loop, lambda: self.disk)
-        self.exchange: Exchange = Exchange(
-            self.settings.me, replica, queue, self.feeds, self._list_names, get_leader, self._list_unrestored
-        )
-
-    def _list_unrestored(self) -> tuple[str, ...]:
-        return () if self.admission is None else self.admission.list_unrestored()
-
-    def _list_names(self) -> tuple[Name, ...]:
-        return (self.settings.me, *self.settings.addresses, *self.list_members())
-
-    def _reopen(self, wiring: Wiring, disk: NodeDisk, failed: asyncio.Future[None]) -> None:
-        """Go on with new parts. The callbacks, the counters and any blocks that are still running carry over."""
-        self.replica.counts.elections.record_resignation()
-        vars(wiring.replica.counts).update(vars(self.replica.counts))
-        vars(wiring.transport.stats).update(vars(self.transport.stats))
-        disk.monitor.durations, disk.monitor.slow_count = self.disk.monitor.durations, self.disk.monitor.slow_count
-        if wiring.rejoiner is not None and self.rejoiner is not None:
-            wiring.rejoiner.completed = self.rejoiner.completed
-        self._attach(wiring.replica, wiring.transport, failed)
-        self.blocks.attach(wiring.replica)
-        self.withdrawal.attach(wiring.replica)
-
-    # Application API
-
-    def token(self) -> int | None:
-        """Return the fencing token if this node's leadership is confirmed right now, otherwise None.
-
-        Every call reads the clock, so a node that resumes after a long pause sees that it has lost leadership.
-        """
-        return self.replica.leading()
 
     async def leadership(self, ends_process_after: float | None = None) -> AsyncIterator[Term]:
         """Yield a `Term` each time this node becomes leader, for as long as the node is open.
@@ -223,41 +107,6 @@ class Node:
         return replica.failure is None
 
     @runs_in_loop
-    def resign(self) -> bool:
-        """Step down, and delay the next campaign so that another node can become leader.
-
-        If the spec's `transfer` leaves the node the leader, this only begins the hand-over, which ends within the time
-        of the setting `handover`. That requires an `output` in the spec or an explicit value of the setting.
-
-        If the spec is timed, its timers must not be postponed, so only a lease client delays its campaign.
-
-        Returns:
-            True if this node was leader according to the protocol, whether or not that was confirmed.
-
-        Raises:
-            CannotStepDownError: The spec has no step with which a leader can step down.
-        """
-        self.exchange.queue.flush()
-        return self.handover.resign()
-
-    @awaits_in_loop
-    async def transfer(self, to: str | None = None) -> bool:
-        """Hand leadership to another node, retrying for up to one election timeout until the spec allows it.
-
-        Args:
-            to: Name of the successor. By default, peers are tried in the order of `list_successors()`.
-
-        Returns:
-            True if a peer was asked to take over.
-
-        Raises:
-            ValueError: `to` is not a peer of this node.
-            CannotStepDownError: The spec has no `transfer(to: ...)` input.
-        """
-        self.exchange.queue.flush()
-        return await self.handover.transfer(to)
-
-    @runs_in_loop
     def confirm_restored(self, /, **values: object) -> bool:
         """Confirm that the data of a node that has lost its state is restored, and let the node rejoin.
 
@@ -277,19 +126,6 @@ class Node:
         is_rejoining = self.admission is not None and self.admission.confirm_restored(values)
         self.exchange.publish()
         return is_rejoining
-
-    def list_successors(self) -> list[Name]:
-        """Return the possible successors, best first.
-
-        Connected peers come first, in the order in which they would campaign if this node were found dead.
-        """
-        me = self.settings.me
-        peers = sorted(self.settings.peers)
-        ring_order = [peer for peer in peers if peer > me] + [peer for peer in peers if peer < me]
-        return sorted(ring_order, key=self.transport.connected, reverse=True)
-
-    def _describe_slow_writes(self) -> str | None:
-        return self.disk.monitor.describe_slowness()
 
     def status(self) -> Status:
         """Return a snapshot of this node's state, connections and message counts."""
@@ -331,12 +167,6 @@ class Node:
         """Return why this node cannot become the leader, or None if it can."""
         failure = self.replica.failure
         return (self.tasks.explain_failure() or self.withdrawal.reason) if failure is None else str(failure)
-
-    def list_members(self) -> tuple[Name, ...]:
-        """Return the current members of this node's process type, as far as it knows."""
-        if self.electorate is not None:
-            return self.electorate.members()
-        return tuple(name for name in self.settings.addresses if name.kind == self.settings.me.kind)
 
     def describe_exclusivity(self) -> Exclusivity | None:
         """Return whether one leader at a time is guaranteed, or None if the node has no lease layer."""
@@ -382,129 +212,10 @@ class Node:
         """Wait until the node fails, and then raise `NodeFailedError`."""
         await asyncio.shield(self._failed)
 
-    def disk_hangs(self, hangs: bool) -> None:
-        """Record that the state file's disk has stopped responding, or has recovered."""
-        handle_disk_hang(self.settings, self.replica, self.handover, hangs=hangs)
-        self.exchange.does_disk_hang = hangs
-        self.exchange.publish()
-
-    # Internal API used by `Term`
-
-    async def changed(self) -> None:
-        """Wait until leadership may have changed. Raise `NodeFailedError` if the node has failed.
-
-        The caller is taken to be ready for the leader's work.
-        """
-        if self._failed.done():
-            self._failed.result()
-        waiting: asyncio.Future[Any] = asyncio.ensure_future(self._notifier.next_change.wait())
-        futures: set[asyncio.Future[Any]] = {waiting, self._failed}
-        try:
-            with self.withdrawal.record_waiting():
-                await asyncio.wait(futures, return_when=asyncio.FIRST_COMPLETED)
-        finally:
-            waiting.cancel()
-        if self._failed.done():
-            self._failed.result()
-
-    def report_exception(self, error: BaseException) -> None:
-        """Report an exception that ended a leadership block."""
-        self.withdrawal.report_exception(error)
-
-    def watch(self, term: Term) -> None:
-        """Track `term`, so that its block is cancelled when leadership is lost."""
-        self.terms.add(term)
-        self.check_leadership()
-
-    def unwatch(self, term: Term) -> None:
-        """Stop tracking `term`, whose block has ended."""
-        self._start_cleanup()  # A blocked loop may not have noticed the loss of leadership yet.
-        self.terms.remove(term)
-
-    def overdue(self, term: Term) -> None:
-        """Report that the block of `term` is still running `OVERDUE_SECONDS` seconds after it was cancelled."""
-        self.terms.report_overdue(term)
-
-    def leads_with(self, token: int) -> bool:
-        """Return whether this node has confirmed leadership with `token`. Safe to call from any thread."""
-        return self.replica.token == token and self.loop.time() < self.replica.leads_until()
-
-    async def left(self, term: Term) -> bool:
-        """Give up leadership after the last block of a term has ended, unless the term is kept.
-
-        If the spec allows a transfer, but not yet, wait for it. Return whether leadership was given up.
-        """
-        if term.kept:
-            self._kept_token = term.token
-        if self.terms.active or self._kept_token == term.token or self.replica.token != term.token:
-            return False
-        try:
-            if can_choose_successor(self.replica.process):
-                await self.transfer()
-            if self.replica.token == term.token:
-                await self.handover.drain()
-        finally:  # also if the wait was cancelled
-            if self.replica.token == term.token:
-                self._try_resign()
-        return self.replica.token != term.token
-
-    def warn_immediate_return(self, keep_call: str, resign_call: str, stacklevel: int) -> None:
-        """Warn, once per node, that a leadership block returned at once, and name the caller's API's alternatives."""
-        if not self._warned_immediate_return:
-            self._warned_immediate_return = True
-            warnings.warn(
-                f"the leadership block returned immediately, so {self.settings.me} gave up leadership. Call "
-                f"{keep_call} in the block to remain leader after it returns. If stepping down is intended, "
-                f"call {resign_call} at the end of the block.",
-                RuntimeWarning,
-                stacklevel=stacklevel + 1,
-            )
-
-    def _resign_if_withdrawn(self) -> None:
-        if self.replica.withdrawn:
-            with contextlib.suppress(CannotStepDownError):
-                self.handover.step_down()
-
-    def _try_resign(self) -> None:
-        try:
-            self.handover.step_down()
-        except CannotStepDownError as error:
-            log.warning("%s is still the leader although its leadership block has ended: %s", self.settings.me, error)
-
-    def check_leadership(self) -> None:
-        """Re-evaluate leadership, notify terms and callbacks of a change, and schedule the next check."""
-        token = self.token()
-        now = self.loop.time()
-        self._start_cleanup()
-        self._leads_until = self.replica.leads_until()
-        self._led.update(now, self._leads_until)
-        if token is not None:
-            self.on_renewal(token, self._leads_until)
-        if self.replica.withdrawn and self.replica.token is not None:
-            self.loop.call_soon(self._resign_if_withdrawn)
-        if self._check_handle is not None:
-            self._check_handle.cancel()
-            self._check_handle = None
-        if token is not None and (until := self.replica.leads_until()) != float("inf"):
-            self._check_handle = self.loop.call_at(
-                min(until, self.loop.time() + MAX_CHECK_INTERVAL_SECONDS), self.check_leadership
-            )
-        self.handover.follow_leadership()
-        self.exchange.publish()
-        self.terms.cancel_lost(token)
-        self._notifier.report(token)
-
     # Released programs may use these names.
-    likely = list_successors
-    look = check_leadership
+    likely = NodeCore.list_successors
+    look = NodeCore.check_leadership
     ignored = overdue_block_count
-
-    def adopt_callbacks(self, previous: Node) -> None:
-        """Take over the `on_change` callbacks of a node that this one replaces."""
-        self._notifier.callbacks.extend(previous._notifier.callbacks)
-
-    def _start_cleanup(self) -> None:
-        self.blocks.start_cleanup(self.token(), min(self.loop.time(), self._leads_until))
 
 
 @contextlib.asynccontextmanager
@@ -545,108 +256,18 @@ async def open_node(
         TlsFilesError: The certificate, key or CA file is unusable.
         InsecureAddressError: A non-local address is used without TLS, and `insecure` is not set.
     """
-    loop, host = asyncio.get_running_loop(), host or Host()
-    process = bind_given(process, settings.given, settings.me)
-    failed: asyncio.Future[None] = loop.create_future()
-
-    def fail(error: Exception) -> None:
-        if not failed.done() and not isinstance(error, StateReplacedError):  # stay up to report how to recover
-            failed.set_exception(NodeFailedError(f"{settings.me} has stopped: {error}"))
-            failed.exception()  # mark it as retrieved, since awaiting it is optional
-
-    async with contextlib.AsyncExitStack() as stack:
-        # A crash may cost a trace only one step, so each step of a traced node needs its own write.
-        disk = await stack.enter_async_context(
-            host.open_disk(settings, process, merges=recording is None, create=creates_state)
-        )
-        store = disk.writes
-        for warning in (*settings.warnings, *_find_unused_settings(settings, recording is not None, has_services)):
-            log.warning("%s", warning)
-        record = stack.enter_context(recording) if recording is not None else None
-        if settings.founders:
-            restore_addresses(store.load(), settings.addresses, settings.me)
-        everyone = settings.everyone
-        wiring = Wiring(settings, process, everyone, store, service, record, fail, host)
-        replica, transport = wiring.replica, wiring.transport
-        stack.callback(replica.close)  # A node that cannot listen must not look healthy.
-        wiring.node = node = reopens or create_node(settings, replica, transport, failed)
-        if reopens is not None:
-            node._reopen(wiring, disk, failed)
-        node.disk, node.tasks = disk, wiring.tasks
-        stack.callback(node.exchange.abandon_inputs)
-        disk.writes.on_failure = replica.stop
-        node.mode, node.rejoiner, node.admission = wiring.mode, wiring.rejoiner, wiring.admission
-        if isinstance(transport, TcpTransport):
-            _add_administration(node, transport, wiring, everyone, stack)
-        if wiring.mode is not None and not has_services:  # `run_node` logs this after the address
-            wiring.mode.log_startup()
-        wiring.ages.begin()
-        await disk.flush()  # The time in which peers may recognize a lost or old state must not be spent on this write.
-        await wiring.start()
-        disk_watcher = node.tasks.start(
-            "tests the disk", lambda: supervise_disk(settings, replica, disk, node.disk_hangs)
-        )
-        try:
-            if isinstance(transport, TcpTransport):
-                await wiring.registry.wait_for_recognition(transport)
-            replica.start()
-            if wiring.rejoiner is not None:
-                wiring.rejoiner.start()
-            wiring.registry.begin()
-            node.exchange.publish()
-            yield node
-        finally:
-            disk_watcher.cancel()
-            async with contextlib.AsyncExitStack() as closing:  # These run even after an error or a cancellation.
-                closing.push_async_callback(wiring.close)
-                closing.push_async_callback(_store_last_changes, wiring, disk)
-                node.exchange.queue.flush()
-                await leave_cluster(
-                    replica, node.handover, node.blocks, node.check_leadership, lambda: bool(node.announcer.leader())
-                )
-
-
-async def _store_last_changes(wiring: Wiring, disk: NodeDisk) -> None:
-    """Finish the queued writes. One of them may keep the next run from releasing a block that is still running."""
-    if not wiring.replica.away:
-        wiring.ages.remember()
-        await disk.flush()
-
-
-def _add_administration(
-    node: Node,
-    transport: TcpTransport,
-    wiring: Wiring,
-    everyone: dict[str, frozenset[int]],
-    stack: contextlib.AsyncExitStack,
-) -> None:
-    """Give a node the parts that change its members, their addresses and its leader, until `stack` is closed."""
-    settings, replica = node.settings, node.replica
-    if (removals := wiring.removals) is not None:
-        book = AddressKeeper(settings, replica, transport, node.disk.writes, removals, everyone)
-        node.electorate = MembershipManager(settings, replica, transport, book, removals, lambda: _hand_over(node))
-        removals.begin()
-        watcher = node.tasks.start("calls removed nodes", lambda: watch_departed(settings, transport, book, removals))
-        stack.callback(watcher.cancel)
-    node.mover = LeaderMover(replica, transport, node.handover, node.list_members, node.announcer.leader)
-    node.reloader = AddressReloader(settings, transport, node.electorate)
-    stack.callback(node.reloader.close)
-
-
-def _find_unused_settings(settings: Settings, records: bool, has_services: bool) -> list[str]:
-    """Return a warning for each setting that `open_node` does not act on by itself."""
-    handled = {"http": has_services, "locks": has_services, "trace": records}
-    return [
-        f"`open_node` ignores the setting `{key}`; use `AsyncElection` or `run_node`, which apply it"
-        for key, is_handled in handled.items()
-        if getattr(settings.config, key) and not is_handled
-    ]
-
-
-def _hand_over(node: Node) -> None:
-    """Step down in favour of another member, if the spec allows it."""
-    with contextlib.suppress(CannotStepDownError):
-        node.resign()
+    async with assemble_node(
+        settings,
+        process,
+        recording,
+        service,
+        host or Host(),
+        create_node,
+        reopens,
+        has_services=has_services,
+        creates_state=creates_state,
+    ) as node:
+        yield node
 
 
 # This name is from version 0.1.0.
