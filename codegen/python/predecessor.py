@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from oneleader.codegen.python.expressions import Names, UnsupportedConstructError, translate_expression
@@ -45,7 +45,6 @@ class _Part(NamedTuple):
     """A variable, or one field of it, which then has a suffix."""
 
     suffix: str
-    position: int
     type: Type
 
 
@@ -107,56 +106,74 @@ def _migrate_variables(change: SpecChange, kind: ProcessKind) -> Iterator[tuple[
             continue
         if place in find_constants(change.new):  # The configuration supplies its value.
             continue
-        for name in parts:
-            if place in change.kept:
-                yield attribute_name(name), f"now.{attribute_name(name)}"
-                continue
-            declared, text = change.new.kind(kind.name).variable(name).type, expressions[variable].text
-            part = _Part(name.removeprefix(variable), parts.index(name), declared)
-            try:
-                value = _check_value(change, kind, expressions[variable].value, part)
-            except SpecError as error:
-                raise UnsupportedConstructError(
-                    f"--begin '{variable} = {text}': {error.diagnostics[0].message}"
-                ) from None
+        if place in change.kept:  # A field that the old record lacks starts from its initial value.
+            shared = (attribute_name(name) for name in parts if (owner, name) not in change.begun)
+            yield from ((name, f"now.{name}") for name in shared)
+            continue
+        types = {name: change.new.kind(owner).variable(name).type for name in parts}
+        option = f"--begin '{variable} = {expressions[variable].text}'"
+        targets = [_Part(name.removeprefix(variable), type_) for name, type_ in types.items()]
+        try:
+            values = _check_value(change, kind, expressions[variable].value, targets)
+        except SpecError as error:
+            raise UnsupportedConstructError(f"{option}: {error.diagnostics[0].message}") from None
+        if len(values) != len(parts):
+            raise UnsupportedConstructError(f"{option}: expected {len(parts)} part(s), got {len(values)}")
+        for name, value in zip(parts, values, strict=True):
             if contains_node(value, Apply):
-                raise UnsupportedConstructError(
-                    f"definitions in --begin '{variable} = {text}'; write out the expression"
-                )
-            yield (
-                attribute_name(name),
-                add_range_check(translate_expression(value, Names({}, {}, frozenset())), declared, value),
-            )
+                raise UnsupportedConstructError(f"definitions in {option}; write out the expression")
+            source = translate_expression(value, Names({}, {}, frozenset()))
+            yield attribute_name(name), add_range_check(source, types[name], value)
 
 
-def _check_value(change: SpecChange, kind: ProcessKind, value: syntax.Expression, part: _Part) -> Expression:
-    """Type-check an initializer, whose results may be literals of a type that the old spec lacks. Raises SpecError."""
+def _check_value(
+    change: SpecChange, kind: ProcessKind, value: syntax.Expression, targets: Sequence[_Part]
+) -> list[Expression]:
+    """Type-check an initializer for the first of `targets`, and return the value of each part that it covers.
+
+    Its results may be literals of a type that the old spec lacks. Raises SpecError.
+    """
+    if isinstance(value, syntax.Group):
+        return _check_value(change, kind, value.inner, targets)
+    if isinstance(value, syntax.TupleLiteral):
+        parts: list[Expression] = []
+        for element in value.elements:
+            parts += _check_value(change, kind, element, targets[len(parts) :])
+        return parts
+    if isinstance(value, syntax.IfThenElse):
+        condition = next(iter(_check_expression(change, kind, value.condition).values()))
+        yes, no = (_check_value(change, kind, case, targets) for case in (value.yes, value.no))
+        return [
+            Conditional(condition, one, other, NUMBER if is_number(target.type) else target.type)
+            for one, other, target in zip(yes, no, targets, strict=False)
+        ]
     try:
-        return _check_expression(change, kind, value, part.suffix)
+        found = _check_expression(change, kind, value)
     except SpecError:
-        if isinstance(value, syntax.Group):
-            return _check_value(change, kind, value.inner, part)
-        if isinstance(value, syntax.IfThenElse):
-            yes, no = (_check_value(change, kind, case, part) for case in (value.yes, value.no))
-            type_ = NUMBER if is_number(part.type) else part.type
-            return Conditional(_check_expression(change, kind, value.condition, ""), yes, no, type_)
-        if isinstance(value, syntax.TupleLiteral) and part.suffix and part.position < len(value.elements):
-            return _check_value(change, kind, value.elements[part.position], part._replace(suffix=""))
-        inner = part.type.of if isinstance(part.type, OptionType) else part.type
-        if isinstance(value, syntax.NameOf) and isinstance(inner, EnumType) and value.word.text in inner.values:
-            return Constant(value.word.text, inner)
-        if isinstance(value, syntax.NoneLiteral) and isinstance(part.type, OptionType):
-            return Constant(None, part.type)
-        if isinstance(value, syntax.SetLiteral) and not value.elements and isinstance(inner, SetType):
-            return SetOf((), inner)
-        raise
+        if not targets or (literal := _check_literal(value, targets[0].type)) is None:
+            raise
+        return [literal]
+    suffixes = [target.suffix for target in targets]
+    return [found[suffix] for suffix in suffixes] if found.keys() == set(suffixes) else list(found.values())
 
 
-def _check_expression(change: SpecChange, kind: ProcessKind, value: syntax.Expression, part: str) -> Expression:
-    """Type-check an expression over the old spec's variables. For a record, the suffix `part` selects a field."""
+def _check_literal(value: syntax.Expression, type_: Type) -> Expression | None:
+    inner = type_.of if isinstance(type_, OptionType) else type_
+    if isinstance(value, syntax.NameOf) and isinstance(inner, EnumType) and value.word.text in inner.values:
+        return Constant(value.word.text, inner)
+    if isinstance(value, syntax.NoneLiteral) and isinstance(type_, OptionType):
+        return Constant(None, type_)
+    if isinstance(value, syntax.SetLiteral) and not value.elements and isinstance(inner, SetType):
+        return SetOf((), inner)
+    return None
+
+
+def _check_expression(change: SpecChange, kind: ProcessKind, value: syntax.Expression) -> dict[str, Expression]:
+    """Type-check an expression over the old spec's variables, and return its parts by their suffixes."""
     source, name = change.old.source, "begins"
     while name in source.text:
         name += "_"
     item = syntax.DefinitionItem(syntax.Word(name, NOWHERE), (), syntax.Word(kind.name, NOWHERE), value, NOWHERE)
     whole, _ = check(Source(source.name, f"{source.text}\n\n{format_declaration(item)}\n"))
-    return next(item.body for item in reversed(whole.definitions) if spell(item.name) == name + part)
+    bodies = {spell(definition.name): definition.body for definition in whole.definitions}
+    return {spelled.removeprefix(name): body for spelled, body in bodies.items() if spelled.startswith(name)}

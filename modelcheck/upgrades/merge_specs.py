@@ -10,7 +10,7 @@ from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
 from oneleader.modelcheck.upgrades.shapes import collect_enum_values, collect_spellings, find_local_parts, find_shapes
 from oneleader.spec import syntax
 from oneleader.spec.analysis.constants import find_constant_quorum
-from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, Place
+from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, Place, find_reshaped
 from oneleader.spec.formatting import unparse
 from oneleader.spec.formatting.format import format_declaration
 from oneleader.spec.formatting.pretty import lay_out
@@ -129,6 +129,7 @@ def _find_conflicts(
     values: set[str] = set()
     timers = _find_retimed_timers(old, new)
     shared_durable: set[str] = set()
+    reshaped = find_reshaped(old, new)
     for place, member in members.items():
         name = member.name.text
         for other_place in {owners[spelling] for spelling in _spell(place, parts) if spelling in owners}:
@@ -137,7 +138,7 @@ def _find_conflicts(
                 timers |= set() if isinstance(other, syntax.TimerMember) else {name}
                 continue
             is_kept = all(isinstance(one, syntax.VariableMember) and one.durable for one in (member, other))
-            shared_durable |= {name} if is_kept else set()
+            shared_durable |= {name} if is_kept and place not in reshaped else set()
             alike = other_place == place and _have_same_parts(parts.get(place, ()), other_parts.get(place, ()))
             values |= set() if alike and _is_shareable(member, other) else {name}
     old_variables, new_variables = (

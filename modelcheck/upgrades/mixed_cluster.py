@@ -33,6 +33,7 @@ from oneleader.spec.analysis.upgrade import (
     Place,
     SpecChange,
     compare_for_upgrade,
+    find_reshaped,
     find_unchanged_kinds,
     is_founded_anew,
 )
@@ -118,12 +119,31 @@ def build_mixed_cluster(old: Protocol, new: Protocol, world: World, mode: Upgrad
         if is_founded_anew(cluster.succession) and any(declared.founders is not None for declared in rows):
             raise IncompatibleSpecsError(("all existing nodes become the founders; remove `founders` from --within",))
     row = world.within or _merge_bounds(sides, cluster.succession, by_old=world.by_old)
+    if world.within is not None:
+        row = _bound_old_records(row, cluster)
     body = row if isinstance(row, str) else "".join(f"\n    {line}" for line in row)
     shared = _state_shared_properties(cluster, sides, world.claims)
     parts = source.text, *(item.text for item in shared), f"check {CHECK}: {body}\n"
     text = format_source(replace(source, text="\n\n".join(parts)))
     source = replace(source, text=text)
     return replace(cluster, protocol=_compile(source), lemmas=_add_invariants(source, sides), shared=shared)
+
+
+def _bound_old_records(rows: str | tuple[str, ...], cluster: MixedCluster) -> str | tuple[str, ...]:
+    """Apply the bounds on a record whose fields differ between the specs to the old spec's copy too."""
+    reshaped = find_reshaped(cluster.succession.old, cluster.succession.new)
+    shared = {(kind, part) for (kind, _), parts in reshaped.items() for part in parts}
+
+    def extend(row: str) -> str:
+        bounds = check_from(row, cluster.protocol, "--within").rows[0].bounds
+        limits = {(bound.kind, bound.variable): bound.limit for bound in bounds}
+        copies = {(kind, cluster.renaming.values[name]): limits[kind, name] for kind, name in shared & limits.keys()}
+        added = (f"{kind}.{name} <= {copies[kind, name]}" for kind, name in sorted(copies.keys() - limits.keys()))
+        return ", ".join((row, *added))
+
+    if not shared:
+        return rows
+    return extend(rows) if isinstance(rows, str) else tuple(map(extend, rows))
 
 
 def _state_shared_properties(cluster: MixedCluster, sides: Sides, claims: frozenset[str]) -> tuple[SharedProperty, ...]:
@@ -380,6 +400,13 @@ def _collect_switch_values(lineage: SpecChange, sides: Sides, kind: str) -> Excl
         for name in derived
         if (kind, name) in lineage.begun
     }
+    # Each spec has its own copy of a record whose fields differ, so a switch copies the shared ones.
+    for (owner, name), parts in find_reshaped(lineage.old, lineage.new).items():
+        if owner == kind:
+            old |= find_initial_values(sides.old, kind, {called[name]})
+            new |= find_initial_values(sides.new, kind, {name})
+            to_old |= {called[part]: part for part in parts}
+            to_new |= {part: called[part] for part in parts}
     return ExclusiveVariables({**old, **to_old}, {**new, **to_new}, old, new)
 
 

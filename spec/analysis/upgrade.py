@@ -1,7 +1,8 @@
 """Work out what carries over when a running cluster is upgraded from one spec to another.
 
 A node switches specs when it restarts. Durable variables are matched by name: new ones take their initial value, and
-removed ones are dropped. Messages are also matched by name, and a node ignores those that it does not know.
+removed ones are dropped. So are the fields of a record that has only gained or only lost some. Messages are also
+matched by name, and a node ignores those that it does not know.
 """
 
 from __future__ import annotations
@@ -41,8 +42,8 @@ class SpecChange:
 
     Attributes:
         kept: The durable variables that both specs have.
-        begun: The durable variables that only the new spec has, apart from constants.
-        forgotten: The durable variables that only the old spec has, apart from constants.
+        begun: The durable variables, and the fields of kept ones, that only the new spec has, apart from constants.
+        forgotten: The same for the old spec.
         of_old: The messages that only the old spec has.
         of_new: The messages that only the new spec has.
         values: Initializers for variables that are added by the upgrade or by a rollback. Other added variables take
@@ -94,12 +95,32 @@ def compare_for_upgrade(
         old,
         new,
         tuple(variable for variable in after if variable in before),
-        tuple(variable for variable in after if variable not in before and variable not in find_constants(new)),
-        tuple(variable for variable in before if variable not in after and variable not in find_constants(old)),
+        tuple(_find_exclusive(new, old)),
+        tuple(_find_exclusive(old, new)),
         tuple(message.name for message in old.messages if message.name not in new_messages),
         tuple(message.name for message in new.messages if message.name not in old_messages),
         values,
     )
+
+
+def _find_exclusive(spec: Protocol, other: Protocol) -> Iterator[Place]:
+    """Yield the durable variables, and the fields of shared ones, that `other` lacks."""
+    others = map_durable_parts(other)
+    for place, parts in map_durable_parts(spec).items():
+        if place in others:
+            yield from ((place[0], part) for part in parts if part not in others[place])
+        elif place not in find_constants(spec):
+            yield place
+
+
+def find_reshaped(old: Protocol, new: Protocol) -> dict[Place, tuple[str, ...]]:
+    """Map each durable record whose fields differ between the specs to the parts that both have."""
+    before = map_durable_parts(old)
+    return {
+        place: tuple(part for part in parts if part in before[place])
+        for place, parts in map_durable_parts(new).items()
+        if before.get(place, parts) != parts
+    }
 
 
 def parse_initializers(texts: Iterable[str], old: Protocol, new: Protocol) -> tuple[Initializer, ...]:
@@ -275,9 +296,13 @@ def _find_state_incompatibilities(old: Protocol, new: Protocol) -> Iterator[str]
     parts = map_durable_parts(old)
     for _, name in sorted((find_constants(old) ^ find_constants(new)) & parts.keys() & map_durable_parts(new).keys()):
         yield f"`{name}` is a `given` constant in one spec and a durable variable in the other; rename one of them"
-    for place, new_parts in map_durable_parts(new).items():
-        if parts.get(place, new_parts) != new_parts:
-            yield f"the durable variable `{place[1]}` has different fields in the new spec; rename it there"
+    for place, shared in find_reshaped(old, new).items():
+        # If each spec has a field of its own, one was probably renamed, and its value would be lost.
+        if len(shared) < min(len(parts[place]), len(map_durable_parts(new)[place])):
+            yield (
+                f"the durable variable `{place[1]}` has different fields in the new spec; rename it there, and "
+                "carry its value over with --begin"
+            )
             return
     if find_founder_variables(new):  # A joining node has never run the old spec.
         old_initial = {
