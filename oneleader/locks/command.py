@@ -28,6 +28,7 @@ from oneleader.runtime.supervision.process_tree import (
     replace_handlers,
     suspend_process,
 )
+from oneleader.runtime.supervision.stop_requests import StopRequests
 
 log = logging.getLogger("oneleader")
 
@@ -106,15 +107,13 @@ class _Supervisor:
             raise self._exit
         self._fetch_blocked_signals()  # these came while waiting
         deadline, saw_interrupt = read_deadline(), False
-        late: list[int] = []
         with ignore_stray_stops(), contextlib.closing(ProcessTree(self._command, variables, deadline)) as tree:
+            requests = StopRequests(self._command, tree)
             while True:
                 self._signals += self._fetch_blocked_signals()
                 while self._signals:
-                    tree.forward(number := self._signals.pop(0))
+                    requests.forward(number := self._signals.pop(0), is_late=read_deadline() <= time.monotonic())
                     saw_interrupt |= number == signal.SIGINT
-                    if read_deadline() <= time.monotonic():
-                        late.append(number)
                 if (ending := tree.poll()) is not None:
                     break
                 if (current := read_deadline()) != deadline:
@@ -124,20 +123,22 @@ class _Supervisor:
                     else:
                         tree.stop()
                 select.select([tree], [], [], CHECK_INTERVAL_SECONDS)
-        if not ending.was_stopped:
-            saw_interrupt |= signal.SIGINT in self._signals
-            self._was_interrupted = saw_interrupt and ending.returncode == -signal.SIGINT
-            return ending.status
-        # This comes last, because logging blocks while nobody reads the standard error stream.
-        log.warning("stopped %s, because the lock was lost", self._command.line[0])
-        self._resume_waiting(late)
-        return None
+        if ending.was_stopped:
+            # This comes last, because logging blocks while nobody reads the standard error stream.
+            log.warning("stopped %s, because the lock was lost", self._command.line[0])
+        if (status := requests.find_status(ending) if ending.was_stopped else ending.status) is None:
+            self._resume_waiting()
+            return None
+        saw_interrupt |= signal.SIGINT in self._signals
+        has_died = ending.was_stopped or ending.returncode == -signal.SIGINT
+        self._was_interrupted = saw_interrupt and has_died and status == 128 + signal.SIGINT
+        return status
 
-    def _resume_waiting(self, late: list[int]) -> None:
-        """Act on the requests to stop that came after the lock was lost. The command has survived the earlier ones."""
+    def _resume_waiting(self) -> None:
+        """Act on the requests to stop that came after the command had ended."""
         self._is_waiting = True
         unsent, self._signals = self._signals, []
-        for number in (*late, *unsent):
+        for number in unsent:
             if number in STOP_SIGNALS:
                 self._handle_signal(number, None)
 

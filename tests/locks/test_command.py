@@ -108,21 +108,37 @@ def test_command_is_stopped_on_loss_and_restarted_with_new_token(file_url: str) 
             os.kill(pid, 0)
 
 
-@pytest.mark.parametrize("is_after_loss", [False, True])
-def test_only_a_signal_after_the_loss_prevents_a_restart(file_url: str, is_after_loss: bool) -> None:
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems do not show which signals a process ignores")
+@pytest.mark.parametrize(
+    ("action", "status"), [("", None), ("trap - TERM; echo finishing; sleep 1000", 143)], ids=["ignored", "finishing"]
+)
+def test_sigterm_before_the_loss_prevents_a_restart_unless_ignored(
+    file_url: str, action: str, status: int | None
+) -> None:
+    script = f"trap '{action}' TERM; trap 'echo resized' WINCH; echo started; while :; do sleep 0.05; done"
+    with start_python(*RUN, file_url, "--name", "a", "--ttl", "3s", "--", "sh", "-c", script) as process:
+        assert process.stdout.readline() == "started\n"
+        process.terminate()
+        if not action:
+            process.send_signal(signal.SIGWINCH)
+        assert process.stdout.readline() == ("finishing\n" if action else "resized\n")
+        process.send_signal(signal.SIGSTOP)
+        with Lock(file_url, "a"):
+            process.send_signal(signal.SIGCONT)
+        assert process.stdout.readline() == ("" if action else "started\n")
+        assert status is None or process.wait() == status
+
+
+def test_signal_after_the_loss_prevents_a_restart(file_url: str) -> None:
     script = "trap 'echo survived' INT; echo started; while :; do sleep 0.05; done"
     arguments = *RUN, file_url, "--name", "a", "--ttl", "3s", "--", "sh", "-c", script
     with start_python(*arguments, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as process:
         assert process.stdout.readline() == "started\n"
-        if not is_after_loss:
-            process.send_signal(signal.SIGINT)
-            assert process.stdout.readline() == "survived\n"
         process.send_signal(signal.SIGSTOP)
         with Lock(file_url, "a"):
-            if is_after_loss:
-                process.send_signal(signal.SIGINT)
+            process.send_signal(signal.SIGINT)
             process.send_signal(signal.SIGCONT)
-        assert process.stdout.readline() == ("" if is_after_loss else "started\n")
+        assert process.stdout.readline() == ""
 
 
 def is_stopped(pid: int) -> bool:
