@@ -34,6 +34,8 @@ TURN_FRACTION: Final = 1 / 40
 """The time for which inputs may occupy the event loop at once, and the interval at which held inputs are reviewed."""
 FAST_WRITE_FRACTION: Final = 1 / 50
 """A shorter write is harmless at any moment."""
+FLUSH_FRACTION: Final = 1 / 4
+"""The time of the further writes that a requested step may put ahead of all messages."""
 USABLE_FRACTION: Final = 3 / 4
 """The rest is a reserve for the network and for late timers."""
 
@@ -72,7 +74,9 @@ class InputQueue:
         self._heartbeat_seconds = timer.longest if timer else 0.0
         self._waiting: deque[_Input] = deque()
         self._unwritten_count = 0
-        self._is_writing = self._is_in_step = False
+        self._unwritten_turns = 0
+        """The turns whose inputs have started a write, or joined one, that is not on disk yet."""
+        self._is_in_step = False
         self._written_at = float("-inf")
         self._held_since: float | None = None
         self._next_turn: Call | None = None
@@ -90,9 +94,16 @@ class InputQueue:
         self._held_since = None
 
     def flush(self) -> None:
-        """Take the waiting inputs now, before a step that the application has requested after them."""
+        """Take the waiting inputs now, before a step that the application has requested after them.
+
+        That step overtakes the inputs whose writes would silence the node for long, as when each needs its own.
+        """
         while self._waiting and self._unwritten_count < MAX_UNWRITTEN_INPUTS and not self._is_in_step:
-            self._take_inputs(may_write=True)
+            disk, waiting_count = self._get_disk(), len(self._waiting)
+            has_time = (self._unwritten_turns - 1) * disk.write_seconds <= self._lease_seconds * FLUSH_FRACTION
+            self._take_inputs(may_write=has_time or disk.has_open_write)
+            if len(self._waiting) == waiting_count:
+                return
 
     def _take_inputs(self, *, may_write: bool) -> None:
         """Take the steps that fit into one turn of the event loop and one write."""
@@ -114,7 +125,7 @@ class InputQueue:
             count += 1
             may_write = may_write and (replica.store_count == store_count or self._get_disk().has_open_write)
         if has_written := replica.store_count != store_count:
-            self._is_writing = True
+            self._unwritten_turns += 1
         if has_written or not self._waiting:
             self._held_since = None
         if count:
@@ -124,7 +135,7 @@ class InputQueue:
     def _record_stored(self, count: int, has_written: bool) -> None:
         self._unwritten_count -= count
         if has_written:
-            self._is_writing, self._written_at = False, self._loop.time()
+            self._unwritten_turns, self._written_at = self._unwritten_turns - 1, self._loop.time()
         self._schedule_turn(0.0)
 
     def _schedule_turn(self, delay: float) -> None:
@@ -140,7 +151,7 @@ class InputQueue:
         self._schedule_turn(self._turn_seconds)
 
     def _may_write(self) -> bool:
-        if self._is_writing:
+        if self._unwritten_turns:
             return False
         now, seconds = self._loop.time(), self._get_disk().write_seconds
         if seconds < min(self._lease_seconds * FAST_WRITE_FRACTION, MAX_TURN_SECONDS):

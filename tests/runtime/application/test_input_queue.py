@@ -140,6 +140,20 @@ def test_resignation_comes_after_the_waiting_inputs():
     asyncio.run(run())
 
 
+def test_resignation_overtakes_a_backlog_whose_inputs_each_need_a_write():
+    async def run():
+        async with open_cluster(0.07) as (cluster, (node, *_)):
+            node.disk.writes._merges = False  # This is what the setting `trace` does.
+            await cluster.wait_until(submit(node, 1)[0].done)
+            results = submit(node, *range(2, 400))
+            assert node.resign() and not node.resign()
+            assert 1 < node.replica.state.checkpoint < 10
+            await cluster.wait_until(results[20].done)
+            assert await cluster.wait_for_leader() and not results[-1].done()
+
+    asyncio.run(run())
+
+
 def test_crash_ends_every_call():
     async def run():
         async with open_cluster(0.07) as (cluster, (node, *_)):
