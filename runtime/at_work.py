@@ -33,6 +33,7 @@ async def run_node(
     reopens: Node | None = None,
     creates_state: bool = True,
     serves_http: bool = True,
+    is_standalone: bool = False,
 ) -> AsyncIterator[Node]:
     """Run a node and its configured services for the duration of an `async with` block.
 
@@ -44,6 +45,7 @@ async def run_node(
         reopens: A closed node with the same settings, which runs again instead of a new one.
         creates_state: False if the node has run before, so that a missing state file is an error.
         serves_http: False if the caller uses `serve_http`, so that the server can outlast the block.
+        is_standalone: True if the application is another process, which needs the control socket for any outputs.
 
     Yields:
         The running node.
@@ -62,7 +64,9 @@ async def run_node(
             hosted = hosting(node, parse_listen_address(config.locks), longest, files, insecure=config.insecure)
             _, address = await stack.enter_async_context(hosted)
             log.info("%s will grant locks at %s while it is the leader", settings.me, address)
-        await stack.enter_async_context(serve_control(node, Path(config.state)))
+        await stack.enter_async_context(
+            serve_control(node, Path(config.state), is_required=is_standalone and bool(process.outputs))
+        )
         stack.push_async_callback(_drain, node)
         _log_startup(node, process)
         yield node

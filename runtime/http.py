@@ -123,11 +123,12 @@ def _check_health(node: Node) -> Answer:
     """Answer the liveness probe. A follower is as healthy as a leader.
 
     Problems that a restart would not fix are reported, but with status 200. These are a hanging disk, waiting to
-    rejoin or for restored data, a dispute about the members, and an application that keeps doing a leader's work after
-    losing leadership.
+    rejoin or for restored data, a dispute about the members, a missing control file, and an application that keeps
+    doing a leader's work after losing leadership.
     """
     if (failure := node.explain_failure()) is not None:
-        is_waiting = (node.replica.failure is None and node.replica.is_suspended) or node.status().unrestored
+        is_benign = node.replica.is_suspended or not node.withdrawal.needs_restart
+        is_waiting = (node.replica.failure is None and is_benign) or node.status().unrestored
         if is_waiting and node.tasks.explain_failure() is None:
             return HTTPStatus.OK, "text/plain", f"ok, but {failure}\n".encode()
         return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", f"{failure}\n".encode()

@@ -6,6 +6,7 @@ import contextlib
 import logging
 
 from oneleader.runtime.leadership.blocks import RunningBlocks
+from oneleader.runtime.leadership.withdrawal import Cause, Withdrawal
 from oneleader.runtime.process import Name
 from oneleader.runtime.term import OVERDUE_SECONDS, Term
 
@@ -15,8 +16,8 @@ log = logging.getLogger("oneleader")
 class OpenTerms:
     """The entered terms of one node. Each counts as one of its `blocks` until it is removed."""
 
-    def __init__(self, me: Name, blocks: RunningBlocks) -> None:
-        self._me, self._blocks = me, blocks
+    def __init__(self, me: Name, blocks: RunningBlocks, withdrawal: Withdrawal) -> None:
+        self._me, self._blocks, self._withdrawal = me, blocks, withdrawal
         self._tracking: dict[Term, contextlib.ExitStack] = {}
         self.active: list[Term] = []
         """The terms whose blocks are running and have not been cancelled."""
@@ -37,15 +38,18 @@ class OpenTerms:
         if term in self.overdue:
             self.overdue.remove(term)
             log.warning("%s: the overdue leadership block has ended", self._me)
+            if not self.overdue:
+                self._withdrawal.end(Cause.OVERDUE)
 
     def cancel_lost(self, token: int | None) -> None:
         """Cancel the blocks of the terms that do not continue under the node's current `token`."""
         self.active = [term for term in self.active if term.still(token)]
 
     def report_overdue(self, term: Term) -> None:
-        """Count and log a block that is still running `OVERDUE_SECONDS` seconds after it was cancelled."""
+        """Withdraw for as long as a block that was cancelled `OVERDUE_SECONDS` seconds ago keeps running."""
         self.overdue_total += 1
         self.overdue.append(term)
+        self._withdrawal.begin(Cause.OVERDUE, f"its leadership block with token {term.token} has not ended")
         log.error(
             "%s lost leadership (token %d), but a leadership block is still running %g s after it was "
             "cancelled, and may overlap with the next leader. Let CancelledError propagate and await "

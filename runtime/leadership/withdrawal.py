@@ -27,6 +27,10 @@ class Cause(Enum):
     """The application's work ended with an exception."""
     NO_GRANTS = auto()
     """Too few of the connected peers have the lease layer, or a member refuses the node (see `cluster.disputes`)."""
+    OVERDUE = auto()
+    """A block of an earlier term has not ended, so the work that it does may never start again."""
+    NO_CONTROL_FILE = auto()
+    """An application in another process cannot find the node's control socket."""
 
 
 class Withdrawal:
@@ -49,6 +53,11 @@ class Withdrawal:
     def reason(self) -> str | None:
         """A sentence that says why the node has withdrawn, or None if it has not."""
         return next(iter(self._reasons.values()), None)
+
+    @property
+    def needs_restart(self) -> bool:
+        """Whether any cause should fail a liveness probe. An overdue block may still be finishing its work."""
+        return bool(self._reasons.keys() - {Cause.OVERDUE, Cause.NO_CONTROL_FILE})
 
     def begin(self, cause: Cause, reason: str) -> None:
         """Withdraw, and log the reason if that lasts. A later reason for the same cause replaces the earlier one."""

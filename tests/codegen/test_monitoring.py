@@ -66,6 +66,11 @@ def test_alerts_have_unique_names_and_annotations() -> None:
         assert set(rule["annotations"]) == {"summary", "description"}
 
 
+def test_alert_reports_an_overdue_block() -> None:
+    rules = {rule["alert"]: rule["expr"] for group in documents(ALERTS)[0]["groups"] for rule in group["rules"]}
+    assert METRIC.findall(rules["WorkIsStuck"]) == ["oneleader_overdue_blocks"]
+
+
 def test_alerts_cover_a_falling_token_and_a_guarantee_that_is_not_in_force() -> None:
     rules = {rule["alert"]: rule["expr"] for group in documents(ALERTS)[0]["groups"] for rule in group["rules"]}
     assert set(METRIC.findall(rules["TokenFell"])) == {"oneleader_token", "oneleader_cluster_info"}

@@ -195,7 +195,9 @@ def test_block_ignoring_cancellation_is_counted_and_logged(
             term = Term(node)
             node.overdue(term)
             assert (node.overdue_block_count, node.status().overdue) == (1, 1)
+            assert node.replica.withdrawn and not node.withdrawal.needs_restart
             node.unwatch(term)
+            assert not node.replica.withdrawn
             assert (node.overdue_block_count, node.status().overdue) == (1, 0)
 
     asyncio.run(main())

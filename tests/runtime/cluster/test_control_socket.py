@@ -1,5 +1,8 @@
 """How `members` and `move-leader` reach their node."""
 
+import asyncio
+import contextlib
+import errno
 import json
 import os
 import shutil
@@ -9,11 +12,13 @@ from types import SimpleNamespace
 import pytest
 
 from oneleader import Election
+from oneleader.generated.production.node import PROCESS
+from oneleader.runtime.node import open_node
 from oneleader.runtime.services import control, control_socket, volume_socket
 from oneleader.runtime.services.control_socket import locate_control_file, socket_of
 from oneleader.runtime.services.members import MembersRequest, ask
 from tests.support.ports import free_ports
-from tests.support.waiting import eventually
+from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 linux_only = pytest.mark.skipif(not control_socket.IS_LINUX, reason="needs abstract sockets")
 
@@ -45,6 +50,41 @@ def test_long_directory_can_be_copied_and_emptied(tmp_path, monkeypatch, answers
         locate_control_file(state).unlink()
         eventually(lambda: answers(state), "a new control file")
     assert not answers(state)
+
+
+def test_restart_reuses_the_space_of_the_control_file(tmp_path, answers):
+    path = locate_control_file(state := tmp_path / "state")
+    with create_election(state):
+        first = path.open("rb")
+    with first:
+        assert not path.exists()
+        with create_election(state):
+            assert answers(state) and os.path.samestat(path.stat(), os.fstat(first.fileno()))
+
+
+def test_secret_does_not_go_into_a_file_that_others_can_read(tmp_path, answers):
+    path = locate_control_file(state := tmp_path / "state")
+    with create_election(state):
+        path.chmod(0o644)
+    with create_election(state):
+        assert answers(state) and path.stat().st_mode & 0o777 == 0o600
+
+
+def test_node_that_needs_its_socket_does_not_lead_without_the_control_file(tmp_path, monkeypatch):
+    def fail(_):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    async def run():
+        settings = create_election(state := tmp_path / "state").settings
+        async with open_node(settings, PROCESS) as node, contextlib.AsyncExitStack() as stack:
+            with monkeypatch.context() as patch:
+                patch.setattr(control_socket.ControlEndpoint, "publish", fail)
+                await stack.enter_async_context(control.serve_control(node, state, is_required=True))
+                assert node.replica.withdrawn and "control file" in node.status().failure
+            await asyncio.wait_for(anext(node.leadership()), TIMEOUT_SECONDS)
+
+    monkeypatch.setattr(control, "PUBLISH_INTERVAL_SECONDS", 0.01)
+    asyncio.run(run())
 
 
 def test_socket_of_a_killed_earlier_release_is_deleted(tmp_path_factory):

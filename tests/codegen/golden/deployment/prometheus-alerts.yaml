@@ -78,6 +78,14 @@ groups:
           summary: A node of raft-election has stopped or cannot be reached.
           description: Check its log for the cause. Do not delete its state file.
 
+      - alert: WorkIsStuck
+        expr: oneleader_overdue_blocks{job="raft-election"} > 0
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: A node of raft-election cannot lead, because the work of an earlier term has not ended.
+          description: Restart the service, and make its leadership block end when the leadership does.
+
       - alert: NodeCannotRejoin
         expr: oneleader_rejoining{job="raft-election"} == 1
         for: 1m
