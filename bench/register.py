@@ -67,7 +67,12 @@ def time_register(size: int, count: int) -> list[float]:
         write_package(SPEC, directory / "elector")
         (directory / "writes").write_text(str(count))
         with contextlib.closing(Cluster(CLIENTS / "timing.py", directory, "", size)) as cluster:
-            return [float(word) for word in cluster.wait_for("seconds")[1:]]
+            calls, inputs = ([float(word) for word in cluster.wait_for(kind)[1:]] for kind in ("seconds", "inputs"))
+    ratio = median(calls) / median(inputs)
+    print(
+        f"{size} nodes: `write` takes {ratio:.2f} of the time of the input and a wait for its commit", file=sys.stderr
+    )
+    return calls
 
 
 def time_etcd(size: int, count: int) -> list[float]:

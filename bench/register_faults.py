@@ -1,4 +1,4 @@
-"""Check that real nodes of `production_register` stay linearizable through kills, pauses and hand-overs."""
+"""Check that real nodes of `production_register` stay linearizable through kills, pauses, hand-overs and lost disks."""
 
 from __future__ import annotations
 
@@ -19,9 +19,20 @@ from bench.linearizability import Operation, find_violation
 from bench.register import CLIENTS, PAGE, SPEC
 from bench.tables import markdown_table, replace_block
 from tests.runtime.application.package_support import write_package
+from tests.runtime.application.register_support import SUPPORT
 
 COMMAND = "python -m bench.register_faults"
-FAULTS = ("kill all", "pause", "hand over", "kill", "pause", "hand over", "kill", "pause follower")
+FAULTS = (
+    "kill all",
+    "pause",
+    "hand over",
+    "kill",
+    "pause",
+    "hand over",
+    "lose disk",
+    "lose follower's disk",
+    "pause follower",
+)
 MISTAKE = ("stored_term := term", "stored := (term, committed.version, committed.value)")
 """A new leader continues from the last commit that it has heard of, instead of from its stored entry."""
 MAX_BROKEN_FAULTS = 16
@@ -31,7 +42,7 @@ def record_history(directory: Path, faults: Iterable[str], *, is_broken: bool = 
     """Run three nodes in an empty directory through the faults, and return their operations."""
     text, random = SPEC.read_text(encoding="utf-8"), Random(0)
     (spec := directory / SPEC.name).write_text(text.replace(*MISTAKE) if is_broken else text, encoding="utf-8")
-    write_package(spec, directory / "elector")
+    write_package(spec, directory / "elector", SUPPORT)
     with contextlib.closing(Cluster(CLIENTS / "recording.py", directory, "")) as cluster:
         cluster.wait_for("writing")
         for fault in faults:
@@ -64,10 +75,23 @@ def _inject(cluster: Cluster, fault: str, random: Random) -> None:
             cluster.processes[follower].send_signal(signal.SIGSTOP)
             leader, token = _wait_for_writer(cluster)
             cluster.kill(follower, leader)
+        case "lose disk":
+            _lose_disk(cluster, leader)
+        case "lose follower's disk":  # The leader keeps writing meanwhile, and its successor needs the restored node.
+            _lose_disk(cluster, random.choice([name for name in cluster.names if name != leader]))
+            leader, token = _wait_for_writer(cluster)
+            cluster.kill(leader)
         case _:
             raise ValueError(f"unknown fault {fault!r}")
     _wait_for_writer(cluster, token)
     cluster.processes[leader].send_signal(signal.SIGCONT)
+
+
+def _lose_disk(cluster: Cluster, name: str) -> None:
+    cluster.kill(name)
+    for path in cluster.directory.glob(f"{name}.state*"):
+        path.unlink()
+    cluster.wait_for("joined", lambda event: event[1] == name, len(cluster.list_events("joined")))
 
 
 def parse_history(lines: Iterable[str]) -> list[Operation]:
@@ -92,8 +116,9 @@ def main() -> int:
     options = parser.parse_args()
     rows, is_expected = [], True
     for is_broken, count in ((False, options.faults), (True, min(options.faults, MAX_BROKEN_FAULTS))):
+        kinds = [fault for fault in FAULTS if not is_broken or "disk" not in fault]  # An edit waits for an operator.
         with tempfile.TemporaryDirectory() as directory:
-            history = record_history(Path(directory), islice(cycle(FAULTS), count), is_broken=is_broken)
+            history = record_history(Path(directory), islice(cycle(kinds), count), is_broken=is_broken)
         violation = find_violation(history)
         reads = sum(not operation.is_write for operation in history)
         unknown = sum(operation.end == math.inf for operation in history)

@@ -15,13 +15,13 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import time
-from collections.abc import AsyncIterator, Callable, Mapping
-from typing import Any
+from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
+from typing import Any, TypeVar
 
 from oneleader.runtime.application.errors import NodeFailedError as NodeFailedError
 from oneleader.runtime.application.errors import NotParticipatingError as NotParticipatingError
 from oneleader.runtime.application.snapshots import Snapshot as Snapshot
-from oneleader.runtime.base.loop_calls import awaits_in_loop, require_loop, runs_in_loop
+from oneleader.runtime.base.loop_calls import await_in_loop, awaits_in_loop, block_on_loop, require_loop, runs_in_loop
 from oneleader.runtime.cluster.address_reload import read_members
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.settings import Settings
@@ -42,6 +42,8 @@ from oneleader.runtime.rejoin.rejoiner import RejoinStatus
 from oneleader.runtime.replica import TakenStep
 from oneleader.runtime.step_down import CannotStepDownError as CannotStepDownError
 from oneleader.runtime.term import Term as Term
+
+Result = TypeVar("Result")
 
 
 class Node(NodeCore):
@@ -211,6 +213,14 @@ class Node(NodeCore):
     async def failed(self) -> None:
         """Wait until the node fails, and then raise `NodeFailedError`."""
         await asyncio.shield(self._failed)
+
+    async def await_call(self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+        """Await a call that needs the peers, from any event loop. A test cluster lets time pass meanwhile."""
+        return await await_in_loop(self.loop, start)
+
+    def block_on_call(self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+        """Do what `await_call` does, but block the calling thread."""
+        return block_on_loop(self.loop, start)
 
     # Released programs may use these names.
     likely = NodeCore.list_successors

@@ -4,6 +4,7 @@ Usage: recording.py CONFIG NODE. SIGUSR1 begins a hand-over. The processes of on
 """
 
 import asyncio
+import contextlib
 import random
 import signal
 import sys
@@ -12,29 +13,30 @@ from functools import partial
 from pathlib import Path
 from time import monotonic_ns
 
-from elector import AsyncElection  # type: ignore[import-not-found]
+from elector import AsyncElection, RefusedError, RegisterError  # type: ignore[import-not-found]
 
 MAX_IDLE_SECONDS = 0.01
 
 
 async def keep_reading(election: AsyncElection, record: Callable[..., None]) -> None:
     while True:
-        start, outputs = monotonic_ns(), election.snapshot().outputs
-        if outputs.committed_term == election.token():
-            record("read", outputs.committed_version, outputs.committed_value, start, monotonic_ns())
+        start = monotonic_ns()
+        with contextlib.suppress(RegisterError):
+            entry = await election.read(election.token())
+            record("read", entry.version, entry.value, start, monotonic_ns())
         await asyncio.sleep(random.uniform(0, MAX_IDLE_SECONDS))
 
 
 async def write(election: AsyncElection, token: int, record: Callable[..., None]) -> bool:
-    now = await election.wait_for(lambda now: now.outputs.committed_term == token)
-    version, value, start = now.outputs.committed_version, random.getrandbits(62), monotonic_ns()
+    version, value, start = (await election.read(token)).version, random.getrandbits(62), monotonic_ns()
     record("invoked", version + 1, value, start, start)
-    if is_taken := await election.inputs.write(version, value):
-        await election.wait_for(
-            lambda now: now.outputs.committed_term == token and now.outputs.committed_version > version
-        )
-    record("committed" if is_taken else "refused", version + 1, value, start, monotonic_ns())
-    return bool(is_taken)
+    try:
+        await election.write(token, value, version=version)
+    except RefusedError:
+        record("refused", version + 1, value, start, monotonic_ns())
+        return False
+    record("committed", version + 1, value, start, monotonic_ns())
+    return True
 
 
 async def keep_writing(election: AsyncElection, me: str, record: Callable[..., None]) -> None:
@@ -53,6 +55,7 @@ async def main(config: str, me: str, record: Callable[..., None]) -> None:
     async with AsyncElection(config, node=me) as election:
         asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, election.node.resign)
         await election.wait_for()
+        print("joined", me, flush=True)
         await asyncio.gather(keep_reading(election, record), keep_writing(election, me, record))
 
 

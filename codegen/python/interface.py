@@ -41,6 +41,12 @@ def render_inputs(protocol: Protocol, *, is_async: bool) -> str:
     )
 
 
+def has_register(protocol: Protocol) -> bool:
+    """Return whether the spec has the input and the output on which an election's `read` and `write` rest."""
+    outputs = {variable.name for kind in protocol.kinds for variable in kind.variables if variable.output}
+    return "committed_version" in outputs and "write" in dict(_list_signatures(protocol))
+
+
 def _list_signatures(protocol: Protocol) -> Iterator[tuple[str, tuple[tuple[str, str], ...]]]:
     signatures: dict[str, set[tuple[tuple[str, str], ...]]] = {}
     for handler in protocol.handlers:

@@ -69,6 +69,8 @@ EXPORTS = (
     "Term",
 )
 """The names that a package exports at the top level."""
+REGISTER_EXPORTS = ("NotLeaderError", "OutcomeUnknownError", "RefusedError", "RegisterError")
+"""The further names that it exports if its spec has a register."""
 
 MODULES = frozenset(
     {"messages", "runtime", "main", "run", "sys", "__init__", "__main__", "BaseAsyncElection", "BaseElection", *EXPORTS}

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from oneleader.codegen.python.canonical import format_module
-from oneleader.codegen.python.interface import render_inputs, render_outputs
+from oneleader.codegen.python.interface import has_register, render_inputs, render_outputs
 from oneleader.codegen.python.module import Module, generate_modules
-from oneleader.codegen.python.names import EXPORTS, module_name
+from oneleader.codegen.python.names import EXPORTS, REGISTER_EXPORTS, module_name
 from oneleader.codegen.python.predecessor import generate_predecessor_module
 from oneleader.codegen.python.quoting import escape_docstring, fill_docstring, source_name
 from oneleader.codegen.python.template_values import UNCHECKED, RuntimeSupport
@@ -54,6 +54,8 @@ def _render_init(protocol: Protocol, runtime: str) -> str:
     description = f": {escape_docstring(protocol.description).rstrip()}" if protocol.description else ""
     summary = fill_docstring(protocol.name + description, MAX_DOCSTRING_COLUMNS)
     modules, listed = _list_processes(protocol)
+    errors = REGISTER_EXPORTS if has_register(protocol) else ()
+    error_import = f"from {runtime}.register.errors import {', '.join(errors)}" if errors else ""
     return f'''"""{summary}
 
 Generated from {source_name(protocol)} by Oneleader."""
@@ -68,10 +70,11 @@ from {runtime}.process import Process
 from {runtime}.config import ConfigError
 from {runtime}.election import BaseAsyncElection, BaseAsyncInputs, BaseElection, BaseInputs
 from {runtime}.node import Node, NodeFailedError, NotParticipatingError, Snapshot
+{error_import}
 from {runtime}.term import Term
 from {runtime}.threads import Leading
 
-__all__ = [{", ".join(f'"{name}"' for name in EXPORTS)}]
+__all__ = [{", ".join(f'"{name}"' for name in sorted((*EXPORTS, *errors)))}]
 
 _PROCESSES: dict[str, Process[Any, Any]] = {{{listed}}}
 

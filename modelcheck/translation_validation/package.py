@@ -26,6 +26,20 @@ INIT_IMPORTS = {
     "threads": ("Leading",),
 }
 """The names that `__init__.py` imports from each runtime module."""
+INIT_EXPORTS = (
+    "AsyncElection",
+    "ConfigError",
+    "Election",
+    "Leading",
+    "Node",
+    "NodeFailedError",
+    "NotParticipatingError",
+    "Outputs",
+    "Snapshot",
+    "Term",
+)
+REGISTER_ERRORS = ("NotLeaderError", "OutcomeUnknownError", "RefusedError", "RegisterError")
+"""The exceptions that it may also import and export."""
 ANNOTATION_IMPORTS = {"Literal": "typing", "Mapping": "collections.abc", "Set": "collections.abc"}
 
 
@@ -112,11 +126,11 @@ def _is_init(
     text: str, protocol: Protocol, names: Mapping[str, Names], modules: Mapping[str, str], runtime: str
 ) -> bool:
     """Return whether `__init__.py` exports the runtime's API for the protocol's processes and does nothing else."""
+    body = _parse_body(text) or []
+    imported = {alias.name for node in body if isinstance(node, ast.ImportFrom) for alias in node.names}
+    errors = REGISTER_ERRORS if imported.intersection(REGISTER_ERRORS) else ()
     expected = f"""
-__all__ = [
-    "AsyncElection", "ConfigError", "Election", "Leading", "Node", "NodeFailedError", "NotParticipatingError",
-    "Outputs", "Snapshot", "Term",
-]
+__all__ = {sorted((*INIT_EXPORTS, *errors))}
 _PROCESSES: dict[str, Process[Any, Any]] = {_format_processes(modules)}
 
 @dataclass(frozen=True, kw_only=True)
@@ -134,7 +148,6 @@ class Election(BaseElection[Inputs, Outputs]):
     inputs_type = Inputs
     outputs_type = Outputs
 """
-    body = _parse_body(text) or []
     used = {node.id for statement in body for node in ast.walk(statement) if isinstance(node, ast.Name)}
     for statement in body:
         if isinstance(statement, ast.ClassDef) and statement.name in ("Outputs", "AsyncInputs", "Inputs"):
@@ -152,6 +165,7 @@ class Election(BaseElection[Inputs, Outputs]):
         *(f".:{name}:" for name in modules.values()),
     ]
     imports += [f"{runtime}.{module}:{name}:" for module, listed in INIT_IMPORTS.items() for name in listed]
+    imports += [f"{runtime}.register.errors:{name}:" for name in errors]
     imports += [f"{module}:{name}:" for name, module in ANNOTATION_IMPORTS.items() if name in used]
     return _is_module(body, imports, expected)
 

@@ -17,6 +17,9 @@ from oneleader.runtime.observability.state_display import display_state
 from oneleader.runtime.process import Name
 from oneleader.runtime.replica import ClosedError, Replica
 
+Guard = Callable[[], bool]
+"""A condition that an input needs when its step is due, in addition to the guard in the spec."""
+
 
 class Exchange:
     """The inputs and outputs of one replica. Use it only from the node's event loop."""
@@ -41,7 +44,7 @@ class Exchange:
         self._waiting: set[Future[bool]] = set()
         self._unwritten: set[Future[bool]] = set()
 
-    def submit(self, name: str, arguments: Sequence[object]) -> Future[bool]:
+    def submit(self, name: str, arguments: Sequence[object], guard: Guard | None = None) -> Future[bool]:
         """Queue an input, and return a future for whether it was enabled, which waits for the disk.
 
         A false guard waits too, because it may be false only as a result of a step that a crash could undo. The future
@@ -58,14 +61,14 @@ class Exchange:
         result: Future[bool] = Future()
         result.set_running_or_notify_cancel()  # A caller that gives up does not take its input back.
         self._waiting.add(result)
-        self.queue.add(name, numbered, lambda: self._take_input(name, numbered, result))
+        self.queue.add(name, numbered, lambda: self._take_input(name, numbered, guard, result))
         return result
 
-    async def call(self, name: str, arguments: Sequence[object]) -> bool:
+    async def call(self, name: str, arguments: Sequence[object], guard: Guard | None = None) -> bool:
         """Wait for room in the queue, and then for the result of `submit`."""
         await self._free_places.acquire()
         try:
-            result = self.submit(name, arguments)
+            result = self.submit(name, arguments, guard)
         except Exception:
             self._free_places.release()
             raise
@@ -75,13 +78,13 @@ class Exchange:
         await has_ended.wait()
         return result.result()
 
-    def _take_input(self, name: str, arguments: tuple[object, ...], result: Future[bool]) -> None:
+    def _take_input(self, name: str, arguments: tuple[object, ...], guard: Guard | None, result: Future[bool]) -> None:
         replica = self._replica
         self._waiting.remove(result)
         try:
             if (reason := self._explain_absence()) is not None:
                 raise NotParticipatingError(reason)
-            is_taken = replica.ask(name, *arguments)
+            is_taken = (guard is None or guard()) and replica.ask(name, *arguments)
             if replica.failure is not None:
                 raise NodeFailedError(self._explain_absence())
         except Exception as error:  # This includes the exceptions of the application's callbacks.

@@ -7,7 +7,7 @@ import contextlib
 import functools
 import time
 from collections.abc import Awaitable, Callable, Coroutine
-from concurrent.futures import Future, wait
+from concurrent.futures import CancelledError, Future, wait
 from typing import Any, Final, TypeVar, cast
 
 Result = TypeVar("Result")
@@ -65,6 +65,18 @@ async def await_in_loop(loop: asyncio.AbstractEventLoop, start: Callable[[], Awa
             while not result.done() and not loop.is_closed():
                 await asyncio.wait([result], timeout=POLL_SECONDS)
         if not result.cancelled():
+            return result.result()
+    raise RuntimeError("the node's event loop has stopped")
+
+
+def block_on_loop(loop: asyncio.AbstractEventLoop, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+    """Run `start()` in `loop`, and block this thread until it ends. Raise `RuntimeError` if the loop closes first."""
+    if not loop.is_closed():
+        result = asyncio.run_coroutine_threadsafe(start(), loop)
+        while not result.done() and not loop.is_closed():
+            with contextlib.suppress(TimeoutError, CancelledError):
+                result.exception(POLL_SECONDS)
+        if result.done() and not result.cancelled():
             return result.result()
     raise RuntimeError("the node's event loop has stopped")
 

@@ -6,7 +6,7 @@ import argparse
 import contextlib
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +22,7 @@ from oneleader.runtime.services.control_socket import MAX_REQUEST_BYTES, REQUEST
 from oneleader.runtime.services.members import DONE, FAILED, INTERRUPTED, REFUSED, add_node_arguments
 
 Processes = Mapping[str, Process[Any, Any]]
+OnSuccess = Callable[[dict[str, Any]], None]
 
 
 def run_input_command(name: str, processes: Processes, line: list[str]) -> int:
@@ -43,8 +44,8 @@ def run_input_command(name: str, processes: Processes, line: list[str]) -> int:
         options.config, options.call = None, [first, *options.call]
     if not options.call:
         parser.error(f"missing input: expected one of {signatures}" if signatures else "the spec has no inputs")
-    request = InputRequest(options.call[0], tuple(map(_parse_argument, options.call[1:])))
-    return _send(name, processes, options, request)
+    request = InputRequest(options.call[0], tuple(map(parse_argument, options.call[1:])))
+    return send_request(name, processes, options, request)
 
 
 def run_watch_command(name: str, processes: Processes, line: list[str]) -> int:
@@ -66,10 +67,10 @@ def run_watch_command(name: str, processes: Processes, line: list[str]) -> int:
         request = WatchRequest(interval=msgspec.UNSET if options.interval is None else parse_duration(options.interval))
     except (DurationError, ValueError) as problem:
         parser.error(f"--interval: {problem}")
-    return _send(name, processes, options, request)
+    return send_request(name, processes, options, request)
 
 
-def _parse_argument(text: str) -> object:
+def parse_argument(text: str) -> object:
     if text.startswith("{") and text.endswith("}"):
         return text[1:-1].replace(",", " ").split()
     with contextlib.suppress(ValueError):
@@ -77,9 +78,18 @@ def _parse_argument(text: str) -> object:
     return {"true": True, "false": False, "none": None}.get(text, text)
 
 
-def _send(name: str, processes: Processes, options: argparse.Namespace, request: InputRequest | WatchRequest) -> int:
+def send_request(
+    name: str,
+    processes: Processes,
+    options: argparse.Namespace,
+    request: msgspec.Struct,
+    on_success: OnSuccess = lambda _: None,
+) -> int:
+    """Send a request to the node on this host, print any error, and return the exit status."""
     try:
-        text, status = _exchange(load_settings(options.config, processes, options.node), msgspec.json.encode(request))
+        text, status = _exchange(
+            load_settings(options.config, processes, options.node), msgspec.json.encode(request), on_success
+        )
     except (ConfigError, OverflowError, UnicodeError) as problem:
         text, status = str(problem), REFUSED
     except KeyboardInterrupt:
@@ -89,7 +99,7 @@ def _send(name: str, processes: Processes, options: argparse.Namespace, request:
     return status
 
 
-def _exchange(settings: Settings, request: bytes) -> tuple[str, int]:
+def _exchange(settings: Settings, request: bytes, on_success: OnSuccess) -> tuple[str, int]:
     """Send a request and print any snapshots. Return the text and the status of the reply."""
     if len(request) > MAX_REQUEST_BYTES:
         return REQUEST_TOO_LONG, REFUSED
@@ -103,6 +113,8 @@ def _exchange(settings: Settings, request: bytes) -> tuple[str, int]:
         connection.sendall(request + b"\n")
         for line in lines:
             if "status" in (reply := msgspec.json.decode(line)):
+                if reply["status"] == DONE:
+                    on_success(reply)
                 is_old = "unknown field" in reply["text"]
                 return "the running node is too old: restart it first" if is_old else reply["text"], reply["status"]
             try:

@@ -9,6 +9,7 @@ from typing import Any
 
 from oneleader.runtime.configuration.durations import DurationError, parse_duration_range
 from oneleader.runtime.process import Process
+from oneleader.runtime.register.layout import find_layout
 from oneleader.runtime.step_down import can_choose_successor
 from oneleader.runtime.supervision.command import Command
 from oneleader.runtime.version import RUNTIME_VERSION
@@ -39,6 +40,7 @@ def parse_node(name: str, process: Process[Any, Any], line: list[str]) -> argpar
             if process.rejoining and process.rejoining.restored
             else ""
         )
+        + (f"; `{name} read CONFIG` and `{name} write CONFIG VALUE` use the register" if find_layout(process) else "")
         + (f"; `{name} input CONFIG INPUT` calls an input" if process.inputs or process.actions else "")
         + f"; `{name} watch CONFIG` prints the outputs and the leadership as they change.",
     )

@@ -1,1 +1,1 @@
-"""The replicated value of `production_register` and its edits: reading it, writing it, and restoring it."""
+"""The names, entries and errors of the replicated value in `production_register` and its edits."""

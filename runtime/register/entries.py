@@ -9,7 +9,9 @@ import msgspec
 
 from oneleader.runtime.process import Process
 from oneleader.runtime.register.layout import Layout
-from oneleader.runtime.rejoin.machine import Entry
+
+EncodedEntry = tuple[int, int, bytes]
+"""The term, the version and the encoded content of a register's entry. A newer entry is greater."""
 
 
 class EntryCodec:
@@ -20,14 +22,14 @@ class EntryCodec:
         types = {field.name: field.type for field in msgspec.structs.fields(process.state_type)}
         self._types = {name: types[name] for name in self.variables[2:]}
 
-    def encode(self, values: Mapping[str, Any]) -> Entry:
+    def encode(self, values: Mapping[str, Any]) -> EncodedEntry:
         term, version, *content = (values[name] for name in self.variables)
         return term, version, msgspec.msgpack.encode(content, order="deterministic")
 
-    def read_state(self, state: object) -> Entry:
+    def read_state(self, state: object) -> EncodedEntry:
         return self.encode({name: getattr(state, name) for name in self.variables})
 
-    def decode(self, entry: Entry | None) -> dict[str, Any] | None:
+    def decode(self, entry: EncodedEntry | None) -> dict[str, Any] | None:
         """Return the variables of an entry, or None if it is missing or comes from a spec with other fields."""
         if entry is None:
             return None
@@ -38,14 +40,14 @@ class EntryCodec:
             return None
         return dict(zip(self.variables, (*entry[:2], *content), strict=True))
 
-    def format(self, entry: Entry) -> str:
+    def format(self, entry: EncodedEntry) -> str:
         return " ".join(f"{name}={value}" for name, value in (self.decode(entry) or {}).items())
 
-    def describe_contradiction(self, typed: Entry, newest: Entry) -> str:
+    def describe_contradiction(self, typed: EncodedEntry, newest: EncodedEntry) -> str:
         return f"{self.format(typed)} contradicts the other members, whose newest entry is {self.format(newest)}"
 
 
-def contradicts(typed: Entry, newest: Entry, term: int, *, is_complete: bool) -> bool:
+def contradicts(typed: EncodedEntry, newest: EncodedEntry, term: int, *, is_complete: bool) -> bool:
     """Return whether no member can have held the `typed` entry before `newest` and `term` were collected.
 
     An older entry may have been overwritten since, and a newer one may be on a member that reported none, unless the

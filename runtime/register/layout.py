@@ -55,6 +55,13 @@ def find_layout(process: Process[Any, Any]) -> Layout | None:
     return match_layout(process.durable, process.outputs, process.parameters)
 
 
+def describe_missing_register(protocol: str) -> str:
+    return (
+        f"{protocol} has no register, which needs the input `write(version, ...)`, the output `committed` and a "
+        "durable entry, as in production_register"
+    )
+
+
 def find_restorable_layout(process: Process[Any, Any]) -> Layout | None:
     """Return the layout of a register whose entry has to be restored after a lost disk."""
     layout, restored = find_layout(process), process.rejoining.restored if process.rejoining else {}

@@ -18,10 +18,10 @@ from collections.abc import Callable, Mapping
 import msgspec
 from msgspec.structs import replace
 
+from oneleader.runtime.register.entries import EncodedEntry
+
 CompletesQuorum = Callable[[frozenset[int]], bool]
 """Tests whether some peers and the rejoining node together are a quorum."""
-Entry = tuple[int, int, bytes]
-"""The term, the version and the encoded content of a register's entry. A newer entry is greater."""
 
 
 class Question(msgspec.Struct, frozen=True, array_like=True, tag="rejoin question"):
@@ -44,7 +44,7 @@ class Answer(msgspec.Struct, frozen=True, array_like=True, tag="rejoin answer"):
     term: int | None = None
     promise: float = 0.0
     """The seconds for which the sender, as a leader, asks the lease layer of its peers to promise."""
-    entry: Entry | None = None
+    entry: EncodedEntry | None = None
     """The sender's entry, if its spec has a register. Releases before 0.8.0 neither send nor read it."""
 
 
@@ -65,7 +65,7 @@ class Progress(msgspec.Struct, frozen=True):
     promise: float = 0.0
     """The longest promise that the node may have made before it lost its state."""
     answered: frozenset[int] = frozenset()
-    entry: Entry | None = None
+    entry: EncodedEntry | None = None
     """The newest entry in the answers of both rounds."""
 
 

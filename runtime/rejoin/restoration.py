@@ -13,9 +13,9 @@ from typing import Any
 from msgspec.structs import replace
 
 from oneleader.runtime.process import Name, Process
-from oneleader.runtime.register.entries import EntryCodec, contradicts
+from oneleader.runtime.register.entries import EncodedEntry, EntryCodec, contradicts
 from oneleader.runtime.register.layout import find_restorable_layout, restores_itself
-from oneleader.runtime.rejoin.machine import Answer, Entry, Progress
+from oneleader.runtime.rejoin.machine import Answer, Progress
 from oneleader.runtime.rejoin.restored_values import parse_values
 
 
@@ -47,7 +47,7 @@ class Restoration:
     def confirm(self, values: Mapping[str, Any]) -> None:
         self.confirmed, self.refusal, self._is_complete = values, None, True
 
-    def find_typed(self, values: Mapping[str, Any] | None) -> Entry | None:
+    def find_typed(self, values: Mapping[str, Any] | None) -> EncodedEntry | None:
         """Return the entry among confirmed `values`, if they have one."""
         if self.codec is None or values is None or not values.keys() >= set(self.codec.variables):
             return None

@@ -66,7 +66,7 @@ async def stream_snapshots(node: Node, writer: asyncio.StreamWriter, interval: f
     async with contextlib.aclosing(node.feeds[0].watch_async(interval)) as snapshots:
         async for snapshot in snapshots:
             fields = vars(snapshot) if interval is None else _add_expiry(node, vars(snapshot))
-            writer.write(msgspec.json.encode(_convert_to_json(fields)) + b"\n")
+            writer.write(msgspec.json.encode(convert_to_json(fields)) + b"\n")
             await writer.drain()
 
 
@@ -81,7 +81,7 @@ def _add_expiry(node: Node, snapshot: Mapping[str, object]) -> dict[str, object]
     return fields if math.isinf(seconds) else fields | {"seconds_left": seconds, "expires_at": now + seconds}
 
 
-def _convert_to_json(value: object) -> object:
+def convert_to_json(value: object) -> object:
     if isinstance(value, Mapping):
-        return {key: _convert_to_json(entry) for key, entry in value.items()}
+        return {key: convert_to_json(entry) for key, entry in value.items()}
     return sorted(value) if isinstance(value, frozenset) else value

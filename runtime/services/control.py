@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import errno
 import logging
 import os
 from collections.abc import AsyncIterator, Callable, Coroutine
@@ -15,10 +16,12 @@ import msgspec
 
 from oneleader.runtime.base.daemon_thread import run_in_daemon_thread
 from oneleader.runtime.base.private_sockets import close_on_fork
+from oneleader.runtime.leadership.withdrawal import Cause
 from oneleader.runtime.node import Node
 from oneleader.runtime.services.application import InputRequest, WatchRequest, handle_input, stream_snapshots
 from oneleader.runtime.services.control_socket import MAX_REQUEST_BYTES, REQUEST_TOO_LONG, ControlEndpoint, is_trusted
 from oneleader.runtime.services.members import REFUSED, MembersReply, handle_request
+from oneleader.runtime.services.register import handle_register_request
 from oneleader.runtime.storage import StorageError
 
 log = logging.getLogger("oneleader")
@@ -27,8 +30,11 @@ PUBLISH_INTERVAL_SECONDS = 2.0
 
 
 @contextlib.asynccontextmanager
-async def serve_control(node: Node, state: Path) -> AsyncIterator[None]:
-    """Serve the control socket during an `async with` block."""
+async def serve_control(node: Node, state: Path, *, is_required: bool = False) -> AsyncIterator[None]:
+    """Serve the control socket during an `async with` block.
+
+    If the socket `is_required`, the node does not lead while a full disk keeps it from writing the control file.
+    """
     clients: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
 
     def on_connect(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -46,12 +52,16 @@ async def serve_control(node: Node, state: Path) -> AsyncIterator[None]:
             for listener in endpoint.listeners:
                 server = await asyncio.start_unix_server(on_connect, sock=listener, limit=MAX_REQUEST_BYTES)
                 listening.callback(server.close)
-            polling = node.tasks.start("writes the control file", lambda: _poll_endpoint(node, endpoint, on_connect))
+            polling = node.tasks.start(
+                "writes the control file", lambda: _poll_endpoint(node, endpoint, on_connect, is_required)
+            )
             listening.callback(polling.cancel)
             endpoint.publish()
         except OSError as problem:
             level = logging.INFO if node.electorate is None and not node.replica.process.outputs else logging.WARNING
             log.log(level, "the subcommands that talk to the node will not work on this host: %s", problem)
+            if is_required:
+                _withdraw_if_full(node, problem)
         try:
             yield
         finally:
@@ -63,22 +73,36 @@ async def serve_control(node: Node, state: Path) -> AsyncIterator[None]:
 
 
 async def _poll_endpoint(
-    node: Node, endpoint: ControlEndpoint, on_connect: Callable[[asyncio.StreamReader, asyncio.StreamWriter], None]
+    node: Node,
+    endpoint: ControlEndpoint,
+    on_connect: Callable[[asyncio.StreamReader, asyncio.StreamWriter], None],
+    is_required: bool,
 ) -> None:
     """Accept commands from other containers, and restore a lost control file while the node owns its state file."""
     owns_state = True
     while True:
         await asyncio.sleep(PUBLISH_INTERVAL_SECONDS)
         owns_state = owns_state and not isinstance(node.replica.failure, StorageError)
-        with contextlib.suppress(OSError, RuntimeError):  # The directory is missing, or no thread can be started.
+        try:
             for connection in await run_in_daemon_thread(partial(endpoint.poll, owns_state), "oneleader control file"):
                 on_connect(*await asyncio.open_unix_connection(sock=connection, limit=MAX_REQUEST_BYTES))
+        except (OSError, RuntimeError) as problem:  # The directory is full or missing, or no thread can be started.
+            if is_required and not endpoint.is_published:
+                _withdraw_if_full(node, problem)
+        if endpoint.is_published:
+            node.withdrawal.end(Cause.NO_CONTROL_FILE)
+
+
+def _withdraw_if_full(node: Node, problem: Exception) -> None:
+    if isinstance(problem, OSError) and problem.errno in (errno.ENOSPC, errno.EDQUOT):
+        reason = f"its application cannot reach it without the control file: {problem.strerror}"
+        node.withdrawal.begin(Cause.NO_CONTROL_FILE, reason)
 
 
 async def _serve_client(
     node: Node, endpoint: ControlEndpoint, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
 ) -> None:
-    """Answer any number of inputs in order. Another kind of request is the last one on its connection."""
+    """Answer any number of inputs, reads and writes in order. Any other request is the last on its connection."""
 
     def reply(text: str, status: int | None) -> None:
         writer.write(msgspec.json.encode(MembersReply(text, status)) + b"\n")
@@ -95,6 +119,8 @@ async def _serve_client(
                 fields = msgspec.json.decode(line, type=dict)
                 if "input" in fields:
                     reply(*await handle_input(node, msgspec.convert(fields, InputRequest)))
+                elif "read" in fields or "write" in fields:
+                    writer.write(msgspec.json.encode(await handle_register_request(node, fields)) + b"\n")
                 elif "watch" in fields:
                     interval = msgspec.convert(fields, WatchRequest).interval or None
                     await _run_until_disconnect(stream_snapshots(node, writer, interval), reader)

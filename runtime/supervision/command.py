@@ -7,7 +7,7 @@ import contextlib
 import logging
 import math
 import signal
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
 
 import msgspec
@@ -16,6 +16,7 @@ from oneleader.runtime.base.watchdog import enforce_exit_deadline
 from oneleader.runtime.configuration.lease_terms import check_lease_terms
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.node import Node
+from oneleader.runtime.register.layout import find_layout
 from oneleader.runtime.supervision.process_tree import (
     FORWARDED_SIGNALS,
     STOP_SIGNALS,
@@ -25,6 +26,7 @@ from oneleader.runtime.supervision.process_tree import (
     suspend_process,
 )
 from oneleader.runtime.supervision.process_tree import Command as Command
+from oneleader.runtime.supervision.stop_requests import StopRequests
 
 log = logging.getLogger("oneleader")
 
@@ -39,8 +41,6 @@ MIN_WATCHDOG_SECONDS = 0.5
 The thread waits for the grace period if that is longer. It is needed because a blocked event loop, for example one that
 waits for a disk, cannot stop the command.
 """
-STOP_REQUEST_SECONDS = 30.0
-"""A command that outlives a stopping signal by this long has taken it for something else, such as a thread dump."""
 
 
 def allow_for_grace(settings: Settings, command: Command) -> Settings:
@@ -87,19 +87,20 @@ class CommandSupervisor:
         self._node = node
         self._command = command
         self._tree: ProcessTree | None = None
+        self._requests: StopRequests | None = None
         self._is_stopping = False
         self._stop_status: int | None = None
-        self._forwarded_at: dict[int, float] = {}
+        self._is_handing_over = False
+        self._has_ended = asyncio.Event()
         self._woken = asyncio.Event()
         node.on_change(lambda _: self._woken.set())
+        if node.mover is not None and find_layout(node.replica.process) is not None:
+            node.mover.pause_work = self._pause_for_handover
 
     def forward_signal(self, by: int) -> None:
         """Forward a signal to the command. If it is not running, a stopping signal ends `run_until_exit`."""
-        if self._tree is not None:
-            self._tree.forward(by)
-            self._forwarded_at[by] = self._node.loop.time()
-            if by in STOP_SIGNALS and self._is_stopping:  # the command would otherwise start again
-                self.stop(by)
+        if self._requests is not None:
+            self._requests.forward(by, is_late=self._is_stopping)
         elif by in STOP_SIGNALS and by not in self._command.ignored_signals:
             log.info("%s is stopping on %s", self._node.settings.me, signal.Signals(by).name)
             self.stop(by)
@@ -123,7 +124,7 @@ class CommandSupervisor:
         log.info("%s will run %s whenever it is the leader", me, name)
         while self._stop_status is None:
             token = self._node.token()
-            if token is None:
+            if token is None or self._is_handing_over:
                 await self._wait_for_change()
                 continue
             exclusivity = self._node.describe_exclusivity()
@@ -138,6 +139,23 @@ class CommandSupervisor:
                     return status
         return self._stop_status
 
+    @contextlib.asynccontextmanager
+    async def _pause_for_handover(self) -> AsyncIterator[None]:
+        """Let the command finish while it can still write, and keep it from starting during an `async with` block."""
+        self._is_handing_over = True
+        try:
+            if (tree := self._tree) is not None and not self._is_stopping:
+                log.info("%s is stopping %s before it hands over", self._node.settings.me, self._command.line[0])
+                self._is_stopping = True
+                tree.forward(signal.SIGTERM)
+                deadline = self._node.loop.call_later(self._command.grace, tree.kill)
+                await self._has_ended.wait()
+                deadline.cancel()
+            yield
+        finally:
+            self._is_handing_over = False
+            self._woken.set()
+
     async def _wait_for_change(self, seconds: float | None = None) -> None:
         """Wait until something changes, for at most `seconds`."""
         with contextlib.suppress(TimeoutError):
@@ -149,7 +167,7 @@ class CommandSupervisor:
         """Wait `seconds` for the previous leader's command to exit. Return whether the node kept `token` throughout."""
         loop = asyncio.get_running_loop()
         until = loop.time() + seconds
-        while self._stop_status is None and self._node.token() == token:
+        while self._stop_status is None and self._node.token() == token and not self._is_handing_over:
             if loop.time() >= until:
                 return True
             await self._wait_for_change(until - loop.time())
@@ -158,12 +176,14 @@ class CommandSupervisor:
     async def _run(self, token: int) -> int | None:
         """Run the command once, and return when none of its descendants is left.
 
-        Return its exit status, or None if it was stopped only because leadership was lost.
+        Return its exit status, or None if it was stopped only because leadership was lost or is being handed over.
         """
         me, name = self._node.settings.me, self._command.line[0]
         deadline = self._node.replica.leads_until() if self._node.replica.is_exclusive else math.inf
         variables = {"ONELEADER_TOKEN": str(token), "ONELEADER_NODE": str(me)}
         self._tree = tree = ProcessTree(self._command, variables, deadline)
+        self._requests = requests = StopRequests(self._command, tree)
+        self._has_ended.clear()
         if deadline != math.inf:  # The command is then stopped on time even if this process is paused.
             self._node.on_renewal = lambda current, until: tree.extend(until) if current == token else None
         try:
@@ -180,26 +200,19 @@ class CommandSupervisor:
                     ending = await self._wait_for_end(tree, lambda: True)
                 elif ending.was_stopped:
                     log.warning("%s stopped %s, because its guardian did not hear of a renewed lease in time", me, name)
-            if ending is None or (ending.was_stopped and not self._was_finishing(tree, ending)):
+            if ending is None:
                 return None
-            log.info("%s exited with status %d", name, ending.returncode)
-            return ending.status
+            was_stopped = ending.was_stopped or (self._is_handing_over and self._is_stopping)
+            if (status := requests.find_status(ending) if was_stopped else ending.status) is not None:
+                log.info("%s exited with status %d", name, ending.returncode)
+            return status
         finally:
-            self._tree, self._is_stopping = None, False
-            self._forwarded_at.clear()
+            self._tree, self._requests, self._is_stopping = None, None, False
+            self._has_ended.set()
             self._node.on_renewal = lambda _, __: None
             with contextlib.closing(tree):
                 tree.kill()
                 await self._wait_for_end(tree, lambda: True)
-
-    def _was_finishing(self, tree: ProcessTree, ending: Ending) -> bool:
-        """Return whether the command was already obeying a forwarded signal when it was stopped."""
-        if self._stop_status is not None:  # A later signal decides the exit status.
-            return False
-        received = self._forwarded_at.keys() & set(STOP_SIGNALS).difference(tree.ignored_signals)
-        horizon = self._node.loop.time() - self._command.grace - STOP_REQUEST_SECONDS
-        has_obeyed = signal.SIGTERM in received and ending.returncode != -signal.SIGKILL
-        return has_obeyed or any(self._forwarded_at[number] > horizon for number in received)
 
     async def _wait_for_end(self, tree: ProcessTree, may_wait: Callable[[], bool]) -> Ending | None:
         """Wait until no process of `tree` is left. Return None as soon as `may_wait` is false."""

@@ -7,7 +7,8 @@ from typing import Any, ClassVar, Self
 
 from oneleader.runtime.process import Process
 from oneleader.runtime.testing.nodes import Machine
-from oneleader.runtime.testing.simulation import Result, Simulation, run_async, run_blocking
+from oneleader.runtime.testing.operations import Result, run_async, run_blocking
+from oneleader.runtime.testing.simulation import Simulation
 
 
 class _Nodes:

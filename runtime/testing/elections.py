@@ -15,16 +15,20 @@ from oneleader.runtime.node import Node
 from oneleader.runtime.supervision.standby import NodeRunner
 from oneleader.runtime.term import Term
 from oneleader.runtime.testing.nodes import Machine
+from oneleader.runtime.testing.operations import Operation, Result, run_async, run_blocking
 
 Drive = Callable[[Callable[[], Coroutine[Any, Any, Any]]], Awaitable[Any]]
 """Runs a coroutine in the nodes' event loop, and lets time pass until it has ended."""
+Finish = Callable[["AttachableNode", Callable[[], Coroutine[Any, Any, Any]]], Operation[Any]]
+"""Does the same for a read or a write of a node's register."""
 
 
 class AttachableNode(Node):
     """A simulated node that passes leadership on to the event loop of its election."""
 
-    def __init__(self, drive: Drive, machine: Machine[AttachableNode], *arguments: Any) -> None:
+    def __init__(self, drive: Drive, finish: Finish, machine: Machine[AttachableNode], *arguments: Any) -> None:
         self.drive, self.machine, self.clock = drive, machine, machine.clock
+        self._finish = finish
         self.attachment: Attachment | None = None
         self.cancelled: set[Term] = set()
         """The terms that have been lost, and whose blocks have not ended yet."""
@@ -49,6 +53,14 @@ class AttachableNode(Node):
         if is_current(self.loop):
             return await super().transfer(to)
         return bool(await self.drive(lambda: self.transfer(to)))
+
+    async def await_call(self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+        result: Result = await run_async(self._finish(self, start))
+        return result
+
+    def block_on_call(self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+        result: Result = run_blocking(self._finish(self, start))
+        return result
 
     @runs_in_loop
     def report_exception(self, error: BaseException) -> None:

@@ -52,7 +52,7 @@ def test_interrupted_write_may_be_read_but_a_refused_one_may_not():
 
 
 def test_real_nodes_are_linearizable(tmp_path):
-    history = record_history(tmp_path, ["pause", "hand over", "kill", "kill all"])
+    history = record_history(tmp_path, ["pause", "hand over", "kill", "kill all", "lose disk", "lose follower's disk"])
     assert {operation.is_write for operation in history} == {False, True}
     assert find_violation(history) is None
 

@@ -10,13 +10,18 @@ from tests.paths import ROOT
 from tests.runtime.application.package_support import write_package
 
 SPEC = ROOT / "spec/protocols/production_register.elect"
+GUIDE = ROOT / "docs/how-to/keep-a-checkpoint.md"
 SUPPORT = RuntimeSupport("", ("term", "voted_for"), restored=("stored",))
 ENTRY = ("stored_term", "stored_version", "stored_value")
 
 
 def add_second_number():
-    (diff,) = blocks_of("diff", (ROOT / "docs/how-to/keep-a-checkpoint.md",))
+    (diff,) = blocks_of("diff", (GUIDE,))
     return apply_diff(SPEC.read_text(encoding="utf-8"), diff)
+
+
+def read_guide_file(name):
+    return GUIDE.read_text(encoding="utf-8").partition(f" file={name}\n")[2].partition("```")[0]
 
 
 def write_packages(directory):
