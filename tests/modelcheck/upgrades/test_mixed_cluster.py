@@ -53,12 +53,12 @@ def test_upgrade_initializes_only_new_durable_variables() -> None:
     assert "        term_limit := 9\n" in written and "term := 0" not in written
 
 
-def test_durable_record_must_have_same_fields_in_both_specs() -> None:
+def test_durable_record_must_not_replace_a_field() -> None:
     old, new = (
         VOTES.replace(
             "\nprocess node:\n", f"\ntype mark = ({parts})\n\nprocess node:\n    durable last: mark = {first}\n"
         )
-        for parts, first in (("a: nat, b: nat", "(0, 0)"), ("a: nat, b: nat, c: nat", "(0, 0, 0)"))
+        for parts, first in (("a: nat, b: nat", "(0, 0)"), ("a: nat, c: nat", "(0, 0)"))
     )
     with pytest.raises(
         IncompatibleSpecsError, match="the durable variable `last` has different fields in the new spec; rename"
