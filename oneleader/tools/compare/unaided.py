@@ -21,8 +21,12 @@ def list_input_needs(comparison: Comparison) -> tuple[Need, ...]:
 
 
 def list_forbidden_inputs(comparison: Comparison) -> list[str]:
-    """Return the inputs that a tolerated failure needs, although the spec rules out their help with `without input`."""
-    forbidden = frozenset[str]().union(*(claim.without_inputs for claim in comparison.protocol.properties))
+    """Return the inputs that a tolerated failure needs, although the spec rules out their help with `without input`.
+
+    Only a `recovers ... with a quorum` is about the same failures as a comparison.
+    """
+    claims = (claim for claim in comparison.protocol.properties if claim.quorum_of and not claim.one_is_enough)
+    forbidden = frozenset[str]().union(*(claim.without_inputs for claim in claims))
     needs = (need for size in comparison.of_sizes for need in size.tolerance.needs)
     return sorted({name for need in needs if need.aids <= forbidden for name in need.inputs})
 

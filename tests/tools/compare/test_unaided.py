@@ -64,10 +64,11 @@ def test_json_and_csv_add_the_figures_and_keep_the_conditional_ones():
     [
         (ALLOWED, WAKE, [("5", "1"), ("3", "1"), ("5", "2")]),
         (FORBIDDEN, WAKE, [("5", "1")]),
+        (FORBIDDEN.replace("wakes with a quorum", "wakes"), WAKE, [("5", "1"), ("3", "1"), ("5", "2")]),
         (FORBIDDEN, replace(WAKE, is_certain=False), []),
         (FORBIDDEN, Need(frozenset({OLD_MESSAGES})), [("3", "1"), ("5", "2")]),
     ],
-    ids=["allowed", "forbidden", "uncertain", "not an input"],
+    ids=["allowed", "forbidden", "forbidden for other failures", "uncertain", "not an input"],
 )
 def test_recommendation_starts_without_inputs(text, need, advice):
     assert re.findall(r"(\d) nodes to tolerate (\d)", compare(text, need).to_json()["recommendation"]) == advice
