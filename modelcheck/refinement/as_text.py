@@ -11,7 +11,7 @@ from oneleader.modelcheck.refinement.inheritance import find_inherited_propertie
 from oneleader.modelcheck.refinement.pair import Pair
 from oneleader.modelcheck.refinement.reference import UnmatchedStep, embed_process
 from oneleader.modelcheck.refinement.verdict import MAX_SEARCH_STATES, Refinement
-from oneleader.modelcheck.render.labels import describe_property, list_property_names
+from oneleader.modelcheck.render.labels import DISPUTED_QUORUMS, describe_property, list_property_names
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.handlers import EventEffect
 from oneleader.modelcheck.semantics.model import Model, Name, ProcessState
@@ -90,6 +90,9 @@ def _describe_coverage(refinement: Refinement) -> Iterator[str]:
             yield f"  not proved for {_format_sizes(pair, missing)}; if the solver timed out, a larger --time helps"
     if refinement.recovery:
         yield f"  {DISCLAIMER}"
+    recovering = {claim.name for claim in refinement.recovery}
+    if any(claim.quorum_is_own and claim.name in recovering for claim in pair.full.properties):
+        yield f"  not covered: {DISPUTED_QUORUMS}"
     if refinement.not_decided:
         yield f"not checked in {full}: {list_property_names(refinement.not_decided)}"
 

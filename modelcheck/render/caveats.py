@@ -26,7 +26,7 @@ from oneleader.modelcheck.render.conditions import (
 )
 from oneleader.modelcheck.render.environment import state_faults, state_timing
 from oneleader.modelcheck.render.facts import Fact
-from oneleader.modelcheck.render.labels import list_property_names, summarize_properties
+from oneleader.modelcheck.render.labels import DISPUTED_QUORUMS, list_property_names, summarize_properties
 from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.render.property_table import NOT_CHECKED
 from oneleader.modelcheck.render.report import describe_network, time_to_json, warn_of_small_sizes
@@ -34,7 +34,7 @@ from oneleader.modelcheck.render.stalls import list_untested
 from oneleader.modelcheck.search.models import describe_fixed_constants
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict, collect_needs, list_partial_stays
 from oneleader.spec.analysis.constants import describe_assumptions
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import PropertyKind, Protocol
 
 
 def list_assumptions(columns: Columns) -> Iterator[Fact]:
@@ -115,9 +115,8 @@ def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -
     """Yield what the verdicts do not cover. `unrun_count` is the number of planned checks without a verdict."""
     explorations = list_explorations(columns)
     outcomes = [exploration.outcome for exploration in explorations if exploration.outcome is not None]
-    is_bounded = any(outcome.reached for outcome in outcomes) or any(
-        result.bounds for exploration in explorations for result in exploration.liveness
-    )
+    liveness = [result for exploration in explorations for result in exploration.liveness]
+    is_bounded = any(outcome.reached for outcome in outcomes) or any(result.bounds for result in liveness)
     yield Fact("other cluster sizes")
     if is_bounded:
         yield Fact("runs that exceed the bounds")
@@ -139,6 +138,11 @@ def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -
     yield from _list_open_properties(verdicts, columns)
     if not any(exploration.answer is Answer.VIOLATED for exploration in explorations):
         yield from list_untested(explorations)
+    if any(
+        result.holds and result.claim.quorum_is_own and result.claim.kind is PropertyKind.RECOVERS
+        for result in liveness
+    ):
+        yield Fact(DISPUTED_QUORUMS)
     if counts := [
         r.start_states for e in explorations for r in e.liveness if isinstance(r, RecoversResult) and r.is_tested
     ]:

@@ -12,6 +12,8 @@ from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
 from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
 
 MAX_OWN_NAMED = 6
+DISPUTED_QUORUMS = "recovery if a survivor sees no quorum and is not behind the committed members"
+"""The states that a `recovers` skips if the members can change."""
 
 
 def quote_description(protocol: Protocol, name: str) -> str:

@@ -220,6 +220,7 @@ def _format_down_processes(result: RecoversResult | BoundedResponseResult) -> It
         yield f"      with all {kind}s but one {away}, for any choice of survivor"
     elif result.claim.quorum_is_own:
         yield f"      with any {kind}s {away}, as long as every survivor regards the survivors as a quorum"
+        yield "      or is behind a survivor that does so with committed members"
     elif result.max_down:
         gone = f"any {result.max_down} {kind}s" if result.max_down > 1 else f"any one {kind}"
         yield f"      with {gone} {away}, as long as a quorum remains"

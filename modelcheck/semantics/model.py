@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from oneleader.modelcheck.semantics.unknown_numbers import UnknownNumber
 from oneleader.spec import protocol as ir
+from oneleader.spec.analysis.own_quorum import list_progress_numbers
 from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps, Instance
@@ -214,6 +215,10 @@ class Model(Instance):
     @cached_property
     def variable_index(self) -> dict[tuple[str, str], int]:
         return {(k.name, v.name): i for k in self.protocol.kinds for i, v in enumerate(k.variables)}
+
+    @cached_property
+    def progress_numbers(self) -> tuple[ir.Read, ...]:
+        return list_progress_numbers(self.protocol)
 
     @cached_property
     def timer_index(self) -> dict[tuple[str, str], int]:

@@ -1,10 +1,31 @@
-"""Choose which processes survive and which are permanently down, for `with a quorum` and `with one`."""
+"""Choose which processes survive and which are permanently down, for `with a quorum` and `with one`.
+
+If the members can change, each process has its own quorums, and the survivors may disagree on whether they are one.
+They must recover if all of them regard them as a quorum. They must also recover if each survivor that disagrees is
+*outdated*, which means that it is behind another survivor `p` that agrees and whose members are committed:
+
+- A process is *behind* `p` if none of its progress numbers is greater than that of `p`, and one is smaller. See
+  `list_progress_numbers`.
+- The members of `p` are *committed* if the processes that have the same numbers as `p`, and that agree too, are a
+  quorum for `p`. They need not survive.
+
+A correct protocol can recover from such a state. Protocols order configurations by comparing some of these numbers,
+and a process that is behind `p` in all of them is not ahead of `p` in any such order. The survivor with the newest
+configuration therefore regards the survivors as a quorum. No survivor has a reason to refuse it, so it can be elected
+and bring the others up to date. Commitment restricts the rule to configurations that are in force, whether a protocol
+applies a change when it receives it or only after a quorum has it.
+
+A survivor that disagrees without being behind may have a change that is not committed yet. It then refuses the older
+candidates and lacks a quorum itself, even in Raft. Such states are skipped.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
+from functools import cache, partial
 from itertools import combinations
+from operator import le
 
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
@@ -53,19 +74,50 @@ def all_but_one(model: Model, kind: str) -> tuple[tuple[Name, ...], ...]:
 
 
 def is_least_quorum(model: Model, claim: Property, state: State, gone: Sequence[Name]) -> bool:
-    """Return whether the survivors are a minimal set that each of them regards as a quorum.
+    """Return whether the survivors are a minimal quorum, either for all of them or for all that are not outdated.
 
     The set of all processes also qualifies if no set with one process fewer does, so every state has such a set.
     """
     if not claim.quorum_is_own:
         return True
     assert claim.quorum_of is not None
-    survivors = {name for name in model.names[model.kind_index[claim.quorum_of]] if name not in gone}
+    survivors = frozenset(name for name in model.names[model.kind_index[claim.quorum_of]] if name not in gone)
+    accepts = cache(partial(is_quorum_to, model, state))
 
-    def is_enough(group: set[Name]) -> bool:
-        return bool(group) and all(is_quorum_to(model, state, member, group) for member in group)
+    def is_unanimous(group: frozenset[Name]) -> bool:
+        return bool(group) and all(accepts(member, group) for member in group)
 
-    return (not gone or is_enough(survivors)) and not any(is_enough(survivors - {member}) for member in survivors)
+    def is_committed_quorum(group: frozenset[Name]) -> bool:
+        agreeing = {member for member in group if accepts(member, group)}
+        return bool(agreeing) and (
+            agreeing == group or group - agreeing <= _find_outdated(model, state, group, accepts)
+        )
+
+    return any(
+        (not gone or is_enough(survivors)) and not any(is_enough(survivors - {member}) for member in survivors)
+        for is_enough in (is_unanimous, is_committed_quorum)
+    )
+
+
+def _find_outdated(
+    model: Model, state: State, group: frozenset[Name], accepts: Callable[[Name, frozenset[Name]], bool]
+) -> set[Name]:
+    """Return the processes that are behind a member of the group whose committed members make it a quorum."""
+    reads = model.progress_numbers
+    index = model.kind_index[next(iter(group)).kind]
+    numbers = {
+        name: [process.values[model.variable_index[name.kind, read.variable]] for read in reads]
+        for name, process in zip(model.names[index], state.processes[index], strict=True)
+    }
+    outdated = set()
+    for member in group:
+        own = numbers[member]
+        behind = {name for name in group if numbers[name] != own and all(map(le, numbers[name], own))}
+        if behind and accepts(member, group):
+            holders = frozenset(name for name in numbers if numbers[name] == own and accepts(name, group))
+            if accepts(member, holders):
+                outdated |= behind
+    return outdated
 
 
 def find_minimal_quorums(model: Model, state: State, asker: Name) -> list[frozenset[Name]]:

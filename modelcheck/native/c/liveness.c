@@ -8,8 +8,8 @@
  *                                             and all others connected
  *   model_without_messages(state, out)        the state with an empty monotonic message set; not canonical
  *   model_is_not_asked(state, gone)           whether the state is exempt from the check, because another process
- *                                             is down or the survivors do not regard themselves as a minimal
- *                                             quorum; 0 if that does not matter
+ *                                             is down or the survivors are not a minimal quorum;
+ *                                             0 if that does not matter
  *
  * A graph is built by one thread and numbers its states in order of discovery. */
 

@@ -21,7 +21,7 @@ from oneleader.modelcheck.native.generation.rows import (
 from oneleader.modelcheck.native.generation.values import kind_name
 from oneleader.modelcheck.native.generation.world import emit_erase_call
 from oneleader.modelcheck.native.states.labels import SORT_BITS, TICK, ActionKind, list_actions
-from oneleader.spec.analysis.own_quorum import find_local_quorum
+from oneleader.spec.analysis.own_quorum import find_local_quorum, list_progress_numbers
 from oneleader.spec.environment import StateLoss
 from oneleader.spec.protocol import PropertyKind
 
@@ -119,15 +119,38 @@ def _emit_not_minimal_quorum(context: EmitContext) -> Iterator[str]:
         return
     index = context.model.kind_index[own.kind]
     size, members = context.model.sizes[index], f"l{own.parameters[0].identity}"
-    body = emit_expression(own.body, replace(context.context("rows"), kind=own.kind))
+    scope = replace(context.context("rows"), kind=own.kind)
+    body = emit_expression(own.body, scope)
     first = sum(context.model.sizes[:index])
+    numbers = [emit_expression(read, scope) for read in list_progress_numbers(protocol)]
     yield f"    const uint64_t all = UINT64_C({2**size - 1}), left = all & ~(gone >> {first});"
-    yield f"    for (int out = -1; out < {size}; out++) {{"
-    yield f"    const uint64_t {members} = out < 0 ? left : left & ~(UINT64_C(1) << out);"
-    yield f"    if (out >= 0 && {members} == left) continue;"
-    yield f"    int is_enough = {members} != 0;"
-    yield context.emit_process_loop(index, f"    if ({members} >> me & 1 && !({body})) is_enough = 0;")
-    yield "    if (out < 0 ? !is_enough && left != all : is_enough) return 1;\n    }"
+    yield f"    int64_t numbers[{size}][{len(numbers) + 1}];"
+    stores = "".join(f"    numbers[me][{at}] = {number};\n" for at, number in enumerate(numbers))
+    yield context.emit_process_loop(index, stores)
+    yield "    for (int skips_outdated = 0, is_least = 0; !is_least; skips_outdated++) {"
+    yield "    if (skips_outdated > 1) return 1;\n    is_least = 1;"
+    yield f"    for (int out = -1; is_least && out < {size}; out++) {{"
+    yield "    const uint64_t group = out < 0 ? left : left & ~(UINT64_C(1) << out);"
+    yield "    if (out >= 0 && group == left) continue;"
+    yield "    uint64_t agreeing = 0, outdated = 0;"
+    yield context.emit_process_loop(
+        index, f"    const uint64_t {members} = group;\n    if ({body}) agreeing |= UINT64_C(1) << me;"
+    )
+    compare = (
+        "    int is_ahead = 0, is_behind = 0;\n"
+        f"    for (int at = 0; at < {len(numbers)}; at++) {{\n"
+        "        is_ahead |= numbers[other][at] > numbers[me][at];\n"
+        "        is_behind |= numbers[other][at] < numbers[me][at];\n    }\n"
+        "    if (!is_ahead) *(is_behind ? &behind : &level) |= UINT64_C(1) << other;"
+    )
+    yield context.emit_process_loop(
+        index,
+        "    if (!skips_outdated || !((group & agreeing) >> me & 1)) continue;\n    uint64_t behind = 0, level = 0;\n"
+        + context.emit_process_loop(index, compare, "other")
+        + f"\n    const uint64_t {members} = level & agreeing;\n    if ({body}) outdated |= behind;",
+    )
+    yield "    const int is_enough = group && !(group & ~agreeing & ~outdated);"
+    yield "    if (out < 0 ? !is_enough && left != all : is_enough) is_least = 0;\n    }\n    }"
 
 
 def _emit_crash_gone(context: EmitContext, goals: Goals) -> Iterator[str]:

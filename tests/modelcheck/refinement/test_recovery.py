@@ -42,9 +42,10 @@ def test_dead_end_is_found_with_five_nodes():
     [
         (SILENT, CORE),
         (FULL.replace("(if quorum(backers) then node else members)", "node"), CORE),
+        (FULL.replace("        and not content\n", "        and not content and self in members\n"), CORE),
         (FULL, CORE.replace("implies n.members == k.members", "implies n.version == k.version")),
     ],
-    ids=["silent denial", "removed node learns first", "invariant is not inherited"],
+    ids=["silent denial", "removed node learns first", "new member refuses", "invariant is not inherited"],
 )
 def test_recovery_is_not_proved_without_its_reasons(full, core):
     assert (full, core) != (FULL, CORE)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import combinations
 from weakref import WeakKeyDictionary
@@ -38,7 +38,7 @@ from oneleader.modelcheck.proof.trusted.recovery.smtlib import write_query
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.founders import find_founder_variables
-from oneleader.spec.analysis.own_quorum import find_local_quorum
+from oneleader.spec.analysis.own_quorum import find_local_quorum, list_progress_numbers
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NatType, ProcessType
@@ -250,20 +250,60 @@ class RecoveryObligation:
             yield logic.negation(self._has_leader(self.rounds.start, is_new=True))
 
     def _encode_minimal_quorum(self, setting: Setting) -> Iterator[logic.Term]:
-        """Yield the conditions of `is_least_quorum`: the survivors are a minimal set that each regards as a quorum."""
+        """Yield the conditions of `is_least_quorum` in `modelcheck.liveness.models.survivors`."""
         quorum = find_local_quorum(setting.protocol)
         assert quorum is not None and self.side is not None
         survivors = [self._processes[index] for index in self.side]
+        reads = list_progress_numbers(setting.protocol)
+        numbers = {
+            p: [as_term(encode_expression(read, Scope(setting, base_view(setting), p, {}))) for read in reads]
+            for p in self._processes
+        }
 
-        def is_quorum(group: Sequence[logic.Term]) -> logic.Term:
-            members = Members(self._kind.name, lambda p: logic.disjunction(logic.equal(p, other) for other in group))
-            scopes = (Scope(setting, base_view(setting), p, {quorum.parameters[0].identity: members}) for p in group)
-            return logic.conjunction(encode_condition(quorum.body, scope) for scope in scopes)
+        def accepts(process: logic.Term, contains: Callable[[logic.Term], logic.Term]) -> logic.Term:
+            given = {quorum.parameters[0].identity: Members(self._kind.name, contains)}
+            return encode_condition(quorum.body, Scope(setting, base_view(setting), process, given))
 
-        if len(survivors) < len(self._processes):  # If no group is a quorum, the whole cluster must recover.
-            yield is_quorum(survivors)
-        if len(survivors) > 1:
-            yield from (logic.negation(is_quorum(group)) for group in combinations(survivors, len(survivors) - 1))
+        def agrees(process: logic.Term, group: Sequence[logic.Term]) -> logic.Term:
+            return accepts(process, lambda p: logic.disjunction(logic.equal(p, other) for other in group))
+
+        def is_unanimous(group: Sequence[logic.Term]) -> logic.Term:
+            return logic.conjunction(agrees(p, group) for p in group)
+
+        def is_level(process: logic.Term, other: logic.Term) -> logic.Term:
+            return logic.conjunction(map(logic.equal, numbers[process], numbers[other]))
+
+        def is_behind(process: logic.Term, other: logic.Term) -> logic.Term:
+            at_most = map(logic.at_most, numbers[process], numbers[other])
+            return logic.conjunction((*at_most, logic.negation(is_level(process, other))))
+
+        def is_committed(process: logic.Term, group: Sequence[logic.Term]) -> logic.Term:
+            holds = {p: logic.conjunction((is_level(p, process), agrees(p, group))) for p in self._processes}
+
+            def is_holder(p: logic.Term) -> logic.Term:
+                return logic.disjunction(logic.conjunction((logic.equal(p, other), holds[other])) for other in holds)
+
+            return logic.conjunction((holds[process], accepts(process, is_holder)))
+
+        def is_committed_quorum(group: Sequence[logic.Term]) -> logic.Term:
+            committed = {p: is_committed(p, group) for p in group}
+
+            def is_outdated(p: logic.Term) -> logic.Term:
+                others = (other for other in group if other != p)
+                return logic.disjunction(logic.conjunction((is_behind(p, q), committed[q])) for q in others)
+
+            return logic.conjunction(logic.disjunction((agrees(p, group), is_outdated(p))) for p in group)
+
+        def encode_least(is_enough: Callable[[Sequence[logic.Term]], logic.Term]) -> Iterator[logic.Term]:
+            if len(survivors) < len(self._processes):  # If no group is a quorum, the whole cluster must recover.
+                yield is_enough(survivors)
+            if len(survivors) > 1:
+                yield from (logic.negation(is_enough(group)) for group in combinations(survivors, len(survivors) - 1))
+
+        if reads:
+            yield logic.disjunction(logic.conjunction(encode_least(f)) for f in (is_unanimous, is_committed_quorum))
+        else:
+            yield from encode_least(is_unanimous)
 
     @property
     def _needs_quorum(self) -> bool:

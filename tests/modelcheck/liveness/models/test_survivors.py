@@ -53,6 +53,35 @@ recovers two_finish with a quorum: size({n in node if n.done and up(n)}) >= 2
 """
 """No step reads `members`: only who asks who may be gone does."""
 
+JOINS = """\
+protocol joins
+process node:
+    durable members: set of node = founders
+    durable version: nat = 0
+    backers: set of node = {}
+message config(version: nat, members: set of node)
+message ask(version: nat)
+message yes()
+network: loss, duplication, reordering
+define quorum(s: set of node): 2 * size(s & members) > size(members)
+input add(n: node) if self in members and not (n in members) and version == 0:
+    for old in members - {self}:
+        send config(1, members + {n}) to old
+    members := members + {n}
+    version := 1
+on config(v, m) from sender if v > version:
+    version := v
+    members := m
+action stand if version == 1:
+    broadcast ask(version)
+on ask(v) from candidate if v >= version:
+    send yes() to candidate
+on yes() from voter:
+    backers := {self, voter}
+recovers elects with a quorum: (forall n in node: n.version == 0) or exists n in node: up(n) and n.quorum(n.backers)
+"""
+"""A node may be added without knowing it."""
+
 engines = pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
 
 
@@ -70,6 +99,41 @@ def test_survivors_exclude_non_members() -> None:
 
 def test_all_nodes_survive_if_no_quorum_exists() -> None:
     assert left_at_first(edit_spec(CALLS, ("2 * size(s", "0 * size(s")), "3 nodes, channel <= 1") == [[0, 1, 2]]
+
+
+OLD, GROWN, SHRUNK = frozenset({0, 1, 2}), frozenset({0, 1, 2, 3}), frozenset({0, 1})
+
+
+@pytest.mark.parametrize(
+    ("views", "survivors", "is_covered"),
+    [
+        pytest.param([(OLD, 1), (OLD, 1), (SHRUNK, 0), (SHRUNK, 0)], {1, 2}, True, id="added member is behind"),
+        pytest.param([(OLD, 1), (OLD, 1), (GROWN, 0), (GROWN, 0)], {1, 2}, True, id="member misses a removal"),
+        pytest.param([(OLD, 0), (OLD, 0), (GROWN, 1), (GROWN, 1)], {1, 2}, False, id="member is ahead"),
+        pytest.param([(SHRUNK, 0), (OLD, 1), (SHRUNK, 0), (SHRUNK, 0)], {1, 2}, False, id="change is not committed"),
+        pytest.param([(OLD, 1), (OLD, 1), (GROWN, 1), (GROWN, 1)], {1, 2}, False, id="order is unknown"),
+        pytest.param([(OLD, 1), (OLD, 1), (SHRUNK, 0), (SHRUNK, 0)], {1, 3}, False, id="minority survives"),
+    ],
+)
+def test_only_outdated_survivors_may_disagree(
+    views: list[tuple[frozenset[int], int]], survivors: set[int], is_covered: bool
+) -> None:
+    of = model(JOINS, "4 nodes, version <= 1")
+    start = take_initial_step(of).state
+    nodes = tuple(
+        node._replace(values=(*view, *node.values[2:])) for node, view in zip(start.processes[0], views, strict=True)
+    )
+    gone = [name for name in of.names[0] if name.number not in survivors]
+    assert is_least_quorum(of, claim_of(of, "elects"), start._replace(processes=(nodes,)), gone) is is_covered
+
+
+@engines
+def test_new_member_must_vote_before_it_learns_of_its_membership(native: bool) -> None:
+    row = "3 nodes, 2 founders, version <= 1"
+    assert recovered(model(JOINS, row), "elects", native=native).holds
+    refuses = edit_spec(JOINS, ("if v >= version:", "if v >= version and self in members:"))
+    found = recovered(model(refuses, row), "elects", native=native)
+    assert found.is_violated and confirm_violation(found.trace, found.claim).property == "elects"
 
 
 @engines
