@@ -112,7 +112,7 @@ def _find_cycle(graphs: StateGraphs, members: set[State], start: State, fairness
             if after in members and edge["action"] == action
         ]
         if edges:
-            follow(_find_path(graphs, members, visited[-1], {state for state, _ in edges}))
+            follow(_find_path(graphs, members, visited[-1], members.intersection(state for state, _ in edges)))
             follow([edge["successor"] for state, edge in edges if state == visited[-1] and "successor" in edge][:1])
         else:  # The fairness is weak, and the set has a state in which the action is not due.
             free = {
