@@ -36,7 +36,7 @@ from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisf
 from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import Protocol
-from oneleader.tools.report.build import COMPARISON, REFUTATIONS
+from oneleader.tools.report.build import COMPARISON, FIRST_CHECK, REFUTATIONS
 from oneleader.tools.report.certificates import DEFAULT_OPTIONS, FalseClauseError, start_certificate
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import render_markdown
@@ -81,6 +81,7 @@ def _write_report(
 ) -> None:
     requested_parts = frozenset(PARTS if ALL in request.parts else request.parts)
     requested_parts |= {COMPARISON} if request.given else set()
+    requested_parts |= set() if request.search_seconds is None else {FIRST_CHECK}
     options = _choose_proof_options(protocol, request)
     with exit_on_error(str(request.clauses)):
         extended = None if request.clauses is None else add_clauses(protocol, request.clauses)

@@ -60,6 +60,8 @@ CHECKS, REFUTATIONS, MISTAKES = "checks", "refutations", "mistakes"
 COMPARISON, SIMULATION, NODE = "comparison", "simulation", "node"
 PARTS = (CHECKS, REFUTATIONS, MISTAKES, COMPARISON, SIMULATION)
 """The optional sections, which are included only on request."""
+FIRST_CHECK = "first-check"
+"""The request to leave out the later checks even if nothing is proved, because the author has limited the time."""
 
 
 def report_of(
@@ -106,7 +108,7 @@ def report_of(
         definitions=define_terms(protocol),
         made_by=f"Oneleader {describe_build(version)}",
         tools=tuple(_list_tool_versions(extras)),
-        asked=tuple(part for part in PARTS if part in wanted),
+        asked=tuple(part for part in (*PARTS, FIRST_CHECK) if part in wanted),
         spec=Spec(
             name=source.name,
             protocol=protocol.name,

@@ -57,6 +57,16 @@ def test_limited_report_names_its_gap_and_verifies(options, standing, gap):
     assert run_cli("report", "--check", "out.html", *options).returncode == 2
 
 
+@pytest.mark.parametrize(("options", "checks"), [((), ["quick"]), (("--with", "checks"), ["quick", "full"])])
+def test_time_limit_leaves_out_the_later_checks(options, checks):
+    text = SPEC + "check full: 4 nodes, count <= 1\n"
+    assert write_report("--search-time", "1e-9", *options, text=text).returncode == 0
+    report = parse_report(Path("out.html").read_text()).report
+    assert [check.name for check in report.checks] == checks
+    assert ("checks" in [section.part for section in report.left_out]) == (not options)
+    assert run_cli("report", "--check", "out.html").returncode == 0
+
+
 @pytest.mark.parametrize("options", [("--nodes", "0"), ("--search-time", "0")], ids=" ".join)
 def test_invalid_limit_is_named(options):
     result = write_report(*options)

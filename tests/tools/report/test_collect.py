@@ -29,7 +29,7 @@ check large: 3 nodes
 
 def build_worded_report(text: str) -> Report:
     protocol = check(Source("idle.elect", text))[0]
-    inputs = collect_inputs(protocol, False, lambda *_: None, lambda _: Extras(), DEFAULT_RUN)
+    inputs = collect_inputs(protocol, None, lambda *_: None, lambda _: Extras(), DEFAULT_RUN)
     return load_wording().apply(report_of(inputs, frozenset(), {}, "1"))
 
 
@@ -64,6 +64,6 @@ def test_deadline_that_was_checked_with_a_full_link_is_disclaimed(capacity: int,
     text = PINGS.replace("1 sink\n", f"1 sink, channel <= {capacity}\n").replace("within 4 s", "within 5 s")
     protocol = check(Source("pings.elect", text))[0]
     report = report_of(
-        collect_inputs(protocol, False, lambda *_: None, lambda _: Extras(), DEFAULT_RUN), frozenset(), {}, "1"
+        collect_inputs(protocol, None, lambda *_: None, lambda _: Extras(), DEFAULT_RUN), frozenset(), {}, "1"
     )
     assert [gap.values["bounds"] for gap in report.not_claimed if gap.kind == "not_claimed.full_link"] == expected
