@@ -51,8 +51,8 @@ def contradicts(typed: EncodedEntry, newest: EncodedEntry, term: int, *, is_comp
     """Return whether no member can have held the `typed` entry before `newest` and `term` were collected.
 
     An older entry may have been overwritten since, and a newer one may be on a member that reported none, unless the
-    collection `is_complete`.
+    collection `is_complete`. Only one write at a time is uncommitted, so at most one version is ever overwritten.
     """
     if typed[:2] == newest[:2]:
         return typed != newest
-    return typed[0] > term or (is_complete and typed > newest)
+    return typed[0] > term or (is_complete and (typed > newest or typed[1] > newest[1] + 1))

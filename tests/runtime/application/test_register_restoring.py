@@ -122,7 +122,12 @@ def test_edit_waits_and_refuses_values_that_contradict_its_peers():
     async def scenario(cluster, one, two, three):
         term, version, _ = entry = await commit(cluster, one, CURSOR, 4)
         await replace_disks(cluster, "node2")
-        for wrong in (term, version, ROUNDED, 4), (term, version, CURSOR, 5), (term, CURSOR, version, 4):
+        for wrong in (
+            (term, version, ROUNDED, 4),
+            (term, version, CURSOR, 5),
+            (term, CURSOR, version, 4),
+            (0, CURSOR, 1, 4),
+        ):
             await cluster.advance(1)
             assert two.snapshot().unrestored == (*ENTRY, "stored_owner")
             assert await confirm(cluster, two, *wrong) == 2 and read_stored(two) == (0, 0, 0)
