@@ -9,14 +9,15 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator
-from typing import assert_never
+from typing import TypeVar, assert_never
 
-from oneleader.modelcheck.semantics.initial_states import Thresholds
+from oneleader.modelcheck.semantics.initial_states import Beginning, Thresholds
 from oneleader.spec import protocol as ir
 from oneleader.spec.instance import Caps
 from oneleader.spec.traversal import find_nodes, list_statements, walk_nodes
 from oneleader.spec.types import IntType, NatType, Type, Value, kind_of
 
+Place = TypeVar("Place", bound=Hashable)
 COMPUTED = "computed"
 """The place of all numbers whose exact value may matter."""
 Flow = tuple[Hashable, Hashable]
@@ -33,20 +34,48 @@ def find_thresholds(protocol: ir.Protocol, caps: Caps) -> Thresholds:
     }
     if not constants:
         return {}
-    neighbours: dict[Hashable, set[Hashable]] = defaultdict(set)
-    for one, other in _iter_flows(protocol):
-        neighbours[one].add(other)
-        neighbours[other].add(one)
     marks = list(_iter_marks(protocol))
     thresholds = {}
-    for constant in constants:
-        places: set[Hashable] = {constant}
-        while added := {other for place in places for other in neighbours[place]} - places:
-            places |= added
+    for constant, places in _find_connected(constants, _iter_flows(protocol)).items():
         # Liveness checks raise the bound of a variable, so that bound is no fixed threshold.
         if places.isdisjoint({COMPUTED, *constants, *caps.declared} - {constant}):
             thresholds[constant] = tuple(sorted({mark for place, own in marks if place in places for mark in own}))
     return thresholds
+
+
+def find_related_numbers(protocol: ir.Protocol, given: Beginning) -> dict[tuple[str, str] | int, frozenset[int]]:
+    """Return the fixed numbers that each variable meets, even through copies and sums.
+
+    The result also has an entry for the identity of each parameter of an input.
+    """
+    expressions = _list_expressions(protocol)
+    flows = [flow for flow in _iter_flows(protocol) if COMPUTED not in flow]
+    for node in expressions:
+        if isinstance(node, ir.Arithmetic) and node.operator is not ir.Operator.TIMES:
+            flows += _join(_locate(node), node.left, node.right)
+    initial = {(kind.name, item.name): item.initial for kind in protocol.kinds for item in kind.variables}
+    values: list[tuple[Hashable, Value]] = [*initial.items(), *((place, v) for place, own in given for v in own)]
+    values += [(_locate(node), node.value) for node in expressions if isinstance(node, ir.Constant)]
+    keys: dict[Hashable, tuple[str, str] | int] = {place: place for place in initial}
+    for event in find_nodes(protocol.handlers, ir.OnInput):
+        keys |= {_locate(parameter): parameter.identity for parameter in event.parameters}
+    return {
+        keys[start]: frozenset(value for place, value in values if type(value) is int and place in places)
+        for start, places in _find_connected(keys, flows).items()
+    }
+
+
+def _find_connected(starts: Iterable[Place], flows: Iterable[Flow]) -> dict[Place, set[Hashable]]:
+    """Return the places that the flows connect with each of the `starts`."""
+    neighbours: dict[Hashable, set[Hashable]] = defaultdict(set)
+    for one, other in flows:
+        neighbours[one].add(other)
+        neighbours[other].add(one)
+    connected: dict[Place, set[Hashable]] = {start: {start} for start in starts}
+    for places in connected.values():
+        while added := {other for place in places for other in neighbours[place]} - places:
+            places |= added
+    return connected
 
 
 def _list_expressions(protocol: ir.Protocol) -> list[ir.Expression]:

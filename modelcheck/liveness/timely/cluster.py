@@ -5,10 +5,12 @@ A run then consists of small integers, and a step costs a look-up instead of the
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable
 from itertools import chain
 from typing import NamedTuple, cast
 
+from oneleader.modelcheck.analysis.compared_constants import find_related_numbers
 from oneleader.modelcheck.semantics import handlers, reference
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State, Step, StepKind
@@ -72,7 +74,7 @@ class Cluster:
         steps: The step of each event, without the choices of its handler.
         actors: The process that takes each event.
         links: The sender and the receiver of each event that is a delivery, and otherwise its process twice.
-        requests: For each action and input, its events, grouped by their arguments.
+        requests: For each of the `actions` and `inputs`, its events, grouped by their type of process and arguments.
     """
 
     def __init__(self, model: Model) -> None:
@@ -100,17 +102,11 @@ class Cluster:
         clocks = model.protocol.clocks
         self.tick = 0 if clocks is None else clocks.timing.tick
         self.may_lose = model.network.loss or model.fault(ir.FaultKind.CUT) is not None
-        self.requests = {
-            event.name: [
-                [self.number_event(Step(_classify(event), name, event.name, arguments)) for name in names]
-                for arguments in (
-                    reference.enumerate_arguments(model, event) if isinstance(event, ir.OnInput) else [()]
-                )
-            ]
-            for kind, names in zip(model.protocol.kinds, model.names, strict=True)
-            for event in model.spontaneous[kind.name]
-            if names
-        }
+        self.related_numbers = find_related_numbers(model.protocol, model.given)
+        self._untried: dict[tuple[int, str], list[tuple[int, int]]] = {}
+        self.requests: dict[str, list[list[int]]] = {}
+        for key, events in self._iter_requests():
+            self.requests.setdefault(key, []).append(events)
         self.actions = tuple(name for name, calls in self.requests.items() if self._is_action(calls))
         self.inputs = tuple(name for name in self.requests if name not in self.actions)
 
@@ -157,6 +153,36 @@ class Cluster:
         if effects is None:
             raise UndecidedRunError
         return effects
+
+    def list_untried_arguments(self, local: int, event: int) -> list[tuple[int, int]]:
+        """Return some numbers that an input may react to but the model's bounds exclude, each after its position."""
+        model, name = self.model, self.steps[event].name
+        if not (model.caps.inputs and self.steps[event].arguments):
+            return []
+        if (local, name) not in self._untried:
+            kind = self.owners[local].kind
+            declared = next(item for item in model.spontaneous[kind] if item.name == name)
+            assert isinstance(declared, ir.OnInput)
+            entries = (value if isinstance(value, tuple) else (value,) for value in self.states[local].values)
+            held = {
+                entry
+                for variable, own in zip(model.kinds[kind].variables, entries, strict=True)
+                for entry in own
+                if type(entry) is int and (kind, variable.name) in model.caps.variables
+            }
+            self._untried[local, name] = [
+                (position, number + offset)
+                for position, parameter in enumerate(declared.parameters)
+                for number in sorted(held | self.related_numbers[parameter.identity])
+                for offset in (0, 1)
+                if number + offset > model.caps.inputs.get((kind, declared.qualify(parameter)), math.inf)
+            ]
+        return self._untried[local, name]
+
+    def replace_argument(self, event: int, position: int, number: int) -> int:
+        step = self.steps[event]
+        arguments = (*step.arguments[:position], number, *step.arguments[position + 1 :])
+        return self.number_event(step._replace(arguments=arguments))
 
     def crash(self, local: int) -> int:
         if local not in self._crashed:
@@ -255,9 +281,17 @@ class Cluster:
                 event = self.number_event(Step(StepKind.TIMEOUT, name, timer.name))
                 yield Timer(process, position, event, *duration, variable)
 
+    def _iter_requests(self) -> Iterable[tuple[str, list[int]]]:
+        model = self.model
+        for kind, names in zip(model.protocol.kinds, model.names, strict=True):
+            for event in model.spontaneous[kind.name] if names else ():
+                if isinstance(event, ir.OnInput):
+                    for arguments in reference.enumerate_arguments(model, event):
+                        steps = (Step(StepKind.INPUT, name, event.name, arguments) for name in names)
+                        yield event.name, list(map(self.number_event, steps))
+                else:  # Another type of process may have an input with this name.
+                    steps = (Step(StepKind.ACTION, name, event.name) for name in names)
+                    yield f"action {event.name}", list(map(self.number_event, steps))
+
     def _is_action(self, calls: list[list[int]]) -> bool:
         return self.steps[calls[0][0]].kind is StepKind.ACTION
-
-
-def _classify(event: ir.OnAction | ir.OnInput) -> StepKind:
-    return StepKind.INPUT if isinstance(event, ir.OnInput) else StepKind.ACTION

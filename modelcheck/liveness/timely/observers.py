@@ -67,11 +67,12 @@ class Condition:
 def abstract_states(cluster: Cluster) -> Callable[[int], int]:
     """Return a function with the same result for local states that differ only in clocks and in large numbers.
 
-    A number is large once it exceeds every constant with which the spec compares it. A count of retries is therefore
-    progress until it reaches its limit, whereas ever higher terms are not.
+    A number is large once it exceeds every fixed number that it meets. A count of retries is therefore progress until
+    it reaches its limit, whereas ever higher terms are not.
     """
     protocol = cluster.model.protocol
-    limits: dict[tuple[str, str], int] = {}
+    # Nearly every number meets 1, as its increment.
+    limits = {place: max(own) + 1 for place, own in cluster.related_numbers.items() if max(own, default=0) > 1}
     roots = protocol.routines, protocol.definitions, protocol.properties
     for comparison in (*find_nodes(roots, ir.Compare), *find_nodes(roots, ir.Apply)):
         constants = (node.value for node in walk_with_callees(protocol, comparison) if isinstance(node, ir.Constant))

@@ -14,6 +14,8 @@ JITTER = 1e-6
 """The milliseconds by which a timer may be late, so that timers that are due together fire in any order."""
 MAX_BURST = 200
 """The deliveries after which time passes anyway, because processes may answer each other forever."""
+UNTRIED_RATE = 0.3
+"""How often an input gets an argument beyond the bounds of the model, if it may react to one."""
 
 
 class Start(NamedTuple):
@@ -58,6 +60,9 @@ class Run:
         self._is_up = [cluster.states[local].up for local in start.locals]
         self._burst = 0
         self._ticks = 0
+        self._overdue: list[int] = []
+        self._idle_windows = [0] * len(cluster.timers)
+        self._patience = [0] * len(cluster.timers)
         self.due = [math.inf] * len(cluster.timers)
         for number, timer in enumerate(cluster.timers):
             if cluster.states[self.locals[timer.process]].armed[timer.position]:
@@ -90,13 +95,15 @@ class Run:
             self.locals = [cluster.advance_clocks(local, ticks) for local in self.locals]
         else:
             self.now = max(self.now, first)
-            self.fire(due.index(first))
+            if not self.fire(timer := due.index(first)):
+                due[timer] = math.inf
+                self._overdue.append(timer)
         return True
 
-    def fire(self, timer: int) -> None:
-        """Fire an armed timer, whether or not it is due."""
+    def fire(self, timer: int) -> bool:
+        """Fire an armed timer, whether or not it is due. Return False if its handler has nothing to choose from."""
         self.timeouts += 1
-        self.take(self.cluster.timers[timer].event)
+        return self.take(self.cluster.timers[timer].event)
 
     def fire_any(self) -> bool:
         """Fire a random timer among those that the model lets fire at any time, and return whether one is armed."""
@@ -106,16 +113,25 @@ class Run:
             self.fire(self.choose(armed))
         return bool(armed)
 
-    def skip_to_idle_timers(self, earlier: Sequence[float]) -> bool:
-        """Make the first timer due that has not changed since `due` was `earlier`, and return whether there is one.
+    def note_idle_timers(self, earlier: Sequence[float]) -> bool:
+        """End a window at whose start `due` was `earlier`, and return whether an armed timer has not changed in it."""
+        idle = self._idle_windows
+        for timer, (before, due) in enumerate(zip(earlier, self.due, strict=True)):
+            if due != before and self.now < before < math.inf:
+                self._patience[timer] = max(self._patience[timer], 2 * idle[timer] + 1)
+            idle[timer] = idle[timer] + 1 if due == before < math.inf else 0
+        return any(idle)
 
-        A timer of an hour then fires without an hour of heartbeats. The other idle timers advance by the same amount.
+    def skip_to_idle_timers(self) -> None:
+        """Make the first idle timer due, and advance the other idle timers by the same amount.
+
+        A timer of an hour then fires without an hour of heartbeats. One that has been reset early before, such as a
+        lease, must have been idle for twice as long as it was then.
         """
-        idle = [timer for timer, due in enumerate(self.due) if due == earlier[timer] < math.inf]
+        idle = [timer for timer, windows in enumerate(self._idle_windows) if windows > self._patience[timer]]
         skipped = min((self.due[timer] for timer in idle), default=0) - self.now
         for timer in idle:
             self.due[timer] -= skipped
-        return bool(idle)
 
     def pop_message(self) -> int:
         """Remove a random message that may arrive next."""
@@ -135,7 +151,7 @@ class Run:
         if is_behind or not self.take(event):
             self.deferred.append(event)
 
-    def request(self, names: Sequence[str]) -> bool:
+    def request(self, names: Sequence[str], *, is_bounded: bool = False) -> bool:
         """Offer a random one of these actions or inputs to the processes, and return whether one has accepted it."""
         cluster = self.cluster
         events = self.choose(cluster.requests[self.choose(names)])
@@ -143,9 +159,13 @@ class Run:
         for event in events[first:] + events[:first]:
             cluster.cost += 1
             if self._is_up[actor := cluster.actors[event]]:
-                effects = cluster.list_effects(self.locals[actor], event)
+                untried = () if is_bounded else cluster.list_untried_arguments(self.locals[actor], event)
+                call = event
+                while untried and self.random() < UNTRIED_RATE:
+                    call = cluster.replace_argument(call, *self.choose(untried))
+                effects = cluster.list_effects(self.locals[actor], call)
                 if effects and effects[0].is_handled:
-                    return self.take(event)
+                    return self.take(call)
         return False
 
     def take(self, event: int) -> bool:
@@ -171,7 +191,14 @@ class Run:
             if self.deferred:
                 self.in_flight[:0] = self.deferred
                 self.deferred = []
+            while self._overdue:
+                self._retry(self._overdue.pop())
         return True
+
+    def _retry(self, number: int) -> None:
+        timer = self.cluster.timers[number]
+        if self.due[number] == math.inf and self.cluster.states[self.locals[timer.process]].armed[timer.position]:
+            self.due[number] = self.now
 
     def _reset(self, number: int) -> None:
         timer = self.cluster.timers[number]

@@ -55,7 +55,8 @@ class _Search:
         durations = [duration for timer in cluster.timers for duration in (timer.shortest, timer.longest)]
         self._unit = cluster.tick or math.gcd(*durations) or 1
         self.is_exact = all(duration % self._unit == 0 for duration in durations)
-        self._limits = [(t.shortest // self._unit, -(-t.longest // self._unit)) for t in cluster.timers]
+        # A timer of 0 ms that resets itself does not stop the clocks of a real cluster.
+        self._limits = [(t.shortest // self._unit, max(-(-t.longest // self._unit), 1)) for t in cluster.timers]
         names = (*cluster.actions, *sorted(trials.inputs))
         self._requests = [event for name in names for events in cluster.requests[name] for event in events]
         self._accepted: dict[int, list[int]] = {}
@@ -72,23 +73,25 @@ class _Search:
         return _Node(start.locals, ages, start.in_flight)
 
     def iter_successors(self, node: _Node) -> Iterator[_Node]:
-        cluster, has_delivery = self._cluster, False
+        cluster, is_urgent = self._cluster, False
         is_ordered = not cluster.model.network.reordering
         for position, event in enumerate(node.in_flight):
             earlier, later = node.in_flight[:position], node.in_flight[position + 1 :]
             if not (is_ordered and any(cluster.links[other] == cluster.links[event] for other in earlier)):
                 for after in self._take(node._replace(in_flight=earlier + later), event):
-                    has_delivery = True
+                    is_urgent = True
                     yield after
-        for timer, age, (shortest, _) in zip(cluster.timers, node.ages, self._limits, strict=True):
-            if age >= shortest:
-                yield from self._take(node, timer.event)
+        for timer, age, (shortest, longest) in zip(cluster.timers, node.ages, self._limits, strict=True):
+            for after in self._take(node, timer.event) if age >= shortest else ():
+                is_urgent |= age >= longest
+                yield after
         for process, local in enumerate(node.locals):
             for event in self._list_requests(process, local):
                 yield from self._take(node, event)
-        if not has_delivery and all(age < longest for age, (_, longest) in zip(node.ages, self._limits, strict=True)):
+        if not is_urgent:
             locals_ = tuple(cluster.advance_clocks(local, 1) for local in node.locals) if cluster.tick else node.locals
-            yield _Node(locals_, tuple(age + (age != NOT_ARMED) for age in node.ages), node.in_flight)
+            ages = (age + (0 <= age < longest) for age, (_, longest) in zip(node.ages, self._limits, strict=True))
+            yield _Node(locals_, tuple(ages), node.in_flight)
 
     def _list_requests(self, process: int, local: int) -> list[int]:
         cluster = self._cluster

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cache
+from functools import cache, partial
 from itertools import permutations
 from random import Random
 
@@ -121,16 +121,20 @@ class _Test:
         crashed = trials.crash(start._replace(old=()), faults)
         if self.trace is None and (key := (crashed, faults)) not in self.examined and trials.is_covered(start, faults):
             self.examined.add(key)
-            undecided = trials.undecided_count
+            undecided, aid_count = trials.undecided_count, len(self.helpful)
             if trials.fails(crashed, faults, BRIEF):
                 crashed = trials.crash(start, faults)
                 if self._is_unaided(crashed, faults) and self._note(diagnose(trials, crashed, faults)).is_stall:
                     self._keep_run(position.steps, faults)
             self.decided_count += trials.undecided_count == undecided
+            if len(self.helpful) > aid_count:  # This happens once for each aid, but could use up a small budget.
+                trials.cluster.cost = cost
         self.cost += trials.cluster.cost - cost
 
     def _is_unaided(self, start: Start, faults: LastingFaults) -> bool:
-        return all(self.trials.fails(start, faults, BRIEF, aids) for aids in self.helpful)
+        """Return whether no aid helps that has helped before. If untimely timeouts suffice, that may be a stall."""
+        fails = partial(self.trials.fails, start, faults, BRIEF)
+        return all(fails(aids) or (aids > UNTIMELY and not fails(UNTIMELY)) for aids in self.helpful)
 
     def _note(self, diagnosis: Diagnosis) -> Diagnosis:
         self.check_stop()
@@ -167,13 +171,14 @@ class _Test:
     def _iter_simpler_runs(self, whole: Trace, faults: LastingFaults) -> Iterator[tuple[Trace, LastingFaults]]:
         """Yield a short run that fails brief tests, and then the whole one."""
         trials = self.trials
-        aids = (NO_AIDS, *(frozenset({name}) for name in sorted(trials.inputs)), *self.helpful)
+        aids = (NO_AIDS, *(frozenset({name}) for name in sorted(trials.inputs)))
 
         @cache
         def fails(start: Start, own: LastingFaults) -> bool:
             self.check_stop()
             crashed = trials.crash(start, own)
-            return trials.is_covered(start, own) and all(trials.fails(crashed, own, BRIEF, some) for some in aids)
+            is_stuck = trials.is_covered(start, own) and all(trials.fails(crashed, own, BRIEF, some) for some in aids)
+            return is_stuck and self._is_unaided(crashed, own)
 
         def read(state: State) -> Start:
             start = read_state(trials.cluster, state)

@@ -102,7 +102,10 @@ class _Walk:
             (run.choose((0, 0.01, 0.04, 0.1)), run.fire_any),
             (run.choose((0, 0.02, 0.05)), self._break_links),
             (run.choose((0, 0.01, 0.04)) if self._reboots else 0, self._reboot),
-            (run.choose((0.03, 0.1, 0.25)) if self._requests else 0, lambda: run.request(self._requests)),
+            (
+                run.choose((0.03, 0.1, 0.25)) if self._requests else 0,
+                lambda: run.request(self._requests, is_bounded=True),
+            ),
             (run.choose((0, 0, 0.05)) if self._model.network.is_growing_set else 0, self._repeat_message),
         ]
 

@@ -96,6 +96,84 @@ def test_patient_cluster_does_not_stall(primary, declarations):
     assert_passes(text.replace("1 standby", "1 standby, count <= 1") if "count" in primary else text)
 
 
+@pytest.mark.parametrize(
+    ("primary", "declarations", "bounds"),
+    [
+        ("    most: nat = 900\n", "on timeout audit if count >= most: jammed := false\n", ""),
+        (
+            "    given most: nat\n",
+            "on timeout audit if count >= most + 900: jammed := false\n",
+            ", most <= 0",
+        ),
+        (
+            "",
+            (
+                "message told(n: nat) from primary to primary\non told(n) from sender if n >= 900: jammed := false\n"
+                "on timeout audit if count > 0:\n    count := count + 1\n"
+                "    send told(count) to self\n    reset audit\n"
+            ),
+            "",
+        ),
+    ],
+    ids=["variable", "constant", "message"],
+)
+def test_counter_with_an_indirect_limit_is_progress(primary, declarations, bounds):
+    declarations += "on timeout audit:\n    count := count + 1\n    reset audit\n"
+    text = add(WATCHDOG, declarations, f"{primary}    count: nat = 0\n    timer audit: 100 ms .. 110 ms\n")
+    text = text.replace("jammed: jammed := true", "jammed:\n    jammed := true\n    reset audit")
+    assert_passes(text.replace("1 standby", f"1 standby, count <= 1{bounds}"))
+
+
+def test_long_lease_that_a_counter_renews_never_expires():
+    text = (
+        "protocol renewal\nprocess node:\n    leads: bool = true\n    count: int 0..150 = 0\n"
+        "    timer beat: 100 ms\n    timer lease: 60 s\non start:\n    reset beat\n    reset lease\n"
+        "on timeout beat if count == 150:\n    count := 0\n    leads := true\n    reset lease\n    reset beat\n"
+        "on timeout beat:\n    count := count + 1\n    reset beat\n"
+        "on timeout lease: leads := false\nstays leader: leads\ncheck quick: 1 node\n"
+    )
+    assert_passes(text)
+    assert run_timely(text.replace("60 s", "10 s"))[0].is_stall
+
+
+@pytest.mark.parametrize("own", ["input repair()", "action repair"])
+def test_types_of_process_may_share_the_name_of_an_input(own):
+    assert_passes(WATCHDOG + f"{own} at primary: jammed := false\ninput repair() at standby: pass\n")
+
+
+@pytest.mark.parametrize("guard", ["level > 50", "level == count and count > 20"])
+def test_input_may_need_an_argument_beyond_the_bounds(guard):
+    declarations = f"input repair(level: nat) at primary if {guard}: jammed := false\n"
+    text = add(WATCHDOG, declarations, "    count: nat = 0\n").replace(
+        "    broadcast alive()", "    count := min(count + 1, 30)\n    broadcast alive()"
+    )
+    (result,) = assert_passes(text.replace("1 standby", "1 standby, count <= 1, repair.level <= 2"))
+    assert [need.aids for need in result.needs] == [{"repair", UNTIMELY_TIMEOUTS}]
+
+
+@pytest.mark.parametrize(
+    ("duration", "body"), [("50 ms", "choose other in primary - {self}\n    pass"), ("0 ms", "reset idle")]
+)
+def test_timer_that_is_always_due_does_not_stop_time(duration, body):
+    def add_timer(text):
+        text = text.replace("primary: reset beat", "primary:\n    reset beat\n    reset idle")
+        return add(text, f"on timeout idle:\n    {body}\n", f"    timer idle: {duration}\n")
+
+    assert run_timely(add_timer(WATCHDOG))[0].is_certain
+    retries = "on timeout silence if tries < 40:\n    tries := tries + 1\n    reset silence\non timeout silence"
+    text = FIXED_WATCHDOG.replace("on timeout silence", retries)
+    assert_passes(add_timer(text.replace("    timer silence", "    tries: int 0..40 = 0\n    timer silence")))
+
+
+def test_need_for_old_messages_hides_no_stall():
+    text = WATCHDOG.replace("    timer silence", "    greeted: bool = false\n    timer silence")
+    text = text.replace("primary: reset beat", "primary:\n    reset beat\n    broadcast hello()")
+    text = text.replace("somebody_serves: (", "somebody_serves: (forall s in standby: s.greeted) and ((")
+    text = text.replace("s.active\n", "s.active)\n")
+    (result,) = run_timely(text + "message hello() from primary to standby\non hello() from sender: greeted := true\n")
+    assert result.is_stall
+
+
 def test_input_that_starts_a_long_recovery_is_no_stall():
     declarations = (
         "input repair(level: nat) at primary:\n    count := 0\n    reset audit\n"
