@@ -33,7 +33,7 @@ REQUESTS = {
     "ring": {"call_election"},
 }
 """The actions and inputs about which `generate` warns, because a node does not run them by itself."""
-VOTE_BY_DATA = {"production_register", "raft_log"}
+VOTE_BY_DATA = {"raft_log"}
 """The specs whose votes depend on data that an operator must restore after a lost disk."""
 FILES = {"conftest.py", "steps.ndjson", *(f"test_elected_{of}.py" for of in ("steps", "values", "runs"))}
 DONE, BAD_INPUT = 0, 2
