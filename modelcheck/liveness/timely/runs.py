@@ -126,9 +126,13 @@ class Run:
         """Make the first idle timer due, and advance the other idle timers by the same amount.
 
         A timer of an hour then fires without an hour of heartbeats. One that has been reset early before, such as a
-        lease, must have been idle for twice as long as it was then.
+        lease, must have been idle for twice as long as it was then, and so must each timer that is due after it.
         """
-        idle = [timer for timer, windows in enumerate(self._idle_windows) if windows > self._patience[timer]]
+        idle, patience = [], 0
+        for timer in sorted((t for t, windows in enumerate(self._idle_windows) if windows), key=self.due.__getitem__):
+            patience = max(patience, self._patience[timer])
+            if self._idle_windows[timer] > patience:
+                idle.append(timer)
         skipped = min((self.due[timer] for timer in idle), default=0) - self.now
         for timer in idle:
             self.due[timer] -= skipped
