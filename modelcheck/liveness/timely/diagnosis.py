@@ -96,3 +96,5 @@ def _iter_clauses(trials: Trials, faults: LastingFaults, diagnosis: Diagnosis) -
         yield f"{premise}{calls}, {runs} reaches the goal"
         if diagnosis.has_untimely_escape:
             yield "the goal is reachable only if a timer fires too early or too late, so the property itself may hold"
+        elif trials.claim.within is None:
+            yield "an early or a late timeout helped in no tested run either, so the property itself may be violated"

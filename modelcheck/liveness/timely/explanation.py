@@ -113,7 +113,7 @@ def _describe_future(trials: Trials, start: Start, faults: LastingFaults) -> Ite
     else:
         yield survivors
         yield from _describe_events(cluster, occurrences[-MAX_EVENTS:])
-        yield "in the end, no timer is armed and no message can arrive, so nothing happens any more"
+        yield "in the end, no timer can fire and no message can arrive, so nothing happens any more"
 
 
 def _list_leaders(cluster: Cluster, locals_: Sequence[int]) -> set[Name]:

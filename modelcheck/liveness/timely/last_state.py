@@ -45,7 +45,7 @@ def _confirm(trials: Trials, trace: Trace, faults: LastingFaults) -> Violation:
         return describe_stall(trials, faults, diagnosis, len(trace))
     if trials.undecided_count > undecided:
         raise UnverifiableCounterexampleError("a run with real timers has a runtime error, or is too long")
-    outcome = "keeps the condition of" if trials.is_stays else "reaches the goal of"
+    outcome = "does not lose the condition of" if trials.is_stays else "reaches the goal of"
     condition = f", but only if {Need(diagnosis.helpful).describe_aids()}" if diagnosis.helpful else ""
     raise RefutedCounterexampleError(f"with real timers, a run {outcome} {trials.claim.name}{condition}")
 
@@ -59,16 +59,24 @@ def confirm_briefly(trace: Trace, cluster: Cluster, claim: Property, faults: Las
 def find_failure(trace: Trace, claim: Property) -> Trace | None:
     """Return the trace with a dead end of a `recovers`, or else with a stall, or None if all survivors recover.
 
-    Raises UnverifiableCounterexampleError if some survivors could not be tested.
+    Raises UnverifiableCounterexampleError if none of them fail, but some could not be tested.
     """
     trials, violations = Trials(Cluster(trace.model), claim), list[Violation]()
+    doubt = None
     for faults in _iter_covered_faults(trials, trace):
-        with suppress(RefutedCounterexampleError):
+        try:
             violations.append(_confirm(trials, trace, faults))
-            with suppress(InvalidCounterexampleError):
-                if claim.within is None:
-                    violations = [confirm_briefly(trace, trials.cluster, claim, faults)]
-                    break
+        except RefutedCounterexampleError:
+            continue
+        except UnverifiableCounterexampleError as error:
+            doubt = error
+            continue
+        with suppress(InvalidCounterexampleError):
+            if claim.within is None:
+                violations = [confirm_briefly(trace, trials.cluster, claim, faults)]
+                break
+    if doubt is not None and not violations:
+        raise doubt
     return explain_aftermath(replace(trace, violation=violations[0])) if violations else None
 
 
