@@ -43,7 +43,13 @@ def list_other_stalls(explorations: Sequence[Exploration]) -> dict[str, str]:
 
 def describe_timely_findings(results: Sequence[TimelyResult]) -> dict[str, str]:
     """Return a predicate for each property with a condition or a failure, for a command that shows no such run."""
-    findings = {name: f"holds {describe_needs(needs)}" for name, needs in collect_needs((), results).items()}
+    conditions = {name: f"holds {describe_needs(needs)}" for name, needs in collect_needs((), results).items()}
+    return conditions | describe_timely_failures(results)
+
+
+def describe_timely_failures(results: Sequence[TimelyResult]) -> dict[str, str]:
+    """Return a predicate for each property with a dead end, or with a stall that is not stated as a need."""
+    findings = {}
     for result in (result for result in results if result.trace is not None):
         if not result.is_stall:
             findings[result.claim.name] = f"has a dead end with {describe_sizes(result.model)}"

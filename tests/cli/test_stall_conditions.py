@@ -56,6 +56,21 @@ def test_compare_states_the_condition(run, tmp_path):
     assert json.loads(result.stdout)["sizes"][0]["check"]["needs"] == NEEDS
 
 
+def test_json_names_a_dead_end_beyond_the_bounds(run, tmp_path):
+    text = SPEC.replace("    helps: bool", "    jams: nat = 0\n    helps: bool").replace(
+        "3 nodes", "3 nodes, jams <= 1"
+    )
+    text = text.replace("(): jammed := true", "() if not jammed:\n    jams := jams + 1\n    jammed := jams > 1")
+    text = text.replace("n.helps or not n.jammed", "forall other in node: not other.jammed")
+    (tmp_path / "spec.elect").write_text(text + "leader if node == {self} with token 1\n")
+    proof = json.loads(run("prove", "spec.elect", "--nodes", "3", "--json").stdout)
+    comparison = json.loads(
+        run("compare", "spec.elect", "--nodes", "3", "--no-prove", "--trials", "2", "--json").stdout
+    )
+    assert list(proof["timely_failures"]) == ["somebody_serves"]
+    assert comparison["sizes"][0]["check"]["timely_failures"] == proof["timely_failures"]
+
+
 def test_report_states_the_condition_and_verifies(run, tmp_path):
     assert run("report", "spec.elect", "--nodes", "3", "--out", "report.html").returncode == 0
     report = parse_report((tmp_path / "report.html").read_text(encoding="utf-8")).report

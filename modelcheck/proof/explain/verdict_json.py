@@ -13,6 +13,7 @@ from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS, PROVED, UNKN
 from oneleader.modelcheck.proof.trusted.certificate.layout import without_to_json
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.scope import format_size
+from oneleader.modelcheck.render.conditions import describe_timely_failures
 from oneleader.modelcheck.render.json_parts import (
     Assumed,
     Count,
@@ -145,6 +146,10 @@ class ProofFile(Part):
         dict[str, list[NeedPart]] | msgspec.UnsetType,
         with_description("The `recovers` properties with a condition on timers, as in `check`; absent if none has."),
     ] = msgspec.UNSET
+    timely_failures: Annotated[
+        dict[str, str] | msgspec.UnsetType,
+        with_description("The liveness properties with a dead end or another failure in the test with real timers."),
+    ] = msgspec.UNSET
 
 
 def proof_to_json(
@@ -199,6 +204,7 @@ def proof_to_json(
             ],
             reduced=_build_reduced_part(proof.reduced if answer == UNKNOWN else None),
             needs={name: convert_needs(needs) for name, needs in collect_needs((), timely).items()} or msgspec.UNSET,
+            timely_failures=describe_timely_failures(timely) or msgspec.UNSET,
             solver=proof.solver,
             seconds=round(seconds, 3),
             trace=None if trace is None else trace_to_json(trace),

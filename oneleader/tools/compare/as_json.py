@@ -9,6 +9,7 @@ from msgspec import UNSET, UnsetType
 from msgspec.structs import replace
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult
+from oneleader.modelcheck.render.conditions import describe_timely_failures
 from oneleader.modelcheck.render.json_parts import (
     Assumed,
     Count,
@@ -218,6 +219,10 @@ class CheckPart(Part):
         list[str], with_description("The `recovers` properties that were only tested, and that `answer` excludes.")
     ]
     safety: Annotated[SafetyPart | None, with_description("What is known about safety, even if `answer` is unknown.")]
+    timely_failures: Annotated[
+        dict[str, str] | UnsetType,
+        with_description("The liveness properties with a dead end or another failure in the test with real timers."),
+    ] = UNSET
 
 
 class ProofPart(Part):
@@ -425,6 +430,7 @@ def _convert_size(result: SizeResult) -> SizePart:
             needs={name: convert_needs(needs) for name, needs in result.needs.items()},
             tested=list(explored.tested),
             safety=None if scope is None else SafetyPart(scope.lower_bounds or None, scope.steps),
+            timely_failures=describe_timely_failures(result.timely) or UNSET,
         ),
         proof=ProofPart(proof.status, proof.reason or None, proof.solver or None, list(proof.recovers)),
         evidence=result.tolerance.evidence,
