@@ -101,7 +101,7 @@ class Conclusions:
         """Make a strict request unknown unless all of its walks have run."""
         walks, failures = self._agenda.walks, self._agenda.walks.failures
         models = (entry.model for entry in self._agenda.record.entries)
-        lacks_timely_runs = self._request.timely is not None and walks.timely_passes < 2
+        lacks_timely_runs = self._request.allows_timely_runs and walks.timely_passes < 2
         if not walks.has_finished or (lacks_timely_runs and any(map(list_timely_properties, models))):
             cause = "were interrupted" if status is Status.CANCELLED else "did not finish within the time limit"
             failures = [f"the random walks {cause}"]

@@ -74,6 +74,12 @@ def test_fix_has_no_condition(tmp_path):
     assert not {"needs", "stalls"} & verdict.keys()
 
 
+def test_limited_depth_names_the_omitted_test(tmp_path):
+    result = run(tmp_path, "check", WATCHDOG, "--depth", "9", "--strict")
+    assert result.returncode == 0
+    assert "somebody_serves with real timers" in result.stdout
+
+
 def test_api_has_the_stall():
     result = api.check(api.parse(WATCHDOG))
     assert result
