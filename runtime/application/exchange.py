@@ -64,11 +64,11 @@ class Exchange:
         self.queue.add(name, numbered, lambda: self._take_input(name, numbered, guard, result))
         return result
 
-    async def call(self, name: str, arguments: Sequence[object], guard: Guard | None = None) -> bool:
+    async def call(self, name: str, arguments: Sequence[object]) -> bool:
         """Wait for room in the queue, and then for the result of `submit`."""
         await self._free_places.acquire()
         try:
-            result = self.submit(name, arguments, guard)
+            result = self.submit(name, arguments)
         except Exception:
             self._free_places.release()
             raise

@@ -56,6 +56,17 @@ def test_write_without_a_quorum_is_unknown():
     run_with_leader(scenario)
 
 
+def test_write_does_not_wait_for_a_slow_disk_after_its_term():
+    async def scenario(cluster, one, two, three):
+        await cluster.slow_disk("node1", 4)
+        began_at = one.node.clock.time()
+        with pytest.raises(OutcomeUnknownError):
+            await one.write(one.token(), 7)
+        assert one.node.clock.time() - began_at < 1
+
+    run_with_leader(scenario)
+
+
 def test_async_block_is_cancelled_instead():
     async def scenario(cluster, one, two, three):
         async with await anext(one.leadership()) as token:
