@@ -95,7 +95,7 @@ class CommandSupervisor:
         self._woken = asyncio.Event()
         node.on_change(lambda _: self._woken.set())
         if node.mover is not None and find_layout(node.replica.process) is not None:
-            node.mover.pause_work = self._pause_for_handover
+            node.mover.pause_work, node.mover.pause_seconds = self._pause_for_handover, 2 * command.grace
 
     def forward_signal(self, by: int) -> None:
         """Forward a signal to the command. If it is not running, a stopping signal ends `run_until_exit`."""
@@ -148,7 +148,8 @@ class CommandSupervisor:
                 log.info("%s is stopping %s before it hands over", self._node.settings.me, self._command.line[0])
                 self._is_stopping = True
                 tree.forward(signal.SIGTERM)
-                deadline = self._node.loop.call_later(self._command.grace, tree.kill)
+                # A shell may be waiting for a child, which must get its own signal and its own time before the kill.
+                deadline = self._node.loop.call_later(self._command.grace, tree.stop)
                 await self._has_ended.wait()
                 deadline.cancel()
             yield

@@ -106,3 +106,15 @@ def test_shell_worker_repeats_nothing_after_a_planned_handover(tmp_path, registe
         assert [process.poll() for process in hosts.processes] == [None, None]
     offsets = [int(line.split()[0]) for line in log.read_text().splitlines()]
     assert offsets == list(range(len(offsets)))
+
+
+def test_planned_handover_signals_the_child_of_a_waiting_shell_before_the_kill(tmp_path, register_packages):
+    hosts, log = Hosts(tmp_path, register_packages, 2), tmp_path / "events"
+    log.touch()
+    child = f"trap 'echo stopped >> {log}; exit' TERM; echo started >> {log}; while :; do sleep 1 & wait; done"
+    with hosts.run("run", "node.toml", "--grace", "3 s", "--", "sh", "-c", 'trap : TERM; sh -c "$0"; :', child):
+        eventually(lambda: bool(log.read_text()), "the command")
+        (successor,) = set(hosts.directories) - {hosts.find_leader()[0]}
+        assert hosts.call(successor, "move-leader", successor.name).returncode == 0
+        assert log.read_text().split()[:2] == ["started", "stopped"]
+        assert [process.poll() for process in hosts.processes] == [None, None]
