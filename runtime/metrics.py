@@ -81,7 +81,7 @@ def _collect_leadership(node: Node) -> Iterator[Metric]:
         )
     help_text = "Leadership blocks that kept running long after they were cancelled."
     yield _counter("overdue_bodies", help_text, node.overdue_block_count)
-    help_text = "Cancelled leadership blocks that are still running, and keep this node from leading."
+    help_text = "Cancelled leadership blocks that are overdue and still running."
     yield _gauge("overdue_blocks", help_text, len(node.terms.overdue))
     help_text = "Leadership blocks that took longer to end than the setting `cleanup` allows."
     yield _counter("cleanup_overruns", help_text, node.blocks.overruns)

@@ -46,10 +46,9 @@ class OpenTerms:
         self.active = [term for term in self.active if term.still(token)]
 
     def report_overdue(self, term: Term) -> None:
-        """Withdraw for as long as a block that was cancelled `OVERDUE_SECONDS` seconds ago keeps running."""
+        """Count and log a block that is still running `OVERDUE_SECONDS` seconds after it was cancelled."""
         self.overdue_total += 1
         self.overdue.append(term)
-        self._withdrawal.begin(Cause.OVERDUE, f"its leadership block with token {term.token} has not ended")
         log.error(
             "%s lost leadership (token %d), but a leadership block is still running %g s after it was "
             "cancelled, and may overlap with the next leader. Let CancelledError propagate and await "

@@ -83,7 +83,7 @@ groups:
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: A node of raft-election cannot lead, because the work of an earlier term has not ended.
+          summary: A node of raft-election is stuck in the work of an earlier term.
           description: Restart the service, and make its leadership block end when the leadership does.
 
       - alert: NodeCannotRejoin
