@@ -135,6 +135,16 @@ def test_scenario_tests_recovery_from_its_last_state(tmp_path, text, status):
     assert run(tmp_path, "replay", text, "run.txt", "--events").returncode == status
 
 
+def test_undecided_survivor_hides_no_dead_end_of_another(tmp_path):
+    text = (
+        "protocol uneven\nprocess node:\n    damaged: bool = false\n    timer beat: 1 s\non start: reset beat\n"
+        "input damage(): damaged := true\non timeout beat: assert not damaged\n"
+        "recovers both with one node without input damage: forall n in node: up(n)\ncheck quick: 2 nodes\n"
+    )
+    (tmp_path / "run.txt").write_text("2 nodes\nnode1: input damage()\n")
+    assert run(tmp_path, "replay", text, "run.txt", "--events").returncode == 1
+
+
 def test_scenario_notes_match_golden(tmp_path):
     (tmp_path / "run.txt").write_text("1 primary, 1 standby\nprimary1: input jam()\n")
     result = run(tmp_path, "replay", WATCHDOG + "leads_to ends: jammed ~> not jammed\n", "run.txt", "--events")
