@@ -31,6 +31,7 @@ from tests.paths import ROOT
 from tests.properties.engines_support import drawn, referred
 from tests.properties.partial_order_support import commuting_models
 from tests.properties.protocols import Explored
+from tests.spec.broken_support import LIVENESS_BUGS
 from tests.support.profiles import examples
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -39,7 +40,7 @@ FOLDERS = ("spec/broken", "bench/bugs", "bench/*/broken", "docs/examples/*/broke
 BROKEN = sorted(str(path.relative_to(ROOT)) for folder in FOLDERS for path in ROOT.glob(f"{folder}/*.elect"))
 IN_GATE = ("spec/broken/vote_forgotten.elect", "spec/broken/stale_vote_counted.elect", "spec/broken/wiped_disk.elect")
 NOT_FLOODED = Path(__file__).with_name("not_flooded.txt").read_text(encoding="utf-8").splitlines()[1:]
-ONLY_LIVENESS_BUGS = ("spec/broken/split_vote_retried.elect",)
+ONLY_LIVENESS_BUGS = tuple(f"spec/broken/{name}.elect" for name in LIVENESS_BUGS)
 MAX_STATES = 10_000
 DEEP_BUG_WALK_STEPS = 8_000_000
 

@@ -15,6 +15,9 @@ HEADER = re.compile(r"^# Shortest counterexample: (\w+), (\d+) steps, at (.+)\.$
 LASSOS = {"split_vote_retried": 2}
 """The specs that violate only a `leads_to`, each with the number of steps before its cycle."""
 
+LIVENESS_BUGS = (*LASSOS, "prevote_own_term", "quorum_never_seen", "refusal_raises_term")
+"""The specs that violate no safety property."""
+
 Fix = tuple[tuple[str, str], ...]
 FIXES: dict[str, Fix] = {
     "auto_down": (("size(votes) > size(node - down)", "size(votes) > size(node)"),),
@@ -50,6 +53,7 @@ FIXES: dict[str, Fix] = {
     "lock_until_by_clock": (("timer lock_until: 7 s .. 12 s", "timer lock_until: 10 s"),),
     "lock_without_fence": (("from writer:", "from writer if with_token >= written:"),),
     "new_leader_reads_early": (("votes := {}\n        serves := true", "votes := {}\n        serves := false"),),
+    "prevote_own_term": (("send yes(term + 1) to", "send yes(t) to"),),
     "prevotes_counted": (
         ("message vote(term: nat)", "message vote(term: nat, asked: bool)"),
         ("            send vote(t) to candidate\n    else:", "            send vote(t, true) to candidate\n    else:"),
@@ -60,7 +64,9 @@ FIXES: dict[str, Fix] = {
             "on vote(t, asked) from voter if not asked and role == candidate",
         ),
     ),
+    "quorum_never_seen": (("        watching := false", "        watching := true"),),
     "redis_lock_renewed": (("timer shutdown: 9 s", "timer shutdown: 1 s"),),
+    "refusal_raises_term": (("become_follower(term + 1)", "become_follower(term)"),),
     "ring_closes": (("    silent := silent + {other}", "    pass"),),
     "sentinel_mixes_epochs": (
         ("waiting and in_epoch == epoch:", "waiting and in_epoch == epoch and epoch == failover_epoch:"),
@@ -105,7 +111,7 @@ def all_names() -> list[str]:
 
 def names() -> list[str]:
     """Return the specs that violate a safety property, so that a finite run shows their bug."""
-    return [name for name in all_names() if name not in LASSOS]
+    return [name for name in all_names() if name not in LIVENESS_BUGS]
 
 
 def untimed_names() -> list[str]:

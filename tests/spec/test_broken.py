@@ -18,6 +18,7 @@ from tests.spec.broken_support import (
     BROKEN,
     FIXES,
     LASSOS,
+    LIVENESS_BUGS,
     Promised,
     all_names,
     fixed_text,
@@ -83,9 +84,9 @@ def test_python_engine_finds_same_violation_length(name: str) -> None:
 
 
 @needs_compiler
-@pytest.mark.parametrize("name", LASSOS)
-def test_liveness_bug_yields_the_lasso_that_header_states(name: str) -> None:
-    """The terms rise in each cycle. The Python engine has no reductions, so it only reaches their bound."""
+@pytest.mark.parametrize("name", LIVENESS_BUGS)
+def test_liveness_bug_yields_the_run_that_header_states(name: str) -> None:
+    """The terms rise in each cycle of a lasso. The Python engine has no reductions, so it only reaches their bound."""
     result = verdict(name, text_of(name), EngineKind.NATIVE)
     assert result.answer is Answer.VIOLATED
     (exploration,) = result.explorations
@@ -93,7 +94,7 @@ def test_liveness_bug_yields_the_lasso_that_header_states(name: str) -> None:
     trace = exploration.trace
     assert trace is not None and trace.violation is not None
     assert Promised(trace.violation.property, len(trace.steps), describe_sizes(exploration.model)) == promised(name)
-    assert trace.loop == LASSOS[name]
+    assert trace.loop == LASSOS.get(name)
 
 
 @pytest.mark.parametrize("name", all_names())
