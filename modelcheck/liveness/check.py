@@ -135,7 +135,12 @@ def liveness_properties(model: Model) -> list[Property]:
 
 def list_timely_properties(model: Model) -> list[Property]:
     """Return the selected properties that timely runs can test."""
-    return [claim for claim in liveness_properties(model) if claim.kind is not PropertyKind.LEADS_TO]
+    return list(filter(is_timely_property, liveness_properties(model)))
+
+
+def is_timely_property(claim: Property) -> bool:
+    """Return whether timely runs apply. A deadline has real timers anyway, and skips some states of their walks."""
+    return claim.kind is PropertyKind.STAYS or is_plain_recovers(claim)
 
 
 def can_use_second_process(limits: Limits) -> bool:

@@ -13,7 +13,7 @@ from functools import partial
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Outcome, SamplingInfo, Status
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.liveness.check import list_timely_properties
+from oneleader.modelcheck.liveness.check import is_timely_property, list_timely_properties
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath
 from oneleader.modelcheck.liveness.timely.stalls import SEED, find_stalls, move_run
@@ -24,13 +24,13 @@ from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.search.walk_plan import WalkScope, WalkTarget, plan_timely_runs
 from oneleader.modelcheck.search.walks import WalkViolation, fit_violation
 from oneleader.spec.builtin import is_correct_built_in
-from oneleader.spec.protocol import Property, PropertyKind, Protocol
+from oneleader.spec.protocol import Property, Protocol
 
 
 def may_have_findings(protocol: Protocol, options: Options = Options()) -> bool:
     """Return whether timely runs could find anything. The tests confirm that the correct built-in specs pass them."""
     is_known = is_correct_built_in(protocol.name, protocol.source.text) and options == Options()
-    has_claims = any(claim.kind in (PropertyKind.RECOVERS, PropertyKind.STAYS) for claim in protocol.properties)
+    has_claims = any(map(is_timely_property, protocol.properties))
     return has_claims and not is_known and budgets.WALK_STEPS > 0
 
 

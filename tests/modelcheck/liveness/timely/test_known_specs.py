@@ -26,7 +26,9 @@ def in_gate(names, *kept):
     return [name if name in kept else pytest.param(name, marks=pytest.mark.exhaustive) for name in names]
 
 
-@pytest.mark.parametrize("path", in_gate(CORRECT, "spec/protocols/production.elect", "spec/protocols/lease.elect"))
+@pytest.mark.parametrize(
+    "path", in_gate(CORRECT, *(f"spec/protocols/{name}.elect" for name in ("production", "lease", "hosted_lock")))
+)
 def test_correct_spec_has_no_finding(path):
     """The other commands rely on this for the built-in specs, which they do not test again."""
     assert not list(iter_findings(api.load(ROOT / path)))
