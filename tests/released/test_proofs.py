@@ -173,7 +173,7 @@ def test_released_counterexample_is_verified_beyond_the_budget_for_shortening(mo
     monkeypatch.setattr(Shrinker, "shrink", lambda *arguments: edits.append(arguments))
     status, output = check_report(html, tmp_path)
     assert status == 0 and not edits, output
-    monkeypatch.setattr(ReceivedReport, "has_shortest_runs", False)
+    monkeypatch.setattr(ReceivedReport, "check_method", check_methods.choose_method("0.7.0"))
     check_report(html, tmp_path)
     assert edits
 
