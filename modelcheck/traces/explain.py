@@ -120,8 +120,9 @@ def _list_written_conjuncts(protocol: ir.Protocol, condition: ir.Expression) -> 
 
 
 def explain_guard(condition: ir.Expression, scope: Scope) -> str:
-    """Say which part of a condition in a handler is false, with its line and the values that it reads."""
-    while isinstance(condition, ir.Logical) and condition.connective is ir.Connective.AND:
+    """Say that a condition in a handler is true, or which part is false, with its line and the values that it reads."""
+    is_true = bool(evaluate(condition, scope))
+    while not is_true and isinstance(condition, ir.Logical) and condition.connective is ir.Connective.AND:
         if is_expansion(scope.model.protocol, condition):
             break
         condition = condition.right if evaluate(condition.left, scope) else condition.left
@@ -131,7 +132,7 @@ def explain_guard(condition: ir.Expression, scope: Scope) -> str:
     values = {_label_variable(node.process, node.variable, "", scope): _format_value(node, scope) for node in own}
     bindings = [*_format_parameters(parameters, scope), *(f"{label} = {value}" for label, value in values.items())]
     details = f": {', '.join(dict.fromkeys(bindings))}" if bindings else ""
-    return f"`{_quote(condition, scope)}` is false (line {condition.span.line}{details})"
+    return f"`{_quote(condition, scope)}` is {str(is_true).lower()} (line {condition.span.line}{details})"
 
 
 def explain_violation(trace: Trace, item: CheckedProperty) -> Violation:

@@ -14,7 +14,7 @@ from oneleader.spec.protocol import Bound
 
 @immutable
 class LastingFaults:
-    """The processes that stay down after the end of a trace, and the links that keep losing every message."""
+    """The processes that stay down after the end of a trace, and the links that lose every message for a long time."""
 
     down: tuple[Name, ...] = ()
     cut: tuple[tuple[Name, Name], ...] = ()

@@ -74,7 +74,7 @@ def describe_stall(trials: Trials, faults: LastingFaults, diagnosis: Diagnosis, 
     claim = trials.claim
     position = f"after step {length}" if length else "from the start"
     if faults.cut:
-        verdict = f"{claim.name} is lost {position} if a link stays broken"
+        verdict = f"{claim.name} is lost {position} if a link breaks"
     else:
         verdict = f"{claim.name} {'never settles' if trials.is_stays else 'stalls'} {position} with real timers"
     text = quote(trials.cluster.model.protocol, claim.expression)

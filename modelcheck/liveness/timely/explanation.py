@@ -94,7 +94,14 @@ def _describe_future(trials: Trials, start: Start, faults: LastingFaults) -> Ite
     leaders = _list_leaders(cluster, run.locals)
     before, subjects = trials.condition.evaluate(run.locals), trials.condition.subjects
     losses: dict[int, str] = {}
-    for _ in trials.follow(run, 2, actions, 0.1):
+
+    def iter_changes() -> Iterator[None]:
+        yield from trials.follow(run, 2, actions, 0.1)
+        if run.cut:
+            run.cut = ()
+            yield from trials.follow(run, 2, actions, 0.1)
+
+    for _ in iter_changes():
         lost, before = before & ~(after := trials.condition.evaluate(run.locals)), after
         leaders &= _list_leaders(cluster, run.locals)
         if trials.is_stays and lost and occurrences:
@@ -104,7 +111,8 @@ def _describe_future(trials: Trials, start: Start, faults: LastingFaults) -> Ite
                 break
     survivors = _describe_survivors(cluster, faults, sorted(leaders))
     if losses:
-        yield f"{survivors}; these steps {'follow' if faults.cut else 'repeat forever'}:"
+        when = "follow" if run.cut else "follow once the links heal" if faults.cut else "repeat forever"
+        yield f"{survivors}; these steps {when}:"
         yield from _describe_loss(cluster, occurrences, *list(losses.items())[-1])
     elif len(occurrences) > settled:
         yield f"{survivors}; these steps repeat forever:"
@@ -178,9 +186,9 @@ def _describe_occurrence(cluster: Cluster, occurrence: _Occurrence) -> str:
     else:
         subject = f"{'timeout' if step.kind is StepKind.TIMEOUT else 'action'} {step.name}"
     rejections: list[str] = []
-    for handler, arguments in cluster.match_handlers(step):
-        if not any(own.point == handler.point for own in written.handlers):
-            continue  # The translation of clocks has added it.
+    points = {handler.point for handler in written.handlers}  # The translation of clocks adds handlers.
+    candidates = [candidate for candidate in cluster.match_handlers(step) if candidate[0].point in points]
+    for handler, arguments in candidates:
         execution = handlers.HandlerExecution(model, name, cluster.states[occurrence.local])
         execution.locals.update(arguments)
         if handler.guard is not None and not evaluate(handler.guard, execution.scope):
@@ -189,6 +197,10 @@ def _describe_occurrence(cluster: Cluster, occurrence: _Occurrence) -> str:
         packets = (packet for event in effect.deliveries if (packet := cluster.steps[event].packet))
         sent = _join(dict.fromkeys(describe_packet(model, packet) for packet in packets))
         text = f"{name} handles {subject} (line {handler.span.line})" + (f" and sends {sent}" if sent else "")
+        if not sent and handler.guard is not None and handler is not candidates[-1][0]:  # It hides a later handler.
+            return (
+                f"{name} handles {subject} and sends nothing, because {explain_guard(handler.guard, execution.scope)}"
+            )
         skipped = None if sent or handler.choices else _find_skipped_branch(handler, execution)
         return text if skipped is None else f"{text}, but {skipped}"
     return f"{name} ignores {subject}, because {', and '.join(rejections) or 'it has no handler for that'}"

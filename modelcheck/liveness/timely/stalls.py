@@ -63,7 +63,8 @@ def find_stalls(
             walk_cost = cluster.cost - sum(test.cost for test in tests)
             allowance = (walk_cost * (1 - WALK_SHARE) / WALK_SHARE + is_new * steps) / len(open_tests)
             for test in (test for test in open_tests if test.trace is None and test.cost <= allowance):
-                test.examine(position, start, test.choose_faults(start, rng))
+                if (faults := test.choose_faults(start, rng)) is not None:
+                    test.examine(position, start, faults)
         if any(test.is_dead_end for test in tests):
             break
     return [test.conclude() for test in tests]
@@ -97,8 +98,8 @@ class _Test:
             result, is_certain=self.diagnosis.is_certain, has_untimely_escape=self.diagnosis.has_untimely_escape
         )
 
-    def choose_faults(self, start: Start, rng: Random) -> LastingFaults:
-        """Crash a random group, or break random links that a `stays` with a quorum does not depend on."""
+    def choose_faults(self, start: Start, rng: Random) -> LastingFaults | None:
+        """Crash a random group, or break links that a `stays` does not depend on. Return None to skip the state."""
         trials, names = self.trials, self.trials.cluster.names
         if not trials.is_stays:
             groups = trials.groups
@@ -109,10 +110,17 @@ class _Test:
             self.cost += trials.cluster.cost - cost
             return faults
         protected = [links for _, links in trials.list_protected_links(start.locals)]
-        if not protected or rng.random() < 0.3:
-            return LastingFaults()
-        spared, share = protected[int(rng.random() * len(protected))], 0.2 + 0.6 * rng.random()
-        links = (link for link in permutations(range(len(names)), 2) if link not in spared and rng.random() < share)
+        if not protected or rng.random() < 0.2:
+            # Most states have no leader to depose, so they would use up the budget.
+            return LastingFaults() if trials.claim.quorum_of is None or rng.random() < 0.3 else None
+        spared = protected[int(rng.random() * len(protected))]
+        links = [link for link in permutations(range(len(names)), 2) if link not in spared]
+        if links and rng.random() < 0.6:  # More broken links often hide the effect of one.
+            chosen = links[int(rng.random() * len(links))]
+            links = [link for link in links if link in (chosen, chosen[::-1])]
+        else:
+            share = 0.2 + 0.6 * rng.random()
+            links = [link for link in links if rng.random() < share]
         return LastingFaults(cut=tuple((names[sender], names[receiver]) for sender, receiver in links))
 
     def examine(self, position: Position, start: Start, faults: LastingFaults) -> None:

@@ -44,6 +44,7 @@ def test_recipe_has_no_finding(recipe):
     [
         ("dead_primary", "a_live_server_is_elected", True),
         ("removed_disrupts", "a_heard_leader_stays", True),
+        ("held_out/refusal_raises_term", "a_heard_leader_stays", True),
         ("silent_benched", "a_leader_is_followed", False),
         ("stays_sticky", "a_leader_is_followed", False),
     ],
