@@ -20,7 +20,7 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
 from oneleader.modelcheck.fault_tolerance.scenarios import iter_crash_scenarios
-from oneleader.modelcheck.fault_tolerance.stored import StoredTolerance
+from oneleader.modelcheck.fault_tolerance.stored import SCENARIOS, StoredTolerance
 from oneleader.modelcheck.native.compilation.build import find_compilers
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search import checks, reuse
@@ -352,7 +352,8 @@ def test_scenario_with_other_inputs_is_searched(scenarios):
 def test_report_reuses_the_scenarios_of_compare_but_its_verification_reuses_nothing(searches, scenarios, tmp_path):
     (spec := tmp_path / "vote.elect").write_text(ELECTION)
     run_cli("compare", str(spec), "--trials", "10", cwd=tmp_path)
-    assert scenarios
+    # Worker processes search the scenarios of `compare`, so only the store shows them.
+    assert any((tmp_path / SCENARIOS.name).iterdir())
     scenarios.clear()
     assert run_cli("report", str(spec), "--out", "report.html", cwd=tmp_path).returncode == 0
     assert not scenarios
