@@ -36,12 +36,12 @@ FAILED_DIVE_STATES = 2**22
 def compute_flags(space: Elections, side: frozenset[Name], withheld: Aids, extra_states: int = 0) -> NDArray[np.uint8]:
     """Return ELECTS, IN_OFFICE and CUT for each reachable state. Raises SearchStoppedError or MemoryError."""
     gone = tuple(name for names in space.model.names for name in names if name not in side)
-    limit = space.limits.max_graph_states
+    limit, phase = space.limits.max_graph_states, Phase.CUT_OFF
     with open_graph(space.compiled, replace(space.limits, max_graph_states=limit + extra_states)) as future:
         future.withhold(withheld)
-        future.seed(space.reached, (gone,), Phase.CUT_OFF)
+        future.seed(space.reached, (gone,), phase)
         try:
-            future.recover(Phase.CUT_OFF)
+            future.recover(phase)
         except SearchStoppedError as stop:
             # Failing to replace a leader visits the same few states again and again, and each visit counts.
             is_small = stop.status is Status.DEPTH and len(future) <= limit // 4
@@ -49,7 +49,7 @@ def compute_flags(space: Elections, side: frozenset[Name], withheld: Aids, extra
                 raise
         else:
             space.explored_states += 0 if withheld else len(future)
-            seeds = map_seeds(future, space.reached, build_process_mask(space.model, gone), Phase.CUT_OFF)
+            seeds = map_seeds(future, space.reached, build_process_mask(space.model, gone), phase)
             return _read_flags(future, seeds)
     return compute_flags(space, side, withheld, FAILED_DIVE_STATES)
 
