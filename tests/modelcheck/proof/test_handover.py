@@ -123,9 +123,8 @@ def interrupt_after_examination(monkeypatch, text):
 
     monkeypatch.setattr(handover, "EXAMINE_AFTER_SECONDS", 0.0)
     monkeypatch.setattr(handover.Handover, "stop_examining", show_at_once)
-    monkeypatch.setattr(
-        command, "_print_interim", lambda result, show=command._print_interim: ended.append(show(result))
-    )
+    show = command.print_interim
+    monkeypatch.setattr(command, "print_interim", lambda *arguments: ended.append(show(*arguments)))
     replace_search(monkeypatch, text, work)
 
 

@@ -57,7 +57,7 @@ def test_results_precede_the_proof_and_survive_ctrl_c(tmp_path, monkeypatch):
 
 def test_only_clauses_are_shown_before_a_search_and_their_charts_fit(tmp_path, monkeypatch):
     monkeypatch.setattr(prove, "_refute", interrupt)
-    monkeypatch.setattr("oneleader.cli.proving.prove.measure_terminal", lambda _: 70)
+    monkeypatch.setattr("oneleader.cli.output.proof_progress.measure_terminal", lambda _: 70)
     (tmp_path / "my.invariant").write_text(CLAUSES)
     result = run_prove(tmp_path, SPEC, "--clauses", str(tmp_path / "my.invariant"), "--progress", "--json")
     assert [item.name for item in check() if item.describe() in result.stderr] == ["again", "early", "ordered"]
