@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -172,6 +173,9 @@ def test_separate_engine_passes_sanitizers_and_matches_single_unit(sanitizer: st
 # No compiler, and bad ones --------------------------------------------------------------------------------------------
 
 
+STAGE_TABLE = re.compile(r"^Stage +Model +Result +CPU s\n(.+ \d+\.\d\n)+\n", re.MULTILINE)
+
+
 def run(cache: Path, *arguments: str, zig: bool = False, **changes: str) -> subprocess.CompletedProcess[str]:
     """`oneleader check` of the oracle with a cache of its own, and without ziglang unless it is wanted."""
     hidden = "" if zig else "sys.modules['ziglang'] = None; "
@@ -197,7 +201,7 @@ def run(cache: Path, *arguments: str, zig: bool = False, **changes: str) -> subp
         check=False,
     )
     assert "Traceback" not in done.stderr
-    done.stderr = LOGGED_STATUS.sub("", done.stderr)
+    done.stderr = STAGE_TABLE.sub("", LOGGED_STATUS.sub("", done.stderr))
     return done
 
 
