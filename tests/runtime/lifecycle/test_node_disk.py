@@ -102,6 +102,8 @@ def test_no_vote_or_greeting_leaves_a_node_before_its_write(tmp_path):
                 late = (await cluster.start("node3")).node
                 await eventually_async(lambda: writer.replica.counts.sent.total() > attempts + 2)
                 await eventually_async(lambda: writer.transport.stats.connects > connects)
+                # The reason names the first peer that has not been reached.
+                await eventually_async(lambda: "node1" not in late.describe_exclusivity().reason)
                 assert writer.transport.stats.sent == sent_count
                 assert not writer.transport.connected(late.settings.me)
                 assert "node2" in late.describe_exclusivity().reason
