@@ -17,12 +17,12 @@ SPECS = (
 )
 FIX = re.compile(r"^# Fix: (\S+)$", re.MULTILINE)
 GOAL_SECONDS, GOAL_SHARE = 15.0, 0.9
-FIRST_STEP = re.compile(r" {0,3}1 {2,}\S")
-"""Matches the first step of a chart."""
+CHART_START = re.compile(r" {0,3}1 {2,}\S|[ │]+│ +at the start")
+"""Matches the first step of a chart, or its initial state, because a chart may have no steps or merge the first ones."""
 
 
 def read_run(line: str) -> str:
-    return "yes" if FIRST_STEP.match(line) else ""
+    return "yes" if CHART_START.match(line) else ""
 
 
 def find_fix(spec: Path) -> Path | None:
