@@ -18,7 +18,7 @@ SPECS = (
 FIX = re.compile(r"^# Fix: (\S+)$", re.MULTILINE)
 GOAL_SECONDS, GOAL_SHARE = 15.0, 0.9
 CHART_START = re.compile(r" {0,3}1 {2,}\S|[ │]+│ +at the start")
-"""Matches the first step of a chart, or its initial state, because a chart may have no steps or merge the first ones."""
+"""Matches the first step of a chart, or its initial state, because a chart may have no line for step 1."""
 
 
 def read_run(line: str) -> str:
