@@ -33,7 +33,7 @@ class Violation:
     verdict: str = ""
     """A headline that replaces the default "... is false" when the trace is rendered."""
     lasting: LastingFaults | None = None
-    """For a dead end or a stall, the faults with which the cluster goes on from the last state."""
+    """For a dead end or a stall, the faults that persist after the last state of the trace."""
     is_stall: bool = False
     """Whether the property fails only as far as timely runs are concerned. See `modelcheck.liveness.timely`."""
     aftermath: tuple[str, ...] = field(default=(), compare=False)

@@ -32,7 +32,7 @@ class Diagnosis(NamedTuple):
         helpful: The aids other than timeouts with which the cluster recovers, although it does not without any.
         needs: The inputs of which only an untimely timeout could take the place.
         is_certain: Whether a search has shown that no timely run recovers from the stall.
-        has_untimely_escape: Whether a run with untimely timeouts has recovered from it, so that it is no dead end.
+        has_untimely_escape: Whether a run with untimely timeouts recovers, which rules out a dead end.
     """
 
     is_stall: bool = False

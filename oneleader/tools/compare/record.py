@@ -32,9 +32,9 @@ class ToleranceEvidence:
     """The results of the fault scenarios of one size, and what the engines were given.
 
     Attributes:
-        proofs: The proofs of elections that they could use.
-        is_sampled: Whether they were told not to search all states.
-        is_too_large: Whether the size has too many states for that search, as far as they know.
+        proofs: The proofs of elections that the engines could use.
+        is_sampled: Whether the exhaustive search was disabled, so that only random states could be tested.
+        is_too_large: Whether the size is known to have too many states for an exhaustive search.
     """
 
     tolerance: Tolerance

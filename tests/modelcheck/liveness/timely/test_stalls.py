@@ -82,7 +82,7 @@ def test_stall_is_only_tested_if_an_input_has_untried_arguments():
     [
         ("    timer audit: 3600 s\n", "on timeout audit: jammed := false\n"),
         ("    count: nat = 0\n    timer audit: 100 ms\n", "LOOP if count >= 900:\n    jammed := false\n"),
-        ("    timer audit: 1 s\n", "on timeout audit: pass\naction mend at primary: jammed := false\n"),
+        ("    timer audit: 1 s\n", "on timeout audit: pass\naction fix at primary: jammed := false\n"),
     ],
     ids=["long timer", "many retries", "action"],
 )
