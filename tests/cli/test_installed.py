@@ -120,6 +120,8 @@ def test_wheel_coexists_with_packages_of_same_names(world: World) -> None:
     world.lend_dependencies()
     stands_beside_theirs(world)
     assert "raft: holds within bounds" in world.run("-m", "oneleader", "check", "raft", "--check", "quick")
+    copied = world.run("-m", "oneleader", "specs", "production", "--with", "witness", "--copy", "my.elect")
+    assert "[given.witness]" in copied
     (world.packages / "lent.pth").unlink()
     world.pip("uninstall", "--yes", "oneleader")
     is_gone(world)

@@ -62,16 +62,6 @@ def blocks_of(language: str, pages: tuple[Path, ...] = PAGES) -> list[Block]:
     return [block for page in pages for block in blocks(page) if block.language == language]
 
 
-def apply_diff(text: str, block: Block) -> str:
-    """Return `text` with the changes of a diff block, whose hunks are separated by lines with `@@`."""
-    for hunk in block.text.split("@@\n"):
-        old = "".join(f"{line[1:]}\n" for line in hunk.splitlines() if not line.startswith("+"))
-        new = "".join(f"{line[1:]}\n" for line in hunk.splitlines() if not line.startswith("-"))
-        assert text.count(old) == 1, f"{block.name}: this change fits {text.count(old)} places of the file:\n{old}"
-        text = text.replace(old, new)
-    return text
-
-
 def prose(page: Path) -> str:
     """The page without its fenced blocks."""
     return re.sub(r"^```.*?^```$", "", page.read_text(encoding="utf-8"), flags=re.MULTILINE | re.DOTALL)

@@ -23,7 +23,8 @@ from pathlib import Path
 import pytest
 
 from oneleader.cli.output.status_line import LOGGED_STATUS
-from tests.docs.markdown import PAGES, Block, apply_diff, blocks, replace_block_text
+from oneleader.spec.recipe import apply_diff
+from tests.docs.markdown import PAGES, Block, blocks, replace_block_text
 from tests.paths import ROOT
 
 pytestmark = pytest.mark.slow
@@ -68,7 +69,7 @@ def test_documented_commands_print_documented_output(page: Path, tmp_path: Path)
     for block in blocks(page):
         if block.language == "diff" and block.option("file"):
             path = tmp_path / str(block.option("file"))
-            path.write_text(apply_diff(path.read_text(encoding="utf-8"), block), encoding="utf-8")
+            path.write_text(apply_diff(path.read_text(encoding="utf-8"), block.text), encoding="utf-8")
         elif block.option("file"):
             (tmp_path / str(block.option("file"))).write_text(block.text, encoding="utf-8")
         elif block.language == "console" and (HAS_SOLVER or "solver" not in block.info):

@@ -1,1 +1,1 @@
-"""The recipes of the guide "Change the default election", from the first check to a running cluster."""
+"""The recipes of `specs --with`, from the command to a running cluster."""

@@ -11,7 +11,8 @@ from oneleader.codegen.python.package import generate_package
 from oneleader.runtime.config import load_settings
 from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.runtime.simulation.world import Link
-from tests.recipes.recipes_support import CONFLICTS, RECIPES, edit_production, read_settings
+from oneleader.spec.recipe import CONFLICTS
+from tests.recipes.recipes_support import RECIPES, edit_production, read_settings
 
 pytestmark = pytest.mark.slow
 
@@ -21,7 +22,7 @@ MEMBERS = [f"node{number}=127.0.0.1:{number}" for number in (1, 2, 3)]
 def draw_recipes(random):
     recipes = []
     for recipe in random.sample(RECIPES, random.randint(3, len(RECIPES))):
-        if not any({recipe, other} in CONFLICTS for other in recipes):
+        if not any(tuple(sorted((recipe, other))) in CONFLICTS for other in recipes):
             recipes.append(recipe)
     return recipes
 

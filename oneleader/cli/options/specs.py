@@ -19,12 +19,21 @@ class SpecsOptions:
       oneleader specs
       oneleader specs raft
       oneleader specs raft --copy my.elect
+      oneleader specs production --with witness,tenure --copy my.elect
     """
 
     name: Annotated[str | None, spec_argument("The built-in spec to print.", "list all specs")] = None
     copy: Annotated[
         Path | None, Option("Copy the spec to this new file instead of printing it.", metavar="FILE", shown="none")
     ] = None
+    recipes: Annotated[
+        tuple[str, ...],
+        Option(
+            "Apply these comma-separated recipes to `production`. `oneleader specs` lists them.",
+            names=("--with",),
+            metavar="RECIPES",
+        ),
+    ] = ()
 
 
 @immutable

@@ -5,7 +5,8 @@ import contextlib
 import importlib
 
 from oneleader.codegen.python.template_values import RuntimeSupport
-from tests.docs.markdown import apply_diff, blocks_of
+from oneleader.spec.recipe import apply_diff
+from tests.docs.markdown import blocks_of
 from tests.paths import ROOT
 from tests.runtime.application.package_support import write_package
 
@@ -17,7 +18,7 @@ ENTRY = ("stored_term", "stored_version", "stored_value")
 
 def add_second_number():
     (diff,) = blocks_of("diff", (GUIDE,))
-    return apply_diff(SPEC.read_text(encoding="utf-8"), diff)
+    return apply_diff(SPEC.read_text(encoding="utf-8"), diff.text)
 
 
 def read_guide_file(name):

@@ -1,0 +1,29 @@
+"""Every pair of recipes that `specs --with` accepts is a correct spec."""
+
+import pytest
+
+from oneleader import api
+from oneleader.spec.recipe import WARNINGS
+from oneleader.spec.source import Source
+from oneleader.spec.typechecking.typecheck import check
+from tests.compiler import needs_compiler
+from tests.recipes.recipes_support import COMPATIBLE_PAIRS, edit_production
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize("pair", COMPATIBLE_PAIRS, ids="+".join)
+def test_pair_compiles_without_warnings(pair):
+    _, warnings = check(Source("my.elect", edit_production(*pair)))
+    assert not warnings
+
+
+@needs_compiler
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("pair", COMPATIBLE_PAIRS, ids="+".join)
+def test_pair_holds_and_needs_an_input_only_if_it_has_a_warning(pair):
+    verdict = api.check(api.parse(edit_production(*pair)), checks=["quick"]).to_json()
+    assert verdict["answer"] == "holds"
+    needs = verdict.get("needs", {}).get("a_leader_is_followed", [])
+    inputs = {call.partition("(")[0] for need in needs for call in need["calls"]}
+    assert inputs == ({"stored"} if pair in WARNINGS else set())
