@@ -3,8 +3,8 @@
     python -m bench.answers [SPEC ...] [--commands COMMAND ...] [--other CHECKOUT] [--disable STRATEGY ...] [--document]
 
 A SPEC is a file, a folder of specs, a built-in spec, a recipe of the manual, `recipes` or `examples`. Each command runs
-with its default options and an empty cache, and is stopped once it has answered. With `--proved`, the cache
-starts with the proof of an earlier version of the spec.
+with an empty cache, and is stopped once it has answered. `prove` has answered when it has proved all safety properties
+for 3, 4 and 5 nodes. With `--proved`, the cache starts with the proof of an earlier version of the spec.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from pathlib import Path
 from bench import saved
 from bench.measure import ONELEADER, ROOT, describe_machine, wait_for_answer
 from bench.tables import RESULTS, markdown_table, replace_block
+from oneleader.modelcheck.proof.fixed_sizes import NAME as IC3
 from oneleader.spec.builtin import list_builtin_specs
 from tests.recipes.recipes_support import RECIPES, edit_production
 
@@ -33,8 +34,6 @@ ANSWERS = {
         r"^(?!oneleader:)\w+(?: \(.*\))?: (violated|vacuous)": r"\1",
     },
     "prove": {
-        r": proved the safety properties": "proved",
-        r": proved some of the safety|only some safety properties are proved": "partly proved",
         r"^\S+(?: \(.*\))?: violated": "violated",
     },
     "compare": {
@@ -43,6 +42,15 @@ ANSWERS = {
     },
 }
 """For each command, the patterns of the lines that are an answer, and the name of each answer."""
+PROOF_SIZES = frozenset("345")
+SEARCHES = {
+    "trying the stored invariants": "stored invariant",
+    "trying the spec's own clauses": "own clauses",
+    "searching for an inductive invariant": "templates",
+    "searching for an inductive invariant that relates": "relational search",
+    "searching for an inductive invariant about the spec's data": "relational search with data atoms",
+}
+"""The lines of progress with which the prover's searches start, except for IC3, and the name of each search."""
 STRATEGIES = {
     "flooding": "search.stages.safety.allows_flooding",
     "proof": "search.stages.proofs.is_provable",
@@ -98,6 +106,25 @@ def read_answer(command: str, line: str) -> str:
     return next((match.expand(name) for match, name in matches if match), "")
 
 
+class ProofReader:
+    """Reads the output of `prove --progress`, and names the search that has proved the last of the sizes."""
+
+    def __init__(self) -> None:
+        self._open = set(PROOF_SIZES)
+        self._search = "unknown search"
+        self._follows_ic3 = False
+        """IC3 may run beside another search, but it reports each size just before that is announced."""
+
+    def __call__(self, line: str) -> str:
+        if proved := re.search(r": proved the safety properties for (.*)", line):
+            self._open -= set(re.findall(r"\d+", proved[1]))
+            return "" if self._open else f"proved by {'IC3' if self._follows_ic3 else self._search}"
+        if not line.startswith("oneleader:"):
+            self._follows_ic3 = line.startswith(f"{IC3}:")
+        self._search = next((SEARCHES[start] for start in reversed(SEARCHES) if line.startswith(start)), self._search)
+        return read_answer("prove", line)
+
+
 def merge_cells(cells: Sequence[Cell]) -> list[Cell]:
     """Keep the last measurement of each cell, in the place of its first."""
     return list({(cell.name, cell.command, cell.variant): cell for cell in cells}.values())
@@ -127,6 +154,8 @@ def main() -> int:
     parser.add_argument("--goal", type=float, default=GOAL_SECONDS, help="seconds of a timely answer; default: 60")
     parser.add_argument("--proved", type=Path, metavar="FILE", help="prove this version of the spec before each run")
     parser.add_argument("--clauses", type=Path, metavar="FILE", help="the invariant for that proof")
+    parser.add_argument("--fresh", action="store_true", help="let `prove` use no stored invariant")
+    parser.add_argument("--jobs", type=int, help="the number of cores for each command; default: all")
     parser.add_argument("--disable", nargs="+", choices=STRATEGIES, default=[], help="also measure without each")
     parser.add_argument("--save", type=Path, metavar="FILE", help="store the figures, and keep the file's other ones")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="print stored figures without measuring")
@@ -143,12 +172,15 @@ def main() -> int:
     programs = {"": list(ONELEADER)} | {f"without {name}": build_program(name) for name in options.disable}
     if options.other is not None:
         programs["in the other checkout"] = ["env", f"PYTHONPATH={options.other.resolve()}", *ONELEADER]
+    jobs = ["--jobs", str(options.jobs)] if options.jobs else []
+    proving = ["--sizes", ",".join(sorted(PROOF_SIZES)), "--progress", *["--fresh"] * options.fresh]
     file = options.shown or options.save or (RESULTS / "answers.json" if options.document else None)
     cells = saved.read(file, Cell) if file and (options.shown or file.exists()) else []
     for (name, text), command, variant in product(specs, options.commands, programs):
-        program, read = programs[variant], partial(read_answer, command)
+        program, read = programs[variant], ProofReader() if command == "prove" else partial(read_answer, command)
+        arguments = [command, *jobs, *(proving if command == "prove" else ())]
         earlier = None if proved is None else ([*program, *proof], proved)
-        timing = wait_for_answer([*program, command], text, read, options.limit, earlier)
+        timing = wait_for_answer([*program, *arguments], text, read, options.limit, earlier)
         cells = merge_cells([*cells, cell := Cell(name, command, variant, *timing)])
         print(command, name, variant, cell.describe(), file=sys.stderr, flush=True)
         if file:

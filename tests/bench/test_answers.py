@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from bench.answers import Cell, format_table, merge_cells, read_answer
+from bench.answers import Cell, ProofReader, format_table, merge_cells, read_answer
 from bench.measure import wait_for_answer
 
 
@@ -23,6 +23,24 @@ from bench.measure import wait_for_answer
 )
 def test_progress_is_not_an_answer(command, line, answer):
     assert read_answer(command, line) == answer
+
+
+@pytest.mark.parametrize(
+    ("progress", "search"),
+    [
+        ("the search without templates: 5 nodes: 9 of 9 obligations proved", "IC3"),
+        ("4 nodes: 9 of 9 obligations proved", "relational search"),
+    ],
+)
+def test_only_a_proof_of_all_properties_and_sizes_is_an_answer(progress, search):
+    lines = [
+        "searching for an inductive invariant that relates messages to the state of the nodes",
+        "oneleader: proved some of the safety properties for 3, 4 and 5 nodes; still open: own",
+        "oneleader: proved the safety properties for 3 and 4 nodes",
+        progress,
+        "oneleader: proved the safety properties for 5 nodes",
+    ]
+    assert list(map(ProofReader(), lines)) == ["", "", "", "", f"proved by {search}"]
 
 
 def test_output_after_the_limit_is_not_an_answer():
