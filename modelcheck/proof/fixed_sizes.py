@@ -1,7 +1,7 @@
 """Prove the fixed sizes with the search without templates, on top of whatever the templates can prove.
 
-The templates first prove the spec without the properties that defeat them. That proof covers any number of processes,
-and its clauses are the start of each size's invariant.
+The templates first prove the spec without the properties that defeat them. The clauses of that proof are the start of
+each size's invariant. It also covers any number of processes, which a stored invariant does only after the fixed sizes.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from oneleader.modelcheck.proof.search.attempts import (
     make_proof,
     make_setting,
 )
+from oneleader.modelcheck.proof.search.data_properties import relates_processes
 from oneleader.modelcheck.proof.search.ic3.search import AbstractViolationError, LemmaSearch, NoProgressError
 from oneleader.modelcheck.proof.search.inferred_clauses import ProposedInvariant
 from oneleader.modelcheck.proof.search.observer import Observer
@@ -40,7 +41,6 @@ from oneleader.modelcheck.proof.trusted.statements import extract_claim_names
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.traversal import list_bound_locals, walk_with_callees
 
 NAME = "the search without templates"
 SEED_SIZE = 3
@@ -51,13 +51,8 @@ News = Proof | Trace | str
 
 
 def find_relating_properties(protocol: ir.Protocol) -> set[str]:
-    """Return the safety properties that have several bound variables or count processes. Templates often miss them."""
-    names = set()
-    for claim in (claim for claim in protocol.properties if claim.kind in PROVABLE_KINDS):
-        nodes = list(walk_with_callees(protocol, claim))
-        if sum(len(list_bound_locals(node)) + isinstance(node, ir.Comprehension) for node in nodes) > 1:
-            names.add(claim.name)
-    return names
+    claims = (claim for claim in protocol.properties if claim.kind in PROVABLE_KINDS)
+    return {claim.name for claim in claims if relates_processes(protocol, claim)}
 
 
 class FixedSizeProver:
@@ -66,7 +61,9 @@ class FixedSizeProver:
     def __init__(self, attempts: Attempts, emit: Callable[[News], None]) -> None:
         self._protocol, self._assumptions, self._blamed = attempts.protocol, attempts.assumptions, attempts.blamed
         self._options = replace(attempts.options, observer=Observer())
-        self._has_templates, self._emit = attempts.is_searchable, emit
+        self._has_templates, self._report = attempts.is_searchable, emit
+        self._latest: Proof | None = None
+        self._is_stored = False
 
     def run(self, run: RunContext) -> None:
         """Prove one size after another, until one fails. Raises like `run.check`."""
@@ -93,6 +90,25 @@ class FixedSizeProver:
             self._emit(f"{NAME} does not support {error.reason}")
         except SpecError:
             self._emit(f"{NAME} has found clauses that the language cannot express")
+        if self._is_stored and None in self._options.sizes:
+            self._extend_to_any_number(run)
+
+    def _emit(self, news: News) -> None:
+        if isinstance(news, Proof):
+            self._latest = news
+        elif isinstance(news, Trace):
+            self._latest = None
+        self._report(news)
+
+    def _extend_to_any_number(self, run: RunContext) -> None:
+        """Prove the properties of the reduced proof for all requested sizes."""
+        if self._latest is None or self._latest.reduced is None:
+            return
+        with suppress(OutOfTimeError):
+            limited = run.quiet().within_cpu(TEMPLATE_SECONDS)
+            if (proof := prove_from_stored(self._latest.reduced.original, self._options, limited)) is not None:
+                self._emit(replace(self._latest, reduced=keep_proved_sizes(proof)))
+        run.check()
 
     def _prove_without(self, names: set[str], options: ProofOptions, blank: Proof, run: RunContext) -> None:
         """Prove the spec without some of its own properties, unless the templates have already done so."""
@@ -129,7 +145,9 @@ class FixedSizeProver:
             with suppress(OutOfTimeError):
                 limited = run.quiet().within_cpu(TEMPLATE_SECONDS)
                 if self._options.reuses_invariant:
-                    inner.best = prove_from_stored(inner.protocol, self._options, limited)
+                    fixed = replace(self._options, sizes=tuple(filter(None, self._options.sizes)))
+                    inner.best = prove_from_stored(inner.protocol, fixed, limited)
+                    self._is_stored = inner.best is not None
                 if inner.best is None:
                     plan_searches(inner.protocol, inner.assumptions)[0].attempt(inner, limited)
             run.check()
@@ -176,7 +194,7 @@ class FixedSizeProver:
                 sizes = (replace(item, refused=refusal) if item.size == size else item for item in proof.sizes)
                 self._emit(proof := replace(proof, sizes=tuple(sizes)))
                 continue
-            run.report(f"{describe_sizes(setting)}: searching for an invariant without templates")
+            run.report(f"{describe_sizes(setting)}: learning clauses")
             model = make_setting(self._protocol, size, self._assumptions).model
             try:
                 invariant = search.find_invariant(setting, names, known.clauses, model, run)

@@ -1,7 +1,7 @@
 """Prove the safety properties of a spec by induction, and infer an invariant if the spec's own is insufficient.
 
-`prove` takes one group of properties at a time, and tries the strategies of `_plan_induction` until one has a result.
-The search without templates runs beside them, as `side_search` describes.
+`prove` takes one group of properties at a time, and works through `PLAN` until a row has a result. Only a row starts
+work. The searches with templates pause at the end of each `Turn`, and continue in the next one.
 """
 
 from __future__ import annotations
@@ -10,12 +10,17 @@ import math
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
-from dataclasses import replace
-from functools import partial
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
 
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.cpu_budget import CpuBudget
+from oneleader.modelcheck.base.jobs import has_free_core
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure, Refutation, make_refutation
+from oneleader.modelcheck.proof.fixed_sizes import NAME
+from oneleader.modelcheck.proof.handover import Handover
 from oneleader.modelcheck.proof.prove_counters import prove_with_counters, shorten_search
 from oneleader.modelcheck.proof.search import own_clauses, searches
 from oneleader.modelcheck.proof.search.attempts import (
@@ -26,7 +31,8 @@ from oneleader.modelcheck.proof.search.attempts import (
     list_unfinished_sizes,
 )
 from oneleader.modelcheck.proof.search.changing_members import add_own_clauses, changes_members, try_theorem
-from oneleader.modelcheck.proof.search.searches import plan_searches
+from oneleader.modelcheck.proof.search.data_properties import has_data_property
+from oneleader.modelcheck.proof.search.searches import Search, plan_searches
 from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant
 from oneleader.modelcheck.proof.search.stored_proofs import has_stored_proof, repeat_stored_proof
 from oneleader.modelcheck.proof.side_search import SideSearch
@@ -35,56 +41,134 @@ from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solvers import z3_version
 from oneleader.modelcheck.proof.trusted.statements import format_fault_kinds
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 Refuter = Callable[[RunContext], ProofFailure | None]
 """Looks for a counterexample with more processes."""
 
 
-def _plan_induction(
-    attempts: Attempts, side: SideSearch, refute: Refuter | None
-) -> Iterator[Strategy[Attempts, Proof]]:
-    """Yield the strategies for one group of properties. `searches` orders the searches for an invariant."""
-    options = attempts.options
-    if not options.search:
-        yield Strategy("trying the spec's own clauses", own_clauses.prove_without_search)
+@dataclass
+class Induction:
+    """The work on one group of properties.
+
+    Attributes:
+        side: The search without templates.
+        refute: The search for a counterexample that precedes the slow searches, until it has run.
+        handover: The examination of the unfinished proof, if a user is waiting for one.
+    """
+
+    attempts: Attempts
+    side: SideSearch
+    refute: Refuter | None
+    handover: Handover | None
+
+    @cached_property
+    def queue(self) -> list[Search]:
+        """The searches with templates that have not ended, most promising first."""
+        attempts = self.attempts
+        return plan_searches(attempts.protocol, attempts.assumptions) if attempts.is_searchable else []
+
+    @cached_property
+    def is_about_data(self) -> bool:
+        """Whether the templates will probably fail, so that the other searches go first."""
+        return self.side.is_wanted and has_data_property(self.attempts.protocol)
+
+
+Step = Strategy[Induction, Proof]
+
+
+@immutable
+class Turn:
+    """A share of time for the searches with templates. It ends early once it no longer `applies`."""
+
+    cpu_seconds: Callable[[], float]
+    applies: Callable[[Induction], bool] = lambda _: True
+
+
+def _make_step(
+    name: str,
+    attempt: Callable[[Attempts, RunContext], Proof | Reason],
+    applies: Callable[[Attempts], bool] = lambda _: True,
+) -> Step:
+    return Strategy(name, lambda task, run: attempt(task.attempts, run), lambda task: applies(task.attempts))
+
+
+def _limit(step: Step, cpu_seconds: Callable[[], float] = lambda: math.inf) -> Step:
+    """Make a step count as a search, which ends with the user's time limit."""
+    return replace(
+        step,
+        deadline=lambda task: task.attempts.options.search_deadline,
+        budget=lambda task: min(cpu_seconds(), task.attempts.options.cpu_seconds_left),
+    )
+
+
+def _iter_steps(task: Induction, run: RunContext) -> Iterator[Step]:
+    """Yield the steps of the plan. Each has run before the next one is chosen."""
+    if not task.attempts.options.search:
+        yield _make_step("trying the spec's own clauses", own_clauses.prove_without_search)
         return
+    for row in PLAN:
+        if isinstance(row, Turn):
+            yield from _iter_turn(task, row)
+        elif row is not START_IC3 or has_free_core(run):
+            yield row
 
-    limited: Callable[..., Strategy[Attempts, Proof]] = partial(
-        Strategy, deadline=lambda _: options.search_deadline, budget=lambda _: options.cpu_seconds_left
-    )
 
-    yield Strategy("trying the clauses that an earlier run has learned", repeat_stored_proof, has_stored_proof)
-    yield Strategy("checking that the encoding supports the spec", own_clauses.stop_if_hopeless)
-    yield Strategy("trying the spec's own clauses", own_clauses.try_own_invariant, own_clauses.has_own_invariant)
-    yield Strategy("applying the theorem about membership change", try_theorem, changes_members)
-    yield limited("adding the spec's own clauses", add_own_clauses, lambda _: bool(attempts.reduced))
-    yield limited(
-        "checking that the search supports the spec", searches.check_searchable, searches.has_variable_arithmetic
-    )
-    # This is a generator, so the strategies above have run by now.
-    for search in plan_searches(attempts.protocol, attempts.assumptions) if attempts.is_searchable else ():
-        if search.is_slow and refute is not None:
-            stop = partial(_stop_if_refuted, refute)
-            yield limited("running the spec's checks with one more process", stop, lambda _: not side.is_complete)
-            refute = None
-        if search.is_slow and attempts.has_stalled:
-            continue
-        yield limited(f"searching for an inductive invariant{search.description}", partial(side.accompany, search))
-    yield Strategy("turning to the search without templates", side.finish, lambda _: side.is_wanted)
-    yield limited("trying the clauses that were found", _try_partial_invariant, _needs_explanation)
-    limit = min(options.search_seconds, options.search_cpu_seconds)
-    yield Strategy(
-        f"the search for an invariant reached its limit of {limit:g} s",
-        own_clauses.recover_from_timeout,
-        applies=lambda _: time.monotonic() > options.search_deadline or options.cpu_seconds_left <= 0,
-    )
-    yield Strategy("no invariant was found for the lease", _try_smallest_size, _is_lease_without_clauses)
-    yield Strategy(
-        "no invariant was found; continuing with the spec's own clauses",
-        lambda _, run: attempts.own or own_clauses.prove_with_own_clauses(attempts, run),
-        applies=lambda _: attempts.best is None,
-    )
+def _iter_turn(task: Induction, turn: Turn) -> Iterator[Step]:
+    attempts, budget = task.attempts, CpuBudget(turn.cpu_seconds())
+    attempts.should_pause = lambda: budget.seconds_left <= 0 or not turn.applies(task)
+    while not attempts.should_pause() and not task.side.is_decisive and task.queue:
+        search = task.queue[0]
+        if search.is_slow and (refute := task.refute) is not None and not task.side.is_complete:
+            task.refute = None
+            yield _limit(
+                _make_step("running the spec's checks with one more process", partial(_stop_if_refuted, refute))
+            )
+        if not (search.is_slow and attempts.has_stalled):
+            yield _limit(Strategy(f"searching for an inductive invariant{search.description}", _continue_search))
+        if attempts.paused is None or not attempts.should_pause():
+            attempts.paused = None
+            del task.queue[0]
+
+
+def _continue_search(task: Induction, run: RunContext) -> Proof | Reason:
+    return task.queue[0].attempt(task.attempts, task.side.watch(run))
+
+
+def _start_ic3(task: Induction, _: RunContext) -> Reason:
+    task.side.start_job()
+    return Reason.INCONCLUSIVE
+
+
+def _run_ic3(task: Induction, run: RunContext) -> Reason:
+    task.side.run_here(run)
+    return Reason.INCONCLUSIVE
+
+
+def _examine(task: Induction, run: RunContext) -> Reason:
+    assert task.handover is not None
+    task.handover.examine(task.side.watch(run))
+    return Reason.INCONCLUSIVE
+
+
+def _needs_examination(task: Induction) -> bool:
+    is_wanted = task.handover is not None and not task.handover.is_started
+    return is_wanted and not task.side.is_complete and bool(task.queue)
+
+
+def _is_out_of_time(attempts: Attempts) -> bool:
+    return time.monotonic() > attempts.options.search_deadline or attempts.options.cpu_seconds_left <= 0
+
+
+def _recover_from_timeout(attempts: Attempts, run: RunContext) -> Proof:
+    limit = min(attempts.options.search_seconds, attempts.options.search_cpu_seconds)
+    run.report(f"the search for an invariant reached its limit of {limit:g} s")
+    return own_clauses.recover_from_timeout(attempts, run)
+
+
+def _keep_own_clauses(attempts: Attempts, run: RunContext) -> Proof:
+    return attempts.own or own_clauses.prove_with_own_clauses(attempts, run)
 
 
 def _stop_if_refuted(refute: Refuter, attempts: Attempts, run: RunContext) -> Proof | Reason:
@@ -122,9 +206,51 @@ def _try_smallest_size(attempts: Attempts, run: RunContext) -> Proof | Reason:
     return replace(trial, sizes=tuple(trial.sizes[0] if size.size == smallest else size for size in untried))
 
 
-def _prove_group(attempts: Attempts, run: RunContext, refute: Refuter | None) -> Proof:
+START_IC3 = _limit(Strategy(f"starting {NAME} on another core", _start_ic3, lambda task: task.side.can_start))
+"""Without a free core, this row is skipped, and the search waits for `RUN_IC3`."""
+RUN_IC3: Step = Strategy(f"turning to {NAME}", _run_ic3, lambda task: task.side.can_start)
+
+PLAN: tuple[Step | Turn, ...] = (
+    # The clauses that are already known
+    _make_step("trying the clauses that an earlier run has learned", repeat_stored_proof, has_stored_proof),
+    _make_step("checking that the encoding supports the spec", own_clauses.stop_if_hopeless),
+    _make_step("trying the spec's own clauses", own_clauses.try_own_invariant, own_clauses.has_own_invariant),
+    _make_step("applying the theorem about membership change", try_theorem, changes_members),
+    _limit(_make_step("adding the spec's own clauses", add_own_clauses, lambda attempts: bool(attempts.reduced))),
+    _limit(
+        _make_step(
+            "checking that the search supports the spec", searches.check_searchable, searches.has_variable_arithmetic
+        )
+    ),
+    # The searches
+    Turn(lambda: budgets.FIRST_TURN_SECONDS, lambda task: not task.is_about_data and task.attempts.blamed is None),
+    START_IC3,
+    _limit(
+        replace(RUN_IC3, applies=lambda task: task.is_about_data and task.side.can_start),
+        lambda: budgets.FIRST_IC3_SECONDS,
+    ),
+    Turn(lambda: budgets.SECOND_TURN_SECONDS),
+    _limit(Strategy("examining the unfinished proof", _examine, _needs_examination)),
+    Turn(lambda: budgets.THIRD_TURN_SECONDS),
+    _limit(RUN_IC3),
+    Turn(lambda: math.inf, lambda task: not task.side.is_complete),
+    Strategy(f"collecting the results of {NAME}", lambda task, run: task.side.finish(run), lambda t: t.side.is_wanted),
+    # What to show if they have failed
+    _limit(_make_step("trying the clauses that were found", _try_partial_invariant, _needs_explanation)),
+    _make_step("no time is left for a search", _recover_from_timeout, _is_out_of_time),
+    _make_step("no invariant was found for the lease", _try_smallest_size, _is_lease_without_clauses),
+    _make_step(
+        "no invariant was found; continuing with the spec's own clauses",
+        _keep_own_clauses,
+        lambda attempts: attempts.best is None,
+    ),
+)
+
+
+def _prove_group(attempts: Attempts, run: RunContext, refute: Refuter | None, handover: Handover | None) -> Proof:
     with closing(SideSearch(attempts, run)) as side:
-        result = run_strategies(_plan_induction(attempts, side, refute), attempts, run)
+        task = Induction(attempts, side, refute, handover)
+        result = run_strategies(_iter_steps(task, run), task, run)
     if isinstance(result, Refutation):
         return result
     if isinstance(result, Reason):
@@ -143,7 +269,11 @@ def _prove_group(attempts: Attempts, run: RunContext, refute: Refuter | None) ->
 
 
 def prove(
-    protocol: Protocol, options: ProofOptions, run: RunContext = DEFAULT_RUN, refute: Refuter | None = None
+    protocol: Protocol,
+    options: ProofOptions,
+    run: RunContext = DEFAULT_RUN,
+    refute: Refuter | None = None,
+    handover: Handover | None = None,
 ) -> Proof:
     """Prove the safety properties of a spec by induction, inferring an invariant if its own is insufficient.
 
@@ -152,6 +282,7 @@ def prove(
         options: The sizes, assumptions and time limits.
         run: The run that provides the workers and receives progress.
         refute: Called before the longest searches, which a counterexample makes pointless.
+        handover: Examines the proof if the first searches leave it unfinished.
 
     Returns:
         A `Refutation`, or else the proof, which may be incomplete. An unsupported size records the reason.
@@ -163,30 +294,31 @@ def prove(
     z3_version()
     options = options.start_clock().start_budget()
     limits: list[str] = []
-    if options.search and (proof := prove_with_counters(protocol, options, run, _prove_rewritten, limits.append)):
+    prove_rewritten = partial(_prove_rewritten, handover)
+    if options.search and (proof := prove_with_counters(protocol, options, run, prove_rewritten, limits.append)):
         return proof
-    proof = _prove_as_written(protocol, shorten_search(options) if limits else options, run, refute)
+    proof = _prove_as_written(protocol, shorten_search(options) if limits else options, run, refute, handover)
     return replace(proof, search_limits=(*limits[:1], *proof.search_limits))
 
 
-def _prove_rewritten(protocol: Protocol, options: ProofOptions, run: RunContext) -> Proof:
+def _prove_rewritten(handover: Handover | None, protocol: Protocol, options: ProofOptions, run: RunContext) -> Proof:
     previous = load_previous_invariant(protocol) if options.reuses_invariant else ()
     stored = own_clauses.prove_from_stored(protocol, options, run, previous) if previous else None
-    return stored or _prove_as_written(protocol, options, run)
+    return stored or _prove_as_written(protocol, options, run, None, handover)
 
 
 def _prove_as_written(
-    protocol: Protocol, options: ProofOptions, run: RunContext, refute: Refuter | None = None
+    protocol: Protocol, options: ProofOptions, run: RunContext, refute: Refuter | None, handover: Handover | None
 ) -> Proof:
     assumptions = resolve_assumptions(protocol, options.network, options.faults)
-    parts = [_prove_group(Attempts(protocol, options, assumptions), run, refute)]
+    parts = [_prove_group(Attempts(protocol, options, assumptions), run, refute, handover)]
     for group in list_restricted_groups(protocol, parts[0].assumptions):
         if isinstance(parts[-1], Refutation):
             break
         run.report(f"proving the properties that assume no {format_fault_kinds(group.without)}")
         observer = options.observer.convert(lambda part: _join_parts(protocol, [*parts, part]))
         attempts = Attempts(parts[-1].protocol, replace(options, observer=observer), group, parts[0].clauses)
-        parts.append(_prove_group(attempts, run, refute))
+        parts.append(_prove_group(attempts, run, refute, handover))
     if isinstance(last := parts[-1], Refutation):
         return make_refutation(protocol, options, last.failure)
     return _join_parts(protocol, parts)

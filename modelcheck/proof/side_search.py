@@ -1,7 +1,6 @@
-"""Run the search without templates beside the other searches, and decide when those should stop.
+"""Run the search without templates on another core or in this process, and collect its results.
 
-It starts on another core once the first search has failed or is taking long. Without one, it takes its turn in this
-process.
+The plan in `induction` decides when it starts.
 """
 
 from __future__ import annotations
@@ -11,43 +10,31 @@ import os
 import threading
 import time
 from collections.abc import Callable
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 
-from oneleader.modelcheck.base.budgets import PATIENCE_SECONDS, START_AFTER_SECONDS
 from oneleader.modelcheck.base.earlier_runs import may_reuse
 from oneleader.modelcheck.base.jobs import Job, start_on_free_core
-from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, is_only_thread
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
-from oneleader.modelcheck.base.threads import is_fork_safe
 from oneleader.modelcheck.proof.explain.counterexamples import Refutation, describe_violation, make_refutation
-from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver, News, find_relating_properties
-from oneleader.modelcheck.proof.search.attempts import (
-    Attempts,
-    count_proved_sizes,
-    rank_reduced_proof,
-)
+from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver, News
+from oneleader.modelcheck.proof.search.attempts import Attempts, count_proved_sizes, rank_reduced_proof
 from oneleader.modelcheck.proof.search.ic3.system import find_unsupported
-from oneleader.modelcheck.proof.search.searches import Search
 from oneleader.modelcheck.proof.search.stored_proofs import save_proof
 from oneleader.modelcheck.proof.trusted.result import Proof
 
-RELATING_SHARE = 0.3
-"""The fraction of `START_AFTER_SECONDS` that applies if a property relates several processes."""
 POLL_SECONDS = 0.1
 
 
 class SideSearch:
-    """The schedule of the search without templates for one group of properties. `proof` is its best result."""
+    """The search without templates for one group of properties. `proof` is its best result."""
 
     def __init__(self, attempts: Attempts, run: RunContext) -> None:
         self._attempts = attempts
         self._run = attempts.options.limit_search(run)
-        self._notify = attempts.options.observer.on_side_search
         self._owner = os.getpid(), threading.get_ident()
-        self._began, self._next_poll = time.process_time(), -math.inf
-        share = RELATING_SHARE if find_relating_properties(attempts.protocol) else 1.0
-        self._start_after = share * START_AFTER_SECONDS
+        self._next_poll = -math.inf
         self._worker: Job[News] | None = None
         self._cleanup = ExitStack()
         self._is_started = False
@@ -60,38 +47,60 @@ class SideSearch:
         return self._refutation is not None or _has_fixed_sizes(self.proof)
 
     @property
+    def is_decisive(self) -> bool:
+        """Whether no other search could add to its result."""
+        return self._refutation is not None or (self.is_complete and None not in self._attempts.options.sizes)
+
+    @property
     def is_wanted(self) -> bool:
         """Whether it has started, or could add a size."""
         attempts, options = self._attempts, self._attempts.options
         is_allowed = options.learns_clauses and any(options.sizes) and not attempts.assumptions.without
-        return self._is_started or (is_allowed and not self._is_needless and not self._run.is_expired)
+        has_begun = self._is_started or self.proof is not None
+        return has_begun or (is_allowed and not self._is_needless and not self._run.is_expired)
+
+    @property
+    def can_start(self) -> bool:
+        is_open = self.is_wanted and not self._is_started and not self.is_complete and not self._is_needless
+        return is_open and not find_unsupported(self._attempts.protocol)
 
     @property
     def _is_needless(self) -> bool:
         return any(map(_has_fixed_sizes, (self._attempts.best, self._attempts.unfinished, self._attempts.own)))
 
-    def accompany(self, search: Search, attempts: Attempts, run: RunContext) -> Proof | Reason:
-        """Run a search with templates for as long as it could add something."""
+    def start_job(self) -> None:
+        """Start the search on another core, if one is free."""
+        self._worker = self._cleanup.enter_context(start_on_free_core(self._search, self._run))
+        self._is_started = self._worker is not None
+
+    def run_here(self, run: RunContext) -> None:
+        """Search in this process. If `run` stops that, the search may be started again."""
+        with suppress(OutOfTimeError):
+            self._search(self._receive, run)
+            self._is_started = True
+
+    def watch(self, run: RunContext) -> RunContext:
+        """Return a context whose work collects the results of the job, and stops if they decide the proof."""
 
         def poll(may_block: bool) -> None:
             if run.on_poll is not None:
                 run.on_poll(may_block)
-            if (
-                may_block
-                and time.monotonic() >= self._next_poll
-                and self._owner == (os.getpid(), threading.get_ident())
-            ):
-                self._poll()
+            is_owner = self._owner == (os.getpid(), threading.get_ident())
+            if may_block and is_owner and time.monotonic() >= self._next_poll:
+                if self._is_needless:
+                    self.close()
+                self._collect()
+                if self.is_decisive:
+                    raise OutOfTimeError
                 self._next_poll = time.monotonic() + POLL_SECONDS
 
-        return search.attempt(attempts, replace(run, on_poll=poll))
+        return replace(run, on_poll=poll)
 
-    def finish(self, attempts: Attempts, run: RunContext) -> Proof | Reason:
-        """Run the search or wait for it, and return its result if the templates have nothing better."""
+    def finish(self, run: RunContext) -> Proof | Reason:
+        """Wait for the job, and return the result of the search if the templates have nothing better."""
+        attempts = self._attempts
         if unsupported := find_unsupported(attempts.protocol):
             run.report(f"{NAME} does not support {unsupported}")
-        elif not self._is_started:
-            self._run_here()
         with suppress(OutOfTimeError):
             while self._collect():
                 self._run.check()
@@ -109,36 +118,9 @@ class SideSearch:
     def close(self) -> None:
         self._worker = None
         self._cleanup.close()
-        self._notify(False)
-
-    def _poll(self) -> None:
-        attempts, spent = self._attempts, time.process_time() - self._began
-        if self._is_needless:
-            self.close()
-        elif not self._is_started and self.is_wanted and not find_unsupported(attempts.protocol):
-            self._start_if_due(spent)
-        self._collect()
-        may_improve = None in attempts.options.sizes and self._refutation is None
-        if self.is_complete and not (may_improve and (spent < PATIENCE_SECONDS or self._is_needless)):
-            raise OutOfTimeError
-
-    def _start_if_due(self, spent: float) -> None:
-        run, is_due = self._run, self._attempts.blamed is not None or spent > self._start_after
-        if is_due and run.jobs > 1 and not run.cache.is_active and not run.is_on_cluster and is_fork_safe():
-            self._notify(True)  # The examination of the unfinished proof then gives up its core.
-            self._worker = self._cleanup.enter_context(start_on_free_core(self._search, run))
-            self._is_started = self._worker is not None
-        elif is_only_thread() and spent > PATIENCE_SECONDS:
-            self._run_here()
-
-    def _run_here(self) -> None:
-        self._is_started = True
-        self._notify(True)
-        with suppress(OutOfTimeError), closing(self):
-            self._search(self._receive, self._run)
 
     def _search(self, emit: Callable[[News], None], run: RunContext) -> None:
-        FixedSizeProver(self._attempts, emit).run(run)
+        FixedSizeProver(self._attempts, emit).run(run.labelled(NAME))
 
     def _collect(self) -> bool:
         """Take the results of the other process, and return whether it is still running."""

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import established
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
@@ -50,13 +52,14 @@ class ProofTask:
         stored_proof: The proof from a stored invariant, while the spec's other checks still have to run.
         is_reused: Whether that invariant comes from an earlier run, and not from a built-in spec.
         stored: The attempt with the stored invariants, if the options allow one.
-        handover: The schedule on which an unfinished proof is examined and shown.
+        handover: The examination of an unfinished proof, and the schedule on which it is shown.
         proof: The result of the proof by induction, to which the later strategies add.
         has_failed: Whether the proof by induction has ended without proving everything.
         failure: The reason why it has failed, if one is known.
         should_save: Whether it has found an invariant that later runs may reuse.
         was_thorough: Whether its search has gone at least as far as that of a comparison would.
         has_walked: Whether the random walks have spent their budget.
+        quick_failure: The CPU time within which a failed proof needs no examination.
         larger_checks: The searches for a violation that run beside the proof.
     """
 
@@ -83,6 +86,7 @@ class ProofTask:
     was_thorough: bool = False
     has_walked: bool = False
     larger_checks: LargerChecks = field(default_factory=LargerChecks)
+    quick_failure: CpuBudget = field(default_factory=lambda: CpuBudget(budgets.QUICK_FAILURE_SECONDS))
     findings: Findings = field(init=False)
 
     def __post_init__(self) -> None:

@@ -55,7 +55,6 @@ class Findings:
     Attributes:
         diagnosis: The latest explanation of an incomplete proof.
         reduced: The best proof of only some properties.
-        is_side_search_running: Whether the search without templates is running or waiting for a core.
     """
 
     def __init__(self, protocol: Protocol, options: ProofOptions, announce: Callable[[Announcement], None]) -> None:
@@ -68,11 +67,10 @@ class Findings:
         self._read_search: Callable[[], FoundClauses] | None = None
         self.diagnosis: Diagnosis | None = None
         self.reduced: Proof | None = None
-        self.is_side_search_running = False
 
     @property
     def observer(self) -> Observer:
-        return Observer(self.add, self._follow_search, self._follow_side_search)
+        return Observer(self.add, self._follow_search)
 
     @property
     def proof(self) -> Proof:
@@ -154,9 +152,6 @@ class Findings:
         if self._read_search is not None:  # This frees the solvers of the earlier search.
             self._clauses.append(self._read_search())
         self._read_search = read
-
-    def _follow_side_search(self, is_running: bool) -> None:
-        self.is_side_search_running = is_running
 
     def _add_proof(self, proof: Proof) -> None:
         assert proof.original == self._protocol  # The proof of a derived spec must be converted first.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
@@ -115,6 +115,8 @@ class Attempts:
         reduced: A proof of only some properties, such as the one from that theorem alone.
         blamed: The property on which the first search has failed.
         has_stalled: Whether the short templates have stopped making progress, so that longer ones would too.
+        should_pause: Returns whether the turn of the running search is over.
+        paused: The rest of the search that has paused.
     """
 
     protocol: Protocol
@@ -131,6 +133,8 @@ class Attempts:
     reduced: Proof | None = None
     blamed: str | None = None
     has_stalled: bool = False
+    should_pause: Callable[[], bool] = lambda: False
+    paused: Iterator[None] | None = None
 
     @property
     def is_finished(self) -> bool:

@@ -21,12 +21,10 @@ class Observer:
     Attributes:
         on_proof: Receives a proof whenever a size has been solved. It may lack sizes and groups of properties.
         on_search: Receives, when a search starts, a function that returns the clauses that it has found by then.
-        on_side_search: Receives whether the search without templates is running or waiting for a core.
     """
 
     on_proof: Callable[[Proof], None] = _discard
     on_search: Callable[[Callable[[], FoundClauses]], None] = _discard
-    on_side_search: Callable[[bool], None] = _discard
 
     def convert(self, to_outer: Callable[[Proof], Proof | None]) -> Observer:
         """Return the observer for a part of the work. `to_outer` returns what its proof shows about the whole."""
@@ -39,4 +37,4 @@ class Observer:
 
     def without_clauses(self) -> Observer:
         """Return the observer for a rewritten spec, whose clauses do not fit the original."""
-        return Observer(self.on_proof, on_side_search=self.on_side_search)
+        return Observer(self.on_proof)

@@ -8,6 +8,7 @@ clauses are the last resort, except for leases: templates do not compare clocks,
 from __future__ import annotations
 
 import math
+from collections.abc import Generator, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from enum import Enum, auto
@@ -35,7 +36,13 @@ from oneleader.modelcheck.proof.search.inference.relational.frame_clauses import
 from oneleader.modelcheck.proof.search.inference.relational.lease_backers import add_backers
 from oneleader.modelcheck.proof.search.inference.relational.lease_timers import list_timer_pairs
 from oneleader.modelcheck.proof.search.inference.sampled_states import sample_initial_models, sample_reachable_states
-from oneleader.modelcheck.proof.search.inference.search import SAMPLED_SIZES, Invariant, InvariantSearch, SourceFactory
+from oneleader.modelcheck.proof.search.inference.search import (
+    SAMPLED_SIZES,
+    Invariant,
+    InvariantSearch,
+    PausedError,
+    SourceFactory,
+)
 from oneleader.modelcheck.proof.search.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.search.inference.templates.template_clauses import TemplateClauses
 from oneleader.modelcheck.proof.search.inferred_clauses import (
@@ -106,9 +113,15 @@ class Search:
         return self.kind is SearchKind.LONG_TEMPLATES
 
     def attempt(self, attempts: Attempts, run: RunContext) -> Proof | Reason:
-        """Return a proof that no other invariant could improve on. Any other proof is recorded in `attempts`."""
+        """Return a proof that no other invariant could improve on. Any other proof is recorded in `attempts`.
+
+        If the search has to pause, the next call continues it under the limits of the first.
+        """
+        steps, attempts.paused = attempts.paused or self._propose_invariants(attempts, run), None
         try:
-            self._propose_invariants(attempts, run)
+            for _ in steps:
+                attempts.paused = steps
+                return Reason.INCONCLUSIVE
         except UnprovableError as error:
             attempts.report_limit(f"the search for an invariant{self.description} does not support {error.reason}", run)
         return attempts.best if attempts.best is not None and attempts.is_finished else Reason.INCONCLUSIVE
@@ -119,8 +132,8 @@ class Search:
         has_long_clauses = self.kind is SearchKind.LONG_TEMPLATES
         return partial(TemplateClauses, has_long_clauses=has_long_clauses, tolerates_loss=self.is_for_any_network)
 
-    def _propose_invariants(self, attempts: Attempts, run: RunContext) -> None:
-        """Propose invariants to `attempts`, and repair those that fail at larger sizes.
+    def _propose_invariants(self, attempts: Attempts, run: RunContext) -> Iterator[None]:
+        """Propose invariants to `attempts`, and repair those that fail at larger sizes. Yield in order to pause.
 
         Raises:
             UnprovableError: The search does not support the spec.
@@ -153,7 +166,7 @@ class Search:
         attempts.options.observer.on_search(read_clauses)
         is_plain = replace(self, patience=math.inf) == Search(SearchKind.SHORT_TEMPLATES, attempts.assumptions)
         try:
-            invariant = search.find_invariant(self.patience)
+            invariant = yield from _find_in_turns(search, self.patience, attempts)
         except StalledError:
             if is_plain:
                 attempts.has_stalled = True
@@ -176,7 +189,18 @@ class Search:
                 if repair is None or repair in repairs or len(repairs) == MAX_REPAIRS:
                     return
                 repairs.add(repair)
+                if attempts.should_pause():
+                    yield
                 invariant = search.repair_invariant(invariant, *repair)
+
+
+def _find_in_turns(
+    search: InvariantSearch, patience: float, attempts: Attempts
+) -> Generator[None, None, Invariant | None]:
+    while True:
+        with suppress(PausedError):
+            return search.find_invariant(patience, attempts.should_pause)
+        yield
 
 
 def _propose_known_clauses(attempts: Attempts, found: FoundClauses) -> ProposedInvariant:

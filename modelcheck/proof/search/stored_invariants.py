@@ -17,13 +17,16 @@ from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
-TEMPLATES = ("production", "raft", "prevote", "production_register")
+ELECTIONS = ("production", "raft", "prevote")
+TEMPLATES = (*ELECTIONS, "production_register")
 """The specs that users copy and edit. Their invariants are also tried for a spec with another name."""
 
 
-def list_stored_invariants(protocol: Protocol) -> Iterator[tuple[str, tuple[ClauseDeclaration, ...]]]:
+def list_stored_invariants(
+    protocol: Protocol, among: tuple[str, ...] = TEMPLATES
+) -> Iterator[tuple[str, tuple[ClauseDeclaration, ...]]]:
     """Yield each stored invariant that is well-typed for a spec, or else one that nearly is, with its spec's name."""
-    names = sorted(TEMPLATES, key=lambda template: template != protocol.name)
+    names = sorted(among, key=lambda template: template != protocol.name)
     texts = {name: _locate(name).read_text(encoding="utf-8") for name in names}
     names = [name for name in names if has_enough_messages(protocol, texts[name])]
     yield from ((name, clauses) for name in names if (clauses := parse_clauses(protocol, texts[name])))

@@ -4,6 +4,7 @@ import math
 
 import pytest
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.proof import side_search
 
 
@@ -11,7 +12,7 @@ from oneleader.modelcheck.proof import side_search
 def _start_side_search_only_after_a_failure():
     """Keep the speed of the machine from deciding which search finds an invariant."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(side_search, "START_AFTER_SECONDS", math.inf)
+        patch.setattr(budgets, "FIRST_TURN_SECONDS", math.inf)
         yield
 
 

@@ -11,7 +11,6 @@ import time
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
-from threading import Event
 from types import SimpleNamespace
 
 import pytest
@@ -19,7 +18,8 @@ import pytest
 from oneleader import api
 from oneleader.api import proving
 from oneleader.cli.proving import prove as command
-from oneleader.modelcheck.base.jobs import Mailbox, has_free_core
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.jobs import Mailbox
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof import diagnosis, handover, induction
@@ -72,8 +72,9 @@ def _skip_slow_work(monkeypatch, tmp_path, without_learned_clauses):
     monkeypatch.setattr(explanations, "EXPLANATIONS", explanations.EXPLANATIONS[-1:])
     monkeypatch.setattr(diagnosis, "CLAUSE_SECONDS", 3600.0)
     monkeypatch.setattr(handover, "INLINE_TIME_SHARE", 10.0)
-    for name in ("EXAMINATION", "EXAMINE_AFTER", "SHOW_AFTER", "EXAMINE_AFTER_FAILURE", "SHOW_AFTER_FAILURE"):
+    for name in ("EXAMINATION", "SHOW_AFTER", "SHOW_AFTER_FAILURE"):
         monkeypatch.setattr(handover, f"{name}_SECONDS", math.inf)
+    monkeypatch.setattr(budgets, "QUICK_FAILURE_SECONDS", math.inf)
 
 
 def run_prove(tmp_path, text, *options):
@@ -85,13 +86,16 @@ def parse_clauses(protocol, text):
     return FoundClauses(clause_fitting.parse_clauses(protocol, text), protocol.network)
 
 
-def replace_search(monkeypatch, text, work):
-    """Make the only search for this spec find `ORDERED` if that fits, and then call `work`."""
+def replace_search(monkeypatch, text, work, *, pauses=False):
+    """Make the only search for this spec find `ORDERED` if that fits, and then call `work`, perhaps after a pause."""
     plan_searches = induction.plan_searches
 
     def attempt(attempts, run):
         attempts.options.observer.on_search(lambda: parse_clauses(attempts.protocol, ORDERED))
-        work(run)
+        if pauses and attempts.paused is None:
+            attempts.paused, attempts.blamed = iter(()), "small"
+        else:
+            work(run)
         return Reason.INCONCLUSIVE
 
     search = SimpleNamespace(is_slow=False, description="", attempt=attempt)
@@ -121,11 +125,11 @@ def interrupt_after_examination(monkeypatch, text):
             time.sleep(0.01)
         interrupt()
 
-    monkeypatch.setattr(handover, "EXAMINE_AFTER_SECONDS", 0.0)
+    monkeypatch.setattr(budgets, "SECOND_TURN_SECONDS", 0.0)
     monkeypatch.setattr(handover.Handover, "stop_examining", show_at_once)
     show = command.print_interim
     monkeypatch.setattr(command, "print_interim", lambda *arguments: ended.append(show(*arguments)))
-    replace_search(monkeypatch, text, work)
+    replace_search(monkeypatch, text, work, pauses=True)
 
 
 def record_announcements(monkeypatch):
@@ -310,28 +314,20 @@ def test_mailbox_withholds_a_result_that_is_partly_written():
         assert (list(mailbox.take()), list(mailbox.take())) == (["first"], [])
 
 
-def test_examination_gives_its_core_to_the_search_without_templates(monkeypatch):
-    monkeypatch.setattr(handover, "EXAMINE_AFTER_SECONDS", 0.0)
-    monkeypatch.setattr(handover, "POLL_SECONDS", 0.0)
-    findings, run = Findings(api.parse(STAGES), ProofOptions((2,)), lambda _: None), RunContext(jobs=2)
-    with closing(handover.Handover(findings, lambda *_: Event().wait(), lambda: None, 600.0, run)) as schedule:
-        for is_wanted in (False, True, False):
-            findings.observer.on_side_search(is_wanted)
-            schedule.watch(run).check()
-            assert has_free_core(run) == is_wanted
-
-
-def test_proof_is_not_examined_while_a_stored_invariant_is_tried(monkeypatch, tmp_path):
+def test_polling_starts_no_examination(monkeypatch):
+    monkeypatch.setattr(handover, "SHOW_AFTER_SECONDS", 0.0)
     events = []
+    findings, run = Findings(api.parse(STAGES), ProofOptions((2,)), lambda _: None), RunContext(jobs=1)
+    schedule = handover.Handover(findings, lambda *_: events.append("examined"), lambda: events.append("shown"), 1, run)
+    schedule.watch(run).check()
+    schedule.examine(run)
+    assert events == ["shown", "examined"]
 
-    def try_stored(_, run):
-        run.check()
-        events.append("stored")
 
-    monkeypatch.setattr(handover, "EXAMINE_AFTER_SECONDS", 0.0)
-    monkeypatch.setattr(handover, "POLL_SECONDS", 0.0)
-    monkeypatch.setattr(driver.StoredAttempt, "finish", try_stored)
+@pytest.mark.parametrize(("seconds", "expected"), [(0.0, ["examined"]), (math.inf, [])])
+def test_only_a_slow_failure_is_examined(seconds, expected, monkeypatch, tmp_path):
+    events = []
+    monkeypatch.setattr(budgets, "QUICK_FAILURE_SECONDS", seconds)
     monkeypatch.setattr(driver, "_examine", lambda *_: events.append("examined"))
-    replace_search(monkeypatch, RELAY, lambda run: interrupt(run.check()))
-    run_prove(tmp_path, RELAY, "--jobs", "1")
-    assert events == ["stored", "examined"]
+    replace_search(monkeypatch, RELAY, lambda _: None)
+    assert (run_prove(tmp_path, RELAY, "--sizes", "1", "--jobs", "1").returncode, events) == (3, expected)

@@ -70,7 +70,7 @@ def wait_until_stopped(run):
 
 def test_bug_with_one_more_node_ends_the_proof_beside_it(monkeypatch):
     monkeypatch.setattr(larger_checks, "can_fork", lambda _: True)
-    monkeypatch.setattr(prove, "prove", lambda _spec, _options, run, _refute: wait_until_stopped(run))
+    monkeypatch.setattr(prove, "prove", lambda _spec, _options, run, *_: wait_until_stopped(run))
     result = api.prove(api.parse(FLAGS), jobs=1)
     assert (result.answer, len(result.counterexample)) == ("violated", 3)
 

@@ -76,7 +76,7 @@ def test_search_time_stops_a_search(monkeypatch):
 
 
 def test_search_time_stops_the_proof_of_a_relational_invariant(monkeypatch):
-    search = SimpleNamespace(find_invariant=lambda _: Invariant((), {}))
+    search = SimpleNamespace(find_invariant=lambda *_: Invariant((), {}))
     monkeypatch.setattr(searches, "InvariantSearch", lambda *_: search)
     monkeypatch.setattr(attempts, "discharge", lambda *arguments, **_: arguments[-1].wait(Future()))
     proof = prove(load(list_builtin_specs()["raft"])[0], ProofOptions((3,), search_seconds=2.0))

@@ -100,6 +100,10 @@ class BackwardSearch:
     _progress: tuple[int, int] = (0, 0)
     _progressed_at: float = 0.0
 
+    def set_patience(self, seconds: float) -> None:
+        """Set `patience`, which counts from now."""
+        self.patience, self._progressed_at = seconds, time.process_time()
+
     def make_checkpoint(self) -> Checkpoint:
         used = {aim: dict(places) for aim, places in self.used.items()}
         counts = (self.states, self.numbered)

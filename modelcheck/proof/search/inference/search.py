@@ -41,6 +41,10 @@ SourceFactory = Callable[[Mapping[int, Setting], frozenset[str], bool, RunContex
 """Creates a source from the settings, the singleton kinds, whether clauses may mention past leaders, and a run."""
 
 
+class PausedError(Exception):
+    """The search has stopped between two goals, and can be continued."""
+
+
 @immutable
 class Invariant:
     """An inferred invariant. `needs` maps a step name and a part or goal to the `parts` that suffice to prove it."""
@@ -105,7 +109,8 @@ class InvariantSearch:
             run.cache.digest((name, settings, singletons, tried)),
             (*source.templates, *tried, *self._summaries),
         )
-        self._stages: list[_Stage] = []
+        self._stages = [_Stage(size) for size in source.sizes if size in settings]
+        self._finished_count = 0
         self.unproved: str | None = None
         """The property on which the search has failed."""
 
@@ -114,16 +119,20 @@ class InvariantSearch:
         """A property that is false in a sampled state."""
         return self._backward.source.violated
 
-    def find_invariant(self, patience: float = math.inf) -> Invariant | None:
+    def find_invariant(
+        self, patience: float = math.inf, should_pause: Callable[[], bool] = lambda: False
+    ) -> Invariant | None:
         """Return an invariant that is inductive in the small worlds, or None if some property could not be proved.
 
-        Raises StalledError after `patience` CPU seconds without a new inductive clause.
+        Raises:
+            StalledError: It has spent `patience` CPU seconds without a new inductive clause.
+            PausedError: `should_pause` has returned true. The next call continues the search.
         """
         if self.violated is not None:
             return None
-        self._backward.patience = patience
-        found = self._search(list(map(_Stage, self._backward.source.sizes)), drops_redundant=not self._is_consensus)
-        self._backward.patience = math.inf
+        self._backward.set_patience(patience)
+        found = self._search([], should_pause, drops_redundant=not self._is_consensus)
+        self._backward.set_patience(math.inf)
         return found
 
     def repair_invariant(self, invariant: Invariant, size: int, failed: Collection[ProofGoal]) -> Invariant | None:
@@ -155,13 +164,17 @@ class InvariantSearch:
         """Return the clauses that are inductive by now. This may be called at any time, and does not search."""
         return _eliminate_backers(Invariant(tuple(self._backward.list_inductive_parts()), {}))
 
-    def _search(self, stages: Sequence[_Stage], *, drops_redundant: bool) -> Invariant | None:
+    def _search(
+        self, stages: Sequence[_Stage], should_pause: Callable[[], bool] = lambda: False, *, drops_redundant: bool
+    ) -> Invariant | None:
         self._stages += [stage for stage in stages if stage.size in self._settings]
         entry = CacheEntry[Checkpoint](self._run.cache, (self._cache_key, "so far"), self._shared)
 
         def run_remaining_stages() -> Invariant | None:
-            if not all(self._run_stage(stage, entry) for stage in self._stages[len(self._backward.worlds) :]):
-                return None
+            for stage in self._stages[self._finished_count :]:
+                if not self._run_stage(stage, entry, should_pause):
+                    return None
+                self._finished_count += 1
             if drops_redundant:
                 self._backward.drop_redundant_parts()
                 self._simplify_own_properties()
@@ -188,17 +201,24 @@ class InvariantSearch:
             stage.exempt,
         )
 
-    def _run_stage(self, stage: _Stage, entry: CacheEntry[Checkpoint]) -> bool:
+    def _run_stage(self, stage: _Stage, entry: CacheEntry[Checkpoint], should_pause: Callable[[], bool]) -> bool:
         """Add a world and prove the goals in it, unless a checkpoint is past it. Return whether all were proved."""
         backward = self._backward
-        self._add_world(stage)
-        for checkpoint in entry.found:
-            if len(backward.worlds) < len(checkpoint.exempt):
-                return True
-            if len(backward.worlds) == len(checkpoint.exempt):
-                backward.restore_checkpoint(checkpoint)
-        with entry.save_periodically(backward.make_checkpoint) as reached:
-            unproved = backward.prove_goals(reached)
+        if len(backward.worlds) == self._finished_count:  # After a pause, it has its world already.
+            self._add_world(stage)
+            for checkpoint in entry.found:
+                if len(backward.worlds) < len(checkpoint.exempt):
+                    return True
+                if len(backward.worlds) == len(checkpoint.exempt):
+                    backward.restore_checkpoint(checkpoint)
+        with entry.save_periodically(backward.make_checkpoint) as save:
+
+            def reach_goal() -> None:
+                save()
+                if should_pause():
+                    raise PausedError
+
+            unproved = backward.prove_goals(reach_goal)
         if unproved is not None:
             self.unproved = unproved.name
             self._run.report(f"this search found no clauses that preserve {unproved.name}")
