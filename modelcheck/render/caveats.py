@@ -102,9 +102,7 @@ def list_conditions(explorations: Sequence[Exploration]) -> Iterator[Fact]:
             elif need.is_certain:
                 yield Fact(f"{short}. {describe_risk(need, has_deadline=name in deadlines).capitalize()}.", short)
             else:
-                without = "such a call" if need.inputs and not need.has_old_messages else "them"
-                long = f"{name} {verb} if {need.describe_aids()}. Whether it {verb} without {without} is unknown."
-                yield Fact(long, short)
+                yield Fact(short)
     yield from (Fact(f"{name} {phrase}") for name, phrase in list_other_stalls(explorations).items())
     for name in list_partial_stays(explorations):
         short = f"{name} holds {NO_EARLIER_INPUT}"
@@ -136,6 +134,10 @@ def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -
         short = f"proof-only invariants with {' and with '.join(merge_sizes(reasons))}"
         yield Fact(f"proof-only invariants with {sizes}: {reason}", short)
     yield from _list_open_properties(verdicts, columns)
+    leader = verdicts[0].protocol.leader
+    if leader and leader.confirmed_by and all(verdict.answer is Answer.HOLDS for verdict in verdicts):
+        short = "one leader at a time (see `prove`)"
+        yield Fact("one leader at a time, which `oneleader prove` decides for generated nodes", short)
     if not any(exploration.answer is Answer.VIOLATED for exploration in explorations):
         yield from list_untested(explorations)
     if any(

@@ -77,7 +77,7 @@ def test_check_prints_one_column_per_model_and_the_verdict_last(counter: Path) -
     ]
     assert "Assumptions:  network: " in result.stdout
     assert unwrap(result.stdout).endswith(
-        "Not covered: other cluster sizes runs that exceed the bounds counter: holds within bounds"
+        "Not covered: other cluster sizes runs that exceed the bounds counter: holds within bounds for 1 and 2 nodes"
     )
 
 

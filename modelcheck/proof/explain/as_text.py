@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.analysis.number_bounds import list_inferred_bounds
-from oneleader.modelcheck.proof.explain.caveats import list_assumptions, list_gaps
+from oneleader.modelcheck.proof.explain.caveats import list_assumptions, list_gaps, warn_of_unproved_exclusion
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.explain.findings import Announcement, list_proved_names
 from oneleader.modelcheck.proof.explain.lease_advice import describe_lease_templates, iter_clock_advice, lacks_invariant
@@ -39,6 +39,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import
 from oneleader.modelcheck.proof.trusted.scope import describe_sizes
 from oneleader.modelcheck.proof.trusted.solvers import UNDECIDED, UNSAT
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, format_fault_kinds
+from oneleader.modelcheck.render.durations import warn_of_durations
 from oneleader.modelcheck.render.facts import Summary, format_briefly, format_in_full
 from oneleader.modelcheck.render.labels import (
     describe_property,
@@ -47,6 +48,7 @@ from oneleader.modelcheck.render.labels import (
     summarize_properties,
 )
 from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, format_table
+from oneleader.modelcheck.render.overlap import format_warnings
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.analysis.time_assumptions import suggest_smaller_tick
@@ -86,7 +88,7 @@ def describe_proof(
     yield from format_in_full("Assumptions", list_assumptions(proof, failure), width)
     yield from format_section("Timers", describe_timers(proof.original), width)
     yield from format_in_full("Not covered", list_gaps(proof, failure), width)
-    yield from format_section("Warning", (warning.strip() for warning in warnings), width)
+    yield from format_warnings(map(str.strip, warnings), warn_of_unproved_exclusion(proof, failure), width)
     yield from format_section("Method", _describe_method(proof, seconds, verbose) if has_proof else (), width)
     yield from _explain_answer(proof, failure, found_count, (), width)
 
@@ -106,7 +108,7 @@ def summarize_proof(
         *format_section("At run time", guarantees, width),
         *format_briefly("Assumptions", list_assumptions(proof, failure), width),
         *format_briefly("Not covered", list_gaps(proof, failure), width),
-        *format_section("Warning", (warning.strip() for warning in warnings), width),
+        *format_warnings(map(str.strip, warnings), warn_of_unproved_exclusion(proof, failure), width),
     )
     is_proved = proof.proved and (failure is None or not failure.is_real)
     advice = [f"For a design review, run `oneleader report {spec}`. For details, pass -v."] if is_proved else []
@@ -122,6 +124,8 @@ def _explain_answer(
     proof: Proof, failure: ProofFailure | None, found_count: int, advice: Sequence[str], width: int
 ) -> Iterator[str]:
     """Yield why the proof has failed, the next steps and the verdict."""
+    if failure is not None and failure.is_real:
+        yield from format_section("Warning", warn_of_durations(failure.trace), width)
     if _has_proof(proof, failure):
         problems = _list_problems(proof, None if failure is not None and failure.is_real else failure)
         yield from format_section("Problem", problems, width)
@@ -130,7 +134,8 @@ def _explain_answer(
             yield from _describe_suggestion(proof.original, failure.suggestion, width)
         yield from describe_lease_templates(proof, width)
     else:
-        yield from format_section("Quorums", (f"{size.description}: {size.refused}" for size in proof.sizes), width)
+        refusals = (f"{size.description}: {size.refused}" for size in proof.sizes if size.refused)
+        yield from format_section("Quorums", refusals, width)
         if failure is not None and failure.trace is not None:
             model = failure.trace.model
             yield from format_section("Next step", suggest_smaller_tick(model.protocol, model.faults), width)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 from typing import assert_never
 
@@ -21,9 +22,14 @@ from oneleader.modelcheck.proof.trusted.runtime_models import claims
 from oneleader.modelcheck.render.environment import state_faults, state_timing
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.labels import describe_property, list_property_names, summarize_properties
+from oneleader.modelcheck.render.overlap import OverlapWarning, warn_of_overlap
 from oneleader.modelcheck.render.report import describe_network, time_to_json
+from oneleader.modelcheck.replay.event_models import DEFAULT_BOUND, list_initial_numbers
+from oneleader.modelcheck.search.models import build_models
+from oneleader.modelcheck.search.options import Options
 from oneleader.spec.analysis.constants import describe_assumptions
-from oneleader.spec.protocol import OnInput, PropertyKind, Protocol
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.protocol import Bound, Check, OnInput, PropertyKind, Protocol, Row
 
 
 def list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[Fact]:
@@ -88,6 +94,23 @@ def list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[Fact]:
         short = f"{summarize_properties(spec, others)} (use `oneleader check`)"
         yield Fact(NEEDS_CHECK, short)
         yield from (Fact(f"  {describe_property(spec, name)}", short) for name in others)
+
+
+def warn_of_unproved_exclusion(proof: Proof, failure: ProofFailure | None) -> OverlapWarning | None:
+    """Return the warning about two leaders at once, from the first check that has two candidates."""
+    spec = proof.original
+    leader = spec.leader
+    if leader is None or leader.confirmed_by or proof.was_interrupted or (failure is not None and failure.is_real):
+        return None
+    sizes = tuple(3 if kind.name == leader.kind else 1 for kind in spec.kinds)
+    bounds = tuple(Bound(*place, initial + DEFAULT_BOUND) for place, initial in list_initial_numbers(spec).items())
+    options = Options(network=proof.claimed_network, faults=proof.faults)
+    for check in (*spec.checks, Check("default", (Row((sizes,), bounds, None),))):
+        with suppress(SpecError):
+            models = build_models(spec, check, options, merges_orders=True)
+            if any(model.size(leader.kind) > 1 for model in models):
+                return warn_of_overlap(spec, models)
+    return None
 
 
 def _explain_recovery_gap(proof: Proof, gap: RecoveryGap) -> str:

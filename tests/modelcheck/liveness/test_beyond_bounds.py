@@ -239,7 +239,7 @@ def test_summary_names_the_bound_that_reaches_the_goal() -> None:
     assert "3. node1: action more (count 2 -> 3) the next step" in summary
     assert "the next step (node1: action more) would exceed the bound count <= 3" in summary
     assert "the goal of high is reachable with `count <= 6`" in summary
-    assert summarize(text, "1 node, count <= 6").endswith("holds within bounds")
+    assert summarize(text, "1 node, count <= 6").endswith("holds within bounds for 1 node")
 
 
 def test_summary_does_not_advise_a_higher_bound_that_would_be_reached_too() -> None:
@@ -259,7 +259,7 @@ def test_summary_reports_unknown_leads_to_once_for_all_given_values() -> None:
     assert "worker1 can exceed any bound" in summary and "--within" not in summary
     assert "`recovers finishes: exists b in boss: b.done` is easier to decide, but weaker" in summary
     advised = edit_spec(RUNAWAY, ("leads_to finishes: true ~>", "recovers finishes:"))
-    assert summarize(advised).endswith("holds within bounds")
+    assert summarize(advised).endswith("holds within bounds for 1 worker, 1 boss")
 
 
 def test_summary_explains_unbounded_gap_between_terms() -> None:

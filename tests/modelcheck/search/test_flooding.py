@@ -90,6 +90,7 @@ def test_verdict_names_the_method_and_has_real_witnesses(check):
 
 def test_summary_matches_golden(run, default_walks):
     assert_golden(ROOT / "tests/cli/golden/check_flooded.txt", run(GREETINGS).stdout)
+    assert "safety by flooding for 3 nodes" in run(GREETINGS, "--verbose").stdout
 
 
 @pytest.mark.parametrize("options", [("--without", "flooding"), ("--reduce-after", "1"), ("--memory", "64M")])

@@ -140,3 +140,4 @@ def test_verdict_names_method_unless_disabled(monkeypatch, tmp_path):
         (result,) = json.loads(check("--json", *options))["explorations"][0]["future"]
         assert (result["holds"], result.get("method")) == (True, method)
     assert_golden(ROOT / "tests/cli/golden/check_abstract_stays.txt", check())
+    assert "`stays` by clock abstraction for 4 nodes" in check("--verbose")

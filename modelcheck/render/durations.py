@@ -1,0 +1,27 @@
+"""Say that a counterexample contradicts the durations that its spec declares."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from oneleader.modelcheck.traces.durations import Clock, find_contradiction
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.formatting.show import show_duration
+
+
+def warn_of_durations(trace: Trace | None) -> Iterator[str]:
+    """Yield a warning if a counterexample cannot happen while all timers are punctual."""
+    if trace is None or trace.violation is None or trace.violation.is_stall:
+        return
+    if (found := find_contradiction(trace)) is not None:
+        yield (
+            f"This run contradicts the declared durations: {_describe_timer(found.early)} fires in step {found.step}, "
+            f"but {_describe_timer(found.overdue)} would have fired first. A pause or a slow clock can still cause "
+            "that. To check only the runs that keep to the durations, add `timed:` to the spec."
+        )
+
+
+def _describe_timer(clock: Clock) -> str:
+    name, timer = clock
+    durations = " to ".join(dict.fromkeys(map(show_duration, (timer.low, timer.high))))
+    return f"`{timer.name}` of {name} ({durations})"

@@ -1,0 +1,81 @@
+"""Warn that nothing forbids two leaders at once, and write the property that would."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, count
+
+from oneleader.modelcheck.render.layout import LABEL_COLUMNS, format_section
+from oneleader.modelcheck.search.overlap import Overlap, find_overlap
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec import protocol as ir
+from oneleader.spec.formatting.show import show
+from oneleader.spec.immutable import immutable
+from oneleader.spec.traversal import find_nodes, find_reads, substitute_self
+from oneleader.spec.types import ProcessType
+
+PROPERTY_NAME = "one_at_a_time"
+
+
+@immutable
+class OverlapWarning:
+    """A sentence, and the declaration that it asks the user to add."""
+
+    text: str
+    declaration: str
+
+
+def warn_of_overlap(protocol: ir.Protocol, models: Sequence[Model]) -> OverlapWarning | None:
+    """Return the warning for a spec without a violation. With `confirmed by`, the runtime prevents two leaders."""
+    leader = protocol.leader
+    if leader is None or leader.confirmed_by is not None or (overlap := find_overlap(models)) is None:
+        return None
+    if overlap is Overlap.POSSIBLE:
+        text = f"Two {leader.kind}s can lead at once, and no property forbids it."
+    else:
+        text = f"No property forbids two {leader.kind}s to lead at once, and it is not determined whether they can."
+    if any(kind.timers for kind in protocol.kinds) and all(model.protocol.clocks is None for model in models):
+        text += " Without `timed:`, the durations of timers are ignored."
+    return OverlapWarning(f"{text} To check for one leader at a time, add:", format_exclusion(protocol, leader))
+
+
+def format_warnings(others: Iterable[str], overlap: OverlapWarning | None, width: int) -> Iterator[str]:
+    """Format the section of warnings. The declaration stays on one line, so that it can be copied."""
+    yield from format_section("Warning", [*others, *([overlap.text] if overlap else [])], width)
+    if overlap is not None:
+        yield " " * LABEL_COLUMNS + overlap.declaration
+
+
+def format_exclusion(protocol: ir.Protocol, leader: ir.Leader) -> str:
+    """Return a `safety` declaration that at most one process leads, with names that the spec does not use."""
+    taken = {
+        *(variable.name for kind in protocol.kinds for variable in kind.variables),
+        *(timer.name for kind in protocol.kinds for timer in kind.timers),
+        *(value for enumeration in protocol.types for value in enumeration.values),
+        *(kind.name for kind in protocol.kinds),
+        *(claim.name for claim in protocol.properties),
+        *(definition.name for definition in protocol.definitions),
+        *(local.name for local in find_nodes(leader.condition, ir.Local)),
+    }
+
+    def choose_name(stem: str) -> str:
+        return next(name for name in chain([stem], (f"{stem}_{n}" for n in count(2))) if name not in taken)
+
+    first, second = (ir.Local(-1 - i, choose_name(stem), ProcessType(leader.kind)) for i, stem in enumerate("ab"))
+    kind = protocol.kind(leader.kind)
+    reads = find_reads(protocol, leader.condition)
+    # A crash resets the other variables, which usually ends the leadership.
+    survives_crash = all(item.durable or item.given for item in kind.variables if (kind.name, item.name) in reads)
+    may_be_down = survives_crash and any(fault.kind is ir.FaultKind.CRASH for fault in protocol.faults)
+    conjuncts: list[ir.Expression] = [
+        conjunct
+        for process in (first, second)
+        for conjunct in (*([ir.IsUp(process)] if may_be_down else []), substitute_self(leader.condition, process))
+    ]
+    premise = " and ".join(f"({show(item)})" if _needs_parentheses(item) else show(item) for item in conjuncts)
+    binder = f"forall {first.name}, {second.name} in {leader.kind}"
+    return f"safety {choose_name(PROPERTY_NAME)}: {binder}: {premise} implies {first.name} == {second.name}"
+
+
+def _needs_parentheses(conjunct: ir.Expression) -> bool:
+    return not show(ir.Logical(ir.Connective.AND, conjunct, conjunct)).startswith(show(conjunct))

@@ -1,0 +1,110 @@
+"""Find the first step at which a run of an untimed spec contradicts the declared durations of its timers.
+
+The steps may happen at any times that keep their order. What is known about the ages of the armed timers is then a
+zone, as in the analysis of timed automata, and the run is possible in real time until that zone becomes empty.
+"""
+
+from __future__ import annotations
+
+import math
+from itertools import chain, product
+
+from oneleader.modelcheck.semantics.model import Model, Name, State, Step, StepKind
+from oneleader.modelcheck.semantics.reference import attempt_step, process_state
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import FaultKind, Timer
+
+Clock = tuple[Name, Timer]
+STARTS = (StepKind.RESTART, StepKind.DISK_LOSS, StepKind.RECOVER)
+
+
+@immutable
+class Contradiction:
+    """The timer `early` fires in step number `step`, although the timer `overdue` would have fired before."""
+
+    step: int
+    early: Clock
+    overdue: Clock
+
+
+def find_contradiction(trace: Trace) -> Contradiction | None:
+    """Return None if the run fits the durations, or if the spec models time or has a fault that delays timers."""
+    model = trace.model
+    if model.protocol.clocks is not None or not trace.is_initial:
+        return None
+    if any(fault.kind in (FaultKind.PAUSE, FaultKind.DRIFT) and fault.up_to != 0 for fault in model.faults):
+        return None
+    zone = _Zone()
+    for process in chain(*model.names):
+        for timer in _list_armed(model, trace.start, process):
+            zone.reset((process, timer))
+    for number, (before, successor) in enumerate(zip(trace.states, trace.steps, strict=False), 1):
+        step, name = successor.step, successor.step.process
+        zone.let_time_pass()
+        if name is None:
+            continue
+        if step.kind is StepKind.TIMEOUT:
+            fired = name, model.kinds[name.kind].timers[model.timer_index[name.kind, step.name]]
+            if (overdue := zone.wait_for(fired)) is not None:
+                return Contradiction(number, fired, overdue)
+        if successor.state is not None:
+            armed, reset = _list_armed(model, successor.state, name), _list_resets(model, before, step, name)
+            for timer in model.kinds[name.kind].timers:
+                if timer not in armed:
+                    zone.stop((name, timer))
+                elif timer in reset or step.kind in STARTS:
+                    zone.reset((name, timer))
+    return None
+
+
+def _list_armed(model: Model, state: State, name: Name) -> list[Timer]:
+    flags = process_state(model, state, name).armed
+    return [timer for timer, is_armed in zip(model.kinds[name.kind].timers, flags, strict=True) if is_armed]
+
+
+def _list_resets(model: Model, state: State, step: Step, name: Name) -> list[Timer]:
+    """Take the step again with the other timers disarmed. An untimed handler cannot tell the difference."""
+    timers, process = model.kinds[name.kind].timers, process_state(model, state, name)
+    disarmed = process._replace(armed=tuple(step.kind is StepKind.TIMEOUT and t.name == step.name for t in timers))
+    processes = tuple(
+        tuple(disarmed if other == name else process_state(model, state, other) for other in names)
+        for names in model.names
+    )
+    results = attempt_step(model, state._replace(processes=processes), step)
+    return [timer for result in results if result.state for timer in _list_armed(model, result.state, name)]
+
+
+class _Zone:
+    """The tightest upper bound on the difference between the ages of each two armed timers. None is always 0 old."""
+
+    def __init__(self) -> None:
+        self._clocks: list[Clock] = []
+        self._bounds: dict[tuple[Clock | None, Clock | None], float] = {(None, None): 0}
+
+    def stop(self, clock: Clock) -> None:
+        if clock in self._clocks:
+            self._clocks.remove(clock)
+
+    def reset(self, clock: Clock) -> None:
+        self.stop(clock)
+        for other in (None, *self._clocks):
+            self._bounds[clock, other] = self._bounds[None, other]
+            self._bounds[other, clock] = self._bounds[other, None]
+        self._bounds[clock, clock] = 0
+        self._clocks.append(clock)
+
+    def let_time_pass(self) -> None:
+        """Allow any delay after which no timer is overdue."""
+        for clock in self._clocks:
+            limits = (self._bounds[clock, other] + other[1].high for other in self._clocks)
+            self._bounds[clock, None] = min(limits, default=math.inf)
+
+    def wait_for(self, clock: Clock) -> Clock | None:
+        """Require that a timer has run for its duration. If that is impossible, return the timer that prevents it."""
+        bounds, duration = self._bounds, clock[1].low
+        if bounds[clock, None] < duration:
+            return min(self._clocks, key=lambda other: bounds[clock, other] + other[1].high)
+        for first, second in product((None, *self._clocks), repeat=2):
+            bounds[first, second] = min(bounds[first, second], bounds[first, None] - duration + bounds[clock, second])
+        return None

@@ -1,0 +1,80 @@
+"""The warning that nothing forbids two leaders at once."""
+
+from __future__ import annotations
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.render.overlap import format_exclusion, warn_of_overlap
+from oneleader.modelcheck.search.models import build_models
+from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.overlap import Overlap, find_overlap
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.protocol import Protocol
+from tests.modelcheck.render.lease_support import EXCLUSION, TAKEOVER
+
+pytestmark = pytest.mark.slow
+
+
+def list_models(protocol: Protocol, **options: object) -> list[Model]:
+    return build_models(protocol, protocol.checks[0], Options(**options), merges_orders=True)
+
+
+@pytest.mark.parametrize(
+    ("addition", "expected"),
+    [
+        ("", Overlap.POSSIBLE),
+        ("safety counted at worker: active implies epoch > 0", Overlap.POSSIBLE),
+        ("safety distinct: forall a, b in worker: a.active and b.active implies a.epoch != b.epoch or a == b",
+         Overlap.POSSIBLE),
+        (EXCLUSION, None),
+        ("safety few: size({w in worker if w.active}) <= 1", None),
+        ("safety owns: forall w in worker: w.active implies forall d in db: d.owner == w", None),
+        ("faults: restart\n" + EXCLUSION.replace("one_at_a_time", "calm without restart"), None),
+        ("timed: tick 1 s, delay 1 s", Overlap.NOT_DETERMINED),
+    ],
+    ids=["no property", "one process", "tokens", "pairs", "count", "owner", "without a fault", "timed"],
+)  # fmt: skip
+def test_overlap_is_reported_unless_a_property_forbids_it(addition: str, expected: Overlap | None) -> None:
+    assert find_overlap(list_models(api.parse(f"{TAKEOVER}{addition}\n"))) is expected
+
+
+def test_walks_find_an_overlap_in_a_timed_lease() -> None:
+    protocol = api.parse(TAKEOVER.replace("giveup: 10 s", "giveup: 60 s") + "timed: tick 1 s, delay 1 s\n")
+    assert find_overlap(list_models(protocol)) is Overlap.POSSIBLE
+    assert "timed:" not in warn_of_overlap(protocol, list_models(protocol)).text
+
+
+@pytest.mark.parametrize(("old", "new"), [("token epoch", "token 1"), ("2 workers", "1 worker")])
+def test_one_token_or_one_candidate_needs_no_warning(old: str, new: str) -> None:
+    assert find_overlap(list_models(api.parse(TAKEOVER.replace(old, new)))) is None
+
+
+def test_selected_properties_need_no_warning() -> None:
+    assert find_overlap(list_models(api.parse(TAKEOVER), only=frozenset({"one_leader_per_token"}))) is None
+
+
+@pytest.mark.parametrize("name", ["production", "raft", "lease", "kubernetes_lease", "ring"])
+def test_built_in_spec_with_one_leader_at_a_time_gets_no_warning(name: str) -> None:
+    protocol = api.load(name)
+    assert warn_of_overlap(protocol, list_models(protocol)) is None
+
+
+@pytest.mark.parametrize("name", ["witness", "viewstamped", "redis_sentinel"])
+def test_suggested_property_silences_the_warning(name: str) -> None:
+    protocol = api.load(name)
+    extended = api.parse(f"{protocol.source.text}\n{warn_of_overlap(protocol, list_models(protocol)).declaration}\n")
+    assert warn_of_overlap(extended, list_models(extended)) is None
+
+
+def test_suggested_property_avoids_used_names_and_skips_crashed_processes() -> None:
+    protocol = api.parse(
+        "protocol p\nprocess node:\n    durable a: bool = false\n    durable b: bool = false\nfaults: crash\n"
+        "action go:\n    a := true\n    b := true\nleader if a or b with token 1\nsafety one_at_a_time: a == b\n"
+    )
+    declaration = format_exclusion(protocol, protocol.leader)
+    assert declaration == (
+        "safety one_at_a_time_2: forall a_2, b_2 in node: "
+        "up(a_2) and (a_2.a or a_2.b) and up(b_2) and (b_2.a or b_2.b) implies a_2 == b_2"
+    )
+    assert len(api.parse(f"{protocol.source.text}{declaration}\n").properties) == 2
