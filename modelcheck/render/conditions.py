@@ -18,7 +18,7 @@ from oneleader.modelcheck.search.verdict import (
     list_stalls,
 )
 
-NO_EARLIER_INPUT = "assuming that the application has called no input"
+NO_EARLIER_INPUT = "if the application has called no input, otherwise not determined"
 FAILS_WITH_TIMERS = "fails in a test with real timers"
 
 

@@ -207,7 +207,7 @@ def _format_needs(result: RecoversResult | BoundedResponseResult) -> Iterator[st
             yield f"      but {need.describe()}: {describe_risk(need, has_deadline=result.claim.within is not None)}"
             yield from (f"        {number}. {step}" for number, step in enumerate(need.run, 1))
         else:
-            yield f"      {need.describe()}; whether it needs {'that' if need.inputs else 'them'} is unknown"
+            yield f"      {need.describe()}"
 
 
 def _format_down_processes(result: RecoversResult | BoundedResponseResult) -> Iterator[str]:
