@@ -1,4 +1,4 @@
-"""The programs and settings in the deployment guide."""
+"""The programs and settings in the deployment guides."""
 
 import asyncio
 import os
@@ -17,7 +17,11 @@ from tests.support.waiting import eventually_async
 
 pytestmark = pytest.mark.slow
 
-FILES = {block.option("file"): block.text for block in blocks(ROOT / "docs/how-to/deploy.md")}
+FILES = {
+    block.option("file"): block.text
+    for page in ("deploy.md", "deploy-to-kubernetes.md")
+    for block in blocks(ROOT / "docs/how-to" / page)
+}
 
 
 @pytest.mark.parametrize("program", ["service.py", "threaded.py"])

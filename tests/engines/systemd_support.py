@@ -15,7 +15,7 @@ COMMAND, CONFIG, STATE = f"/opt/{APP}/bin/{APP}", f"/etc/{APP}/node.toml", f"/va
 UNIT = f"/etc/systemd/system/{APP}.service"
 
 
-def quote_guide(text, page="deploy"):
+def quote_guide(text, page="deploy-to-hosts"):
     """Return the only block of a guide that contains `text`."""
     (block,) = (block.text for block in blocks(ROOT / f"docs/how-to/{page}.md") if text in block.text)
     return block
