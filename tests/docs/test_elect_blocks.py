@@ -1,6 +1,6 @@
 """Every ```elect block in the docs is parsed and checked; one that is a whole spec is explored as well.
 
-The words after `elect` say what a block is: nothing, a whole spec; `context`, the spec that the page's other blocks are
+The words after `elect` say what a block is: nothing, a whole spec; `context`, the spec that the other blocks are
 parts of; `items`, `statements`, `expressions` (of any type) and `conditions` (of properties), parts of it; `alone`,
 items that need no more than a `protocol` line; `wrong`, a spec with errors, which another test looks at; `file=NAME`, a
 file of the tutorial, which its commands check.
@@ -9,7 +9,6 @@ file of the tutorial, which its commands check.
 from __future__ import annotations
 
 import textwrap
-from pathlib import Path
 
 import pytest
 
@@ -20,7 +19,7 @@ from oneleader.spec.formatting.format import format_source
 from oneleader.spec.formatting.render import render
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
-from tests.docs.markdown import PAGES, Block, blocks_of
+from tests.docs.markdown import Block, blocks_of
 
 pytestmark = pytest.mark.slow
 
@@ -72,19 +71,19 @@ def whole(block: Block) -> str:
         case ("alone",):
             return f"protocol example\n\n{block.text}"
         case ("items",):
-            return f"{_context(block.page)}\n{block.text}"
+            return f"{_context()}\n{block.text}"
         case ("statements",):
-            return f"{_context(block.page)}\naction in_the_docs:\n{textwrap.indent(block.text, '    ')}"
+            return f"{_context()}\naction in_the_docs:\n{textwrap.indent(block.text, '    ')}"
         case ("expressions",):
             lines = [f"    let e{i} = {line}\n" for i, line in enumerate(block.text.splitlines())]
-            return f"{_context(block.page)}\naction in_the_docs:\n{''.join(lines)}"
+            return f"{_context()}\naction in_the_docs:\n{''.join(lines)}"
         case ("conditions",):
             lines = [f"safety c{i}: {line}\n" for i, line in enumerate(block.text.splitlines())]
-            return f"{_context(block.page)}\n{''.join(lines)}"
+            return f"{_context()}\n{''.join(lines)}"
         case other:
             raise AssertionError(f"what is a block of {other}?")
 
 
-def _context(page: Path) -> str:
-    (found,) = (block for block in blocks_of("elect", PAGES) if block.page == page and block.info[1:] == ("context",))
+def _context() -> str:
+    (found,) = (block for block in blocks_of("elect") if block.info[1:] == ("context",))
     return found.text

@@ -84,7 +84,7 @@ def test_sample_has_a_violation_that_depends_on(overlooked):
 
 
 def test_reference_lists_every_allowed_refusal():
-    section = (ROOT / "docs/reference/language.md").read_text().split("### What each command supports")[1]
+    section = (ROOT / "docs/reference/limits.md").read_text().split("## What each command supports")[1]
     rows = re.findall(r"(?m)^\| (.+) \| (.+) \|$", section.partition("\n#")[0])
     for _, command, construct, _ in REFUSALS:
         assert any(command in left and construct in right for left, right in rows), (command, construct)
