@@ -29,7 +29,7 @@ COMMAND = "python -m bench.register"
 SPEC = list_builtin_specs()["production_register"]
 CLIENTS = ROOT / "bench" / "register_clients"
 PAGE = RESULTS / "register.md"
-GUIDE = ROOT / "docs" / "how-to" / "choose-a-cluster-size.md"
+GUIDE = ROOT / "docs" / "explanation" / "performance.md"
 MAX_RATIO = 2.0
 """The goal for the median time of a write, as a multiple of etcd's."""
 
@@ -134,7 +134,7 @@ def shown(results: Results) -> str:
 
 
 def format_quorum_costs(results: Results) -> str:
-    """Format the table of the guide on cluster sizes."""
+    """Format the table of the manual's page on performance."""
     rows = [
         [str(row.nodes), str(row.nodes // 2 + 1)]
         + ["-" if latency is None else f"{latency.p50:.1f} ms" for latency in (row.register, row.etcd)]
