@@ -29,5 +29,5 @@ def test_pair_holds_and_needs_an_input_only_if_it_has_a_warning(pair):
     else:
         assert verdict["answer"] == "holds within bounds"
     needs = verdict.get("needs", {}).get("a_leader_is_followed", [])
-    inputs = {call.partition("(")[0] for need in needs for call in need["calls"]}
+    inputs = {name for need in needs for name in need["inputs"]}
     assert inputs == ({"stored"} if pair in WARNINGS else set())
