@@ -150,7 +150,7 @@ Timers = Annotated[
 Jobs = Annotated[
     int | None,
     Option(
-        "Use this many cores. The results do not depend on it.",
+        "Use this many cores. It can change the method, but not whether a property holds.",
         metavar="N",
         shown="all cores, if each has 400 MiB of free memory",
     ),
