@@ -34,6 +34,7 @@ struct graph {
     int symmetric, rebasing, leaving, levelling;
     int loses_messages; /* whether seeds start with an empty message set */
     uint8_t *is_withheld; /* by action: whether its steps are left out; may be null */
+    int needs_only_deliveries; /* whether the next expansion may leave out other steps; not for a graph with a tape */
     struct search *lister; /* expands one state at a time */
     _Atomic int cancel;
     double started;
@@ -257,10 +258,12 @@ static int steps_made(struct graph *g, const uint64_t *state)
         model_shifts = 0;
         w->source = state;
         w->bounds = g->cut_bounds = g->fails = 0;
+        model_only_delivers = g->needs_only_deliveries;
         if (state)
             model_expand(w, state);
         else
             model_initial(w);
+        model_only_delivers = 0; /* other searches share the library */
         worker_flush(w);
         if (s->listed_count <= s->listed_room)
             return 1;

@@ -22,7 +22,7 @@ struct model_code {
     /* The remaining entries are zero in a build that runs only safety searches. */
     uint32_t actions, tick;
     int subjects;
-    int *phase, *raised, *rebasing, *leaving, *levelling;
+    int *phase, *raised, *rebasing, *leaving, *levelling, *only_delivers;
     uint32_t *label, *shifts;
     int (*holds)(const uint64_t *state, uint32_t which, int64_t me);
     void (*silenced)(const uint64_t *state, uint64_t gone, int phase, uint64_t *out);

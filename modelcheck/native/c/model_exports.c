@@ -38,6 +38,7 @@ API const struct model_code *model_code_init(void)
         .rebasing = &model_rebasing,
         .leaving = &model_leaving,
         .levelling = &model_levelling,
+        .only_delivers = &model_only_delivers,
         .label = &model_label,
         .shifts = &model_shifts,
         .holds = model_holds,

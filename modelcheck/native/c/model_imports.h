@@ -41,6 +41,7 @@ void engine_flush(struct worker *w) { worker_flush(w); }
 #define model_rebasing (*active_code->rebasing)
 #define model_leaving (*active_code->leaving)
 #define model_levelling (*active_code->levelling)
+#define model_only_delivers (*active_code->only_delivers)
 #define model_label (*active_code->label)
 #define model_shifts (*active_code->shifts)
 #define model_holds active_code->holds

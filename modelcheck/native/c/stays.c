@@ -262,7 +262,9 @@ static void group_deliver(const struct group *group, uint32_t number, uint64_t e
     uint64_t source[MODEL_WORDS];
     copy_state(source, state_at(g, number));
     field_put(source, f->cells[link * f->capacity], entry / f->link_count);
+    g->needs_only_deliveries = 1; /* `group_expand` takes the other steps */
     expand_state(g, source, CALM);
+    g->needs_only_deliveries = 0;
     for (uint64_t i = 0; i < g->lister->listed_count && !g->status; i++)
         if (SORT(g->lister->listed_steps[i]) == SORT_DELIVER)
             group_add(group, listed_at(g, i), number, g->lister->listed_steps[i]);

@@ -60,7 +60,8 @@ def _emit_steps(context: EmitContext, timeouts: Timeouts, passing: Callable[[Emi
         if context.model.network.is_growing_set:
             parts.append(context.emit_acting_loop(index, "\n".join([*local_steps, *from_set(context, index, kind)])))
         else:
-            parts += [context.emit_process_loop(index, "\n".join(local_steps)), *from_links(context, index, kind)]
+            loop = context.emit_process_loop(index, "\n".join(local_steps))
+            parts += ["    if (!model_only_delivers)", loop, *from_links(context, index, kind)]
     return "\n".join([*parts, *emit_fault_steps(context), *passing(context)])
 
 
