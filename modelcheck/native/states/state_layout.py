@@ -386,6 +386,16 @@ class Layout:
 
     def code_ranges(self, sender: str, receiver: str) -> tuple[tuple[Message, int, int], ...]:
         """Return (message, first code, number of codes) for each message type on a link. Code 0 is an empty cell."""
+        if (sender, receiver) not in self._code_ranges:
+            self._code_ranges[sender, receiver] = self._compute_code_ranges(sender, receiver)
+        return self._code_ranges[sender, receiver]
+
+    @cached_property
+    def _code_ranges(self) -> dict[tuple[str, str], tuple[tuple[Message, int, int], ...]]:
+        """The results of `code_ranges`, which is called for every link of every state that is packed."""
+        return {}
+
+    def _compute_code_ranges(self, sender: str, receiver: str) -> tuple[tuple[Message, int, int], ...]:
         ranges = []
         first = 1
         for sending in self.sendings:
