@@ -8,6 +8,8 @@ import sys
 from oneleader import __version__
 from oneleader.cli.nodes.deployment import plan_deployment, write_new
 from oneleader.cli.nodes.generate import (
+    NOTHING_WRITTEN,
+    ONLY_WRITTEN,
     PROVING_EQUIVALENCE,
     PROVING_GUARANTEES,
     announce,
@@ -39,7 +41,7 @@ def run(request: BundleOptions) -> None:
     )
     warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
-    with announce(request, PROVING_EQUIVALENCE):
+    with announce(request, PROVING_EQUIVALENCE, known=[*warnings, NOTHING_WRITTEN]):
         generated = emit(protocol, wheel.package, follows=follows, jobs=request.jobs)
     if not request.version:
         wheel = Wheel(wheel.name, wheel_version(protocol, __version__, generated.files))
@@ -64,7 +66,7 @@ def run(request: BundleOptions) -> None:
                 f"  this wheel does not replace {old_name}: its command is {wheel.name} and its package is "
                 f"{wheel.package}. Update units and imports, or pass --name {old_name}"
             )
-    with announce(request, PROVING_GUARANTEES):
+    with announce(request, PROVING_GUARANTEES, known=[*warnings, f"{path} {ONLY_WRITTEN}"]):
         unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None, jobs=request.jobs)
     print_warnings([*unmet, *warnings])
     print_discarded(predecessor, is_quiet=request.quiet)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -20,6 +20,7 @@ from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.output.console import exit_on_error, fail, print_prose, read
 from oneleader.cli.output.progress import progress_line
 from oneleader.cli.shared.nodes_option import resolve_rows
+from oneleader.cli.shared.resume import keep_results
 from oneleader.codegen.deployment.files import list_groups
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
@@ -31,6 +32,8 @@ from oneleader.spec.protocol import Check, Protocol
 
 EXIT_UNKNOWN = 3
 PROVING_EQUIVALENCE = "proving the generated code equivalent to the spec"
+NOTHING_WRITTEN = "nothing was written"
+ONLY_WRITTEN = "is complete, but the guarantees of the runtime are not proved for this spec"
 PROVING_GUARANTEES = "proving the guarantees of the runtime for this spec"
 
 
@@ -53,12 +56,12 @@ def run(request: GenerateOptions) -> None:
         plan = generate_tests.plan_tests(request.with_tests, request.out, protocol, request.runtime_from)
     warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
-    with announce(request, PROVING_EQUIVALENCE):
+    with announce(request, PROVING_EQUIVALENCE, known=[*warnings, NOTHING_WRITTEN]):
         generated = emit(protocol, name, request.runtime_from, follows, request.jobs)
     tests: dict[Path, str] = {}
     steps = None
     if plan is not None:
-        with announce(request, "generating the tests"):
+        with announce(request, "generating the tests", known=[*warnings, NOTHING_WRITTEN]):
             tests, steps = generate_tests.render_tests(plan)
     with exit_on_error(str(request.out)):
         write_package(request.out, generated.files)
@@ -69,16 +72,18 @@ def run(request: GenerateOptions) -> None:
         print_upgrade_advice(predecessor)
         if plan is not None and steps is not None:
             generate_tests.print_test_summary(plan, steps)
-    with announce(request, PROVING_GUARANTEES):
+    with announce(request, PROVING_GUARANTEES, known=[*warnings, f"{request.out} {ONLY_WRITTEN}"]):
         unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None, jobs=request.jobs)
     print_warnings([*unmet, *warnings])
     print_discarded(predecessor, is_quiet=request.quiet)
 
 
 @contextmanager
-def announce(request: GenerateOptions | BundleOptions, activity: str) -> Iterator[None]:
-    """Show an activity as the command's progress during the block."""
-    with progress_line(False if request.quiet else request.progress) as report:
+def announce(request: GenerateOptions | BundleOptions, activity: str, known: Sequence[str] = ()) -> Iterator[None]:
+    """Show an activity as the command's progress during the block. Ctrl-C prints the `known` results."""
+    with keep_results() as keep, progress_line(False if request.quiet else request.progress) as report:
+        for result in known:
+            keep(result, result)
         report(activity)
         yield
 
@@ -89,7 +94,7 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
         startup = [f"{request.spec}: {warning}" for warning in require_buildable(protocol)]
     configured = tuple(_iter_configured_sizes(protocol, request))
     held: list[Check] = []
-    with announce(request, "model-checking the spec briefly"):
+    with announce(request, "model-checking the spec briefly", known=[*startup, NOTHING_WRITTEN]):
         safety = list_warnings(
             protocol,
             request.spec,
@@ -101,9 +106,10 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
     predecessor = verify_upgrade(request, protocol)
     brief = next(map(shrink_check, protocol.checks), None)
     is_safe = any(shrink_check(check) == brief for check in held)
-    with announce(request, "checking which actions and inputs a recovery needs"):
+    known = [*startup, *safety]
+    with announce(request, "checking which actions and inputs a recovery needs", known=[*known, NOTHING_WRITTEN]):
         requests = warn_about_requests(protocol, request.spec, brief, is_safe=is_safe, jobs=request.jobs)
-    with announce(request, "testing recovery with real timers"):
+    with announce(request, "testing recovery with real timers", known=[*known, *requests, NOTHING_WRITTEN]):
         stalls = warn_of_timely_findings(list_timely_findings(protocol, make_plain_run(request.jobs)))
     return [*startup, *requests, *(f"{request.spec}: {stall}" for stall in stalls), *safety], predecessor
 

@@ -54,13 +54,13 @@ def open_run(request: Any, command: str, *specs: str) -> Iterator[RunContext]:
     with (
         nullcontext(NO_CACHE) if request.resume is None else _open_checkpoint(request, command, specs) as cache,
         progress_line(False if getattr(request, "quiet", False) else getattr(request, "progress", None)) as report,
-        _keep_results() as keep,
+        keep_results() as keep,
     ):
         yield RunContext(jobs=jobs, cache=cache, report=report, keep=keep)
 
 
 @contextmanager
-def _keep_results() -> Iterator[Callable[[str, str], None]]:
+def keep_results() -> Iterator[Callable[[str, str], None]]:
     """Provide a function that keeps the latest result about each topic. Ctrl-C prints them."""
     results: dict[str, str] = {}
     try:
